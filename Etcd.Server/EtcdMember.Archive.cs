@@ -1,6 +1,10 @@
 using Etcd.Server.Archive;
 using Etcd.Server.Archive.Writing;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Membership;
 using Etcd.Server.Primitives;
 using Etcd.Server.Wal;
 
@@ -24,8 +28,12 @@ internal sealed partial class EtcdMember
     private async Task WaitForArchiveAsync(ArchiveWriter archive, CancellationToken stopping)
     {
         await _started.Task;
-        await archive.Checked.WaitAtMostAsync(ArchiveCheckTimeout, _clock, stopping);
-        stopping.ThrowIfCancellationRequested();
+        do
+        {
+            await archive.Checked.WaitAtMostAsync(ArchiveCheckTimeout, _clock, stopping);
+            stopping.ThrowIfCancellationRequested();
+        }
+        while (!archive.Checked.IsCompleted && archive.IsWatching);
     }
 
     private ArchiveWriter? OpenArchive()
@@ -42,6 +50,7 @@ internal sealed partial class EtcdMember
         if (target is null)
             return null;
 
+        MemberId[] listed = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [];
         var switched = new SwitchedStates(_clock);
         _machine.AfterSwitch = switched.Add;
         return new ArchiveWriter(new ArchiveParts
@@ -53,9 +62,14 @@ internal sealed partial class EtcdMember
             Node = _node,
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),
-            Founders = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [],
+            Founders = () => _options.AutoBootstrap ? listed : [.. Members.Select(m => FounderAt(m.PeerUrls))],
+            Here = _options.AutoBootstrap ? listed : [FounderAt(InitialCluster.Advertised(_options))],
+            ListsAllMembers = _options.AutoBootstrap,
+            QuietTime = ClusterArchive.QuietTime(_options),
+            MayServeDespite = surplus => Judge(new ArchiveFacts(surplus, ServedUntil())),
+            OnConflict = () => _starts.NoteOrigin(StartRecords.ArchiveConflict, _clock),
             HasReplayed = () => HasReplayed,
-            Terms = () => _terms.Newest(TermsCompared),
+            Terms = () => [.. _terms.Newest(MemberReport.TermsMax).Where(span => span.Term.Epoch == _node.Term.Epoch)],
             Knows = id => _cluster.Current.Find(id) is not null || _cluster.Current.Removed.Contains(id),
             Others = () => Members.Where(m => m.Id != MemberId).Select(m => (m.Id, _peers.ActiveFor(m.Id))),
             Files = _host.Files,
@@ -71,6 +85,11 @@ internal sealed partial class EtcdMember
             Switched = switched,
         });
     }
+
+    private MemberId FounderAt(IEnumerable<string> urls) => ClusterIds.ForMember([.. urls], _options.InitialClusterToken);
+
+    /// <summary>While the member refuses clients, its only writes are lease expiries.</summary>
+    private long ServedUntil() => Contacts.Times.Values.Append(AwaitsArchive ? 0 : Store.Times.LastSecond * 1000).Max();
 
     /// <summary>Archives the last writes, within a time limit. Nothing is applied any more.</summary>
     private async Task FinishArchiveAsync()

@@ -61,8 +61,12 @@ internal sealed partial class EtcdMember
             settings.Memory);
         _recovered = recovered;
         _starts = bootstrap.Starts ?? new StartRecords(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
+        if (recovered.IsNew || _starts.PendingMember == recovered.Id)
+            _starts.NoteSince(_clock);
+
         _starts.TakePart();
         NameNewHistory(bootstrap.Self);
+        Contacts = new ContactsFile(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         _termsFile = new TermsFile(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
 
         // A long log's entries lack their data until they are replayed.
@@ -96,8 +100,8 @@ internal sealed partial class EtcdMember
         };
         var identity = new PeerIdentity(recovered.Id, recovered.ClusterId, peerUrls, _options.ClaimedVersion)
         {
-            Incarnations = new Incarnations(recovered.Id, _starts, _cluster, [.. bootstrap.KnownPeers.Select(static p => p.Member)], Judge, _log),
-            History = _history = new HistoryCheck(recovered.Id, _terms, _cluster, Judge, _log),
+            Incarnations = _incarnations = new Incarnations(recovered.Id, _starts, _cluster, _log),
+            History = _history = new HistoryCheck(recovered.Id, _terms, _cluster, facts => Judge(facts), _log),
         };
         _peers = host.Connect(identity, OnRemovedByPeer);
         StoreException? damage = recovered.InstallInto(_machine);
@@ -106,7 +110,6 @@ internal sealed partial class EtcdMember
         if (recovered.HasLongLog)
             recovered = recovered with { Log = LongLog.Replay(host.Files, settings.Folders.Wal, recovered.Log, _machine, Store, _terms, ref damage) };
 
-        Stored = DescribeEnd(recovered.Log);
         _metadata = new MetadataSize(auth, _cluster, _machine.Alarms, Admission);
         _release = new LogRelease(host.Files, recovered.Wal, _options.MaxWals);
         var parts = new MemberParts
@@ -143,7 +146,8 @@ internal sealed partial class EtcdMember
             Peers = _peers.Metrics,
             Grpc = new GrpcMetrics(_options.Metrics == MetricsDetail.Extensive) { SlowCall = _options.WarningUnaryRequestDuration, Slow = _slow.Called },
             HidesCallers = _options.HidesCallers,
-            Origin = _starts.Origin,
+            Origin = () => _starts.Origin,
+            Rivals = () => Rivals.Count,
             CommandLine = _options.CommandLine,
             SlowRead = _options.WarningApplyDuration,
             PendingProposals = () => _node.PendingProposals,
@@ -198,6 +202,7 @@ internal sealed partial class EtcdMember
             Log = _log,
         });
         _archive = OpenArchive();
+        Stored = DescribeEnd(recovered.Log);
         // Last, so that a forced start that crashes earlier is repeated.
         if (recovered.Forced is not null)
         {

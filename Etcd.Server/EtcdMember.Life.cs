@@ -338,6 +338,9 @@ internal sealed partial class EtcdMember
             WarnOfIdleLimits();
             await CheckDataAsync();
             await DefragmentFirstAsync();
+            if (Failed.IsFaulted)
+                throw EtcdErrors.Stopped.ToException();
+
             MemberLog.Ready(_log);
             _serving.TrySetResult();
         }

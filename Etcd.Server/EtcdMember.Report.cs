@@ -14,10 +14,14 @@ namespace Etcd.Server;
 internal sealed partial class EtcdMember
 {
     private const int ElectionTimeoutsToProveQuorum = 2;
-    private const int TermsCompared = 4096;
 
     /// <summary>The member as of the end of its log, before its start.</summary>
     public MemberReport Stored { get; }
+
+    public ContactsFile Contacts { get; }
+
+    /// <summary>The URLs of the peers that run with another history. <see cref="PeerWatch"/> sets them; any thread reads them.</summary>
+    public IReadOnlyList<string> Rivals { get; set; } = [];
 
     /// <summary>Until then, the membership may still have voters that --force-new-cluster has removed.</summary>
     private bool HasReplayed => _node.Applied >= _recovered.Log.HardState.Commit;
@@ -55,7 +59,6 @@ internal sealed partial class EtcdMember
         {
             Term = _node.Term.Value,
             Index = _node.Applied.Value,
-            Revision = Revision,
             Damage = damage,
         };
     }
@@ -88,14 +91,18 @@ internal sealed partial class EtcdMember
         Cluster = ClusterId,
         Members = [.. members.Select(static m => new ReportedMember(m.Id.Value, m.Name, m.PeerUrls, m.IsLearner))],
         Removed = [.. removed.Select(static id => id.Value)],
-        Terms = TermsFile.Format(_terms.Newest(TermsCompared)),
+        Revision = Revision,
+        LastWrite = Store.Times.LastSecond,
+        Terms = TermsFile.Format(_terms.Newest(MemberReport.TermsMax)),
+        Lineage = _archive?.Lineage?.ToString(),
+        Incarnations = _incarnations.Header,
+        Since = _starts.Since,
+        Contacts = Contacts.Times,
+        Accepted = _starts.Accepted,
     };
 
-    private void Judge(Facts facts)
-    {
-        if (HasReplayed)
-            ContinuesAfter(LifecycleRules.Decide(_options, facts));
-    }
+    /// <returns>Whether the member has resumed.</returns>
+    private bool Judge(Facts facts) => HasReplayed && _settings.Rules(_options, facts) is var decision && ContinuesAfter(decision) && decision.Step == NextStep.Resume;
 
     private void OnRemovedByPeer()
     {

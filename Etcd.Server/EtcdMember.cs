@@ -85,6 +85,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly TermsFile _termsFile;
     private readonly CommittedTerms _terms;
     private readonly HistoryCheck _history;
+    private readonly Incarnations _incarnations;
     private readonly MemberReplacement _replacement;
     private readonly PreparedStates _prepared;
     private readonly Restores _restores;

@@ -6,6 +6,7 @@ using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
 using Etcd.Server.Lease;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -62,6 +63,9 @@ internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory
         BytesMin = Limits.CheckpointBytesMin,
         UnwrittenBytesMax = Math.Min(Memory.QueueBytes, 8 * Limits.CheckpointBytes),
     };
+
+    /// <inheritdoc cref="LifecycleParts.Rules"/>
+    public Func<ServerOptions, Facts, Decision> Rules { get; init; } = LifecycleRules.Decide;
 
     /// <summary>The size that the quota is compared with; null for the size of the store.</summary>
     public IStoreSize? StoreSize { get; init; }

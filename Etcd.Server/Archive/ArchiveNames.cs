@@ -154,6 +154,7 @@ internal static class TagNames
     private const string LineagePrefix = "lineage-";
     private const string ConflictPrefix = "conflict-";
     private const string RecoveryPrefix = "recovery-";
+    private const string FounderPrefix = "founder-";
 
     /// <summary>The timeline belongs to this <see cref="Archive.Lineage"/>.</summary>
     public static string Lineage(TimelineName id) => LineagePrefix + id;
@@ -164,13 +165,15 @@ internal static class TagNames
     /// <summary>This member reaches the timeline and can write to it.</summary>
     public static string Member(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"member-{id.Value:x16}");
 
-    /// <summary>A listed member of the cluster has this ID when it is empty, and finds the timeline by it.</summary>
-    public static string Founder(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"founder-{id.Value:x16}");
+    /// <summary>A founder at one of the cluster's peer URLs has this ID. It shows where the timeline was written.</summary>
+    public static string Founder(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"{FounderPrefix}{id.Value:x16}");
+
+    public static bool IsFounder(string tag) => tag.StartsWith(FounderPrefix, StringComparison.Ordinal);
 
     /// <summary>A cluster was recovered at this member while the timeline was the newest.</summary>
     public static string Recovery(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"{RecoveryPrefix}{id.Value:x16}");
 
-    public static bool IsRecovery(string tag) => tag.StartsWith(RecoveryPrefix, StringComparison.Ordinal);
+    public static MemberId? RecoveryIn(string tag) => Hex.TryParse(First([tag], RecoveryPrefix), out ulong id) ? new MemberId(id) : null;
 
     /// <summary>From this entry on, two clusters wrote to the timeline.</summary>
     public static string Conflict(LogIndex from) => string.Create(CultureInfo.InvariantCulture, $"{ConflictPrefix}{from.Value:x16}");

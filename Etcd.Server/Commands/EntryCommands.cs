@@ -11,6 +11,10 @@ internal static class EntryCommands
     /// <summary>When it was proposed; zero for membership changes, a leader's first entry, and requests to members of etcd.</summary>
     public static long Second(this Entry entry) => entry.IsRequest() ? CommandReader.Read(entry.Data).Second : 0;
 
+    /// <summary>Whether applying it can raise the revision.</summary>
+    public static bool MayWrite(this Entry entry) => entry.Type == EntryType.Normal && (entry.IsSwitch()
+        || CommandReader.PeekField(entry.Data.Span) is CommandFields.Put or CommandFields.DeleteRange or CommandFields.Txn or CommandFields.LeaseRevoke);
+
     /// <summary>Whether it restores a prepared state into the running cluster.</summary>
     public static bool IsSwitch(this Entry entry) => entry.Type == EntryType.Normal && CommandFields.IsSwitch(CommandReader.PeekField(entry.Data.Span));
 }

@@ -72,7 +72,7 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
         if (_idle is not null)
             return;
 
-        _idle = WaitingServer.Build(_options, logging, () => Status!.State);
+        _idle = WaitingServer.Build(_options, logging, () => (Status!.State, Status.WithdrawnData));
         await _idle.StartAsync();
         if (!IsEmbedded)
             ServiceManager.Notify(ServiceState.Ready, log);

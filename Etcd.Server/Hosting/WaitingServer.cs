@@ -18,15 +18,15 @@ namespace Etcd.Server.Hosting;
 /// </summary>
 internal static class WaitingServer
 {
-    public static WebApplication Build(ServerOptions options, ILoggerFactory logging, Func<MemberState> state)
+    public static WebApplication Build(ServerOptions options, ILoggerFactory logging, Func<(MemberState State, MemberReport? Withdrawn)> status)
     {
         EtcdUrl[] urls = [.. options.ListenClientUrls, .. options.ListenClientHttpUrls, .. options.ListenMetricsUrls];
         WebApplication app = ClientServer.NewBuilder(logging, urls, options, ClientTls.For(options, urls)).Build();
-        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server, state()));
+        app.Run(http => AnswerAsync(http, options.ClaimedVersion.Server, status()));
         return app;
     }
 
-    private static Task AnswerAsync(HttpContext http, string version, MemberState state)
+    private static Task AnswerAsync(HttpContext http, string version, (MemberState State, MemberReport? Withdrawn) status)
     {
         if (CallAnswer.IsCall(http.Request))
             return CallAnswer.EndAsync(http, EtcdErrors.NoLeader.ToStatus());
@@ -36,7 +36,10 @@ internal static class WaitingServer
             "/version" => VersionEndpoint.Handle(http, version, clusterVersion: null),
             "/health" => HealthEndpoint.ReplyAsync(http, http.Request.Query["serializable"] == "true" ? "" : HealthEndpoint.NoLeader),
             "/livez" or "/livez/serializable_read" => Reply.TextAsync(http, "ok\n"),
-            "/metrics" => Reply.TextAsync(http, MetricsPage.WriteIdle(state), MetricText.ContentType),
+            "/metrics" => Reply.TextAsync(
+                http,
+                MetricsPage.WriteIdle(status.State, status.Withdrawn is { Damage: null } data ? (data.RevisionMax(), data.LastWrite) : null),
+                MetricText.ContentType),
             _ => Reply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, EtcdErrors.NoLeader.Text),
         };
     }

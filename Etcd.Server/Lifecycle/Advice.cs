@@ -17,26 +17,31 @@ internal static class Advice
 
     public static string ForJoining => $"joining needs a quorum; if most members have lost their data, {Recover()}";
 
-    public static string For(ServerOptions flags, Verdict verdict)
+    public static string For(ServerOptions flags, WithdrawnFacts facts)
     {
-        bool isAuto = flags.AutoBootstrap;
-        string rejoin = "If the other members serve, " + (!isAuto ? "remove this one from their list if it is there, and add it with an empty data directory"
-            : verdict.Fault == HistoryFault.RolledBack ? "this one joins them again by itself"
-            : "restart this one with an empty data directory");
-        string Force(string who) => $"start {who} once with --force-new-cluster, and add the others with empty data directories";
-        string rebuild = "If the cluster has lost its quorum for good, " + (isAuto ? Recover() : Force("the member with the newest data"));
-        return $"{verdict.Evidence}. " + verdict.Fault switch
+        string own = facts.Own.Damage is { } damage ? $"cannot read its data: {damage}" : $"has {facts.Own.DescribeData()}";
+        string sides = $"{facts.Verdict.Evidence}. This member {own}";
+        string keep = Keep(flags, flags.Name);
+        if (facts.Serving.MaxBy(static peer => peer.Index) is { } serving)
         {
-            HistoryFault.Removed => $"{rejoin}. {rebuild}",
-            HistoryFault.RolledBack => $"The data directory was replaced by an older copy, or has lost writes. {rejoin}. {rebuild}",
-            HistoryFault.BehindArchive => "If a copy of this cluster has written those entries, give it its own archive, and accept their loss. "
-                + $"If not, volumes were replaced by older copies. {rejoin}. "
-                + $"Otherwise, to get the archive's writes back, {(isAuto ? Recover() : "use \"etcdutl archive restore\"")}; "
-                + $"to accept their loss, {(isAuto ? Recover(" --without-archive") : Force("the member with the newest data"))}",
-            _ => $"This member has taken nothing from the other history, and may have the last copy of some writes: back it up. {rejoin}. "
-                + $"To continue with its data instead, stop all other members and delete theirs; then {(isAuto ? Recover(" --without-archive") : Force("this member"))}",
-        };
+            return $"{sides}. The members that serve have {serving.DescribeData()}. "
+                + $"To keep their data, and lose the writes that only this member has, {Rejoin(flags, "this member")}. "
+                + $"To keep this member's data, and lose the writes that only they have, stop them and {keep}";
+        }
+
+        string compare = flags.AutoBootstrap ? $"{Recover()}, which only shows each side and what a recovery would lose"
+            : "compare their data with \"etcdutl verify\"";
+        string restore = facts.Verdict.Fault != HistoryFault.BehindArchive ? ""
+            : "If these members are a copy, give them their own --archive. "
+                + (flags.AutoBootstrap ? "" : "To keep the archive's data, and lose the writes that only the members have, use \"etcdutl archive restore\". ");
+        return $"{sides}. No other member is known to serve, so keep all volumes and start the others. If they have no quorum then, {compare}. "
+            + $"{restore}To keep this member's data, and lose the writes that it lacks, {keep}";
     }
+
+    public static string ForRival(ServerOptions flags, MemberReport own, Sighting rival) =>
+        $"this member has {own.DescribeData()}. Member {rival.Report!.Member:x} at {rival.Urls[0]} has {rival.Report.DescribeData()}, "
+        + $"and {(rival.Report.HasQuorum ? "serves" : "has no quorum")}. If you are restoring a snapshot on each host, continue. Otherwise choose one side. "
+        + $"The other loses the writes that only it has: back up its members, stop them, and {Rejoin(flags, "each")}";
 
     /// <summary>Why the archive keeps empty members from founding a cluster.</summary>
     public static string For(ServerOptions flags, ArchiveFinding archive, string? failure)
@@ -68,6 +73,14 @@ internal static class Advice
     public static string ForMissingArchive(ServerOptions flags) =>
         $"If this cluster had data, mount the volume with {flags.Archive.Name}, find its timeline with \"etcdutl archive list\", and get the keys back with "
         + $"\"etcdctl restore --archive {flags.Archive.Name} --timeline TIMELINE --to REVISION\"";
+
+    private static string Rejoin(ServerOptions flags, string who) => flags.AutoBootstrap
+        ? $"restart {who} with an empty data directory"
+        : $"remove {who} from the member list, and add it again with an empty data directory";
+
+    private static string Keep(ServerOptions flags, string name) => flags.AutoBootstrap
+        ? Recover($" --keep {name}")
+        : "start it once with --force-new-cluster, and add the others with empty data directories";
 
     private static string Recover(string flags = "") => $"run \"{ProgramName.Server} recover{flags}\"";
 }

@@ -34,6 +34,9 @@ internal sealed record Decision(NextStep Step, string Reason = "")
     /// <summary>What is wrong with the data of a member that withdraws. Null if only its place is wrong, which the next start judges again.</summary>
     public HistoryFault? Fault { get; init; }
 
+    /// <summary>The peers with another history beside which a member resumes.</summary>
+    public IReadOnlyList<Sighting> Rivals { get; init; } = [];
+
     /// <summary>Whether a member that resumes obeys --force-new-cluster.</summary>
     public bool Forces { get; init; }
 }

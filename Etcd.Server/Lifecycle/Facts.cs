@@ -1,3 +1,4 @@
+using Etcd.Server.Archive.Writing;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
@@ -50,36 +51,40 @@ internal sealed record StoredFacts(Verdict? Verdict, bool HasSpentForce) : Facts
 
 /// <summary>It has opened its data, or runs with it.</summary>
 /// <param name="Own">The member. Until it runs, this describes the end of its log.</param>
-/// <param name="Peers">Peers that it is not connected to.</param>
+/// <param name="Peers">What other members have reported.</param>
 internal sealed record OpenFacts(MemberReport Own, IReadOnlyList<Sighting> Peers) : Facts
 {
     /// <summary>Null unless it starts with other peer URLs than its data has.</summary>
     public Move? Move { get; init; }
+
+    /// <summary>Whether it has been part of a quorum since its start.</summary>
+    public bool HasServed { get; init; }
+
+    /// <summary>Whether it has founded its cluster, or first started from a restored snapshot, within the last seconds.</summary>
+    public bool IsNew { get; init; }
 }
 
 /// <summary>What is known of the peer URLs in a member's data, if its flags have others.</summary>
 /// <param name="From">The URLs in its data.</param>
-/// <param name="IsOccupied">Whether a member of its cluster responds there.</param>
+/// <param name="IsOccupied">Whether a member of its cluster responds there, or did at an earlier start.</param>
 /// <param name="IsAlias">Whether they resolve to the addresses in the flags.</param>
 /// <param name="IsConfirmed">Whether a peer knows the member by its new URLs. It may have been down during its update.</param>
 internal sealed record Move(IReadOnlyList<string> From, bool IsOccupied, bool IsAlias, bool IsConfirmed);
 
-/// <summary>It runs, and has refused peers with another history.</summary>
-/// <param name="Voters">The voters of its cluster.</param>
-/// <param name="Refused">The refused peers.</param>
-/// <param name="Evidence">What they have shown; continues "members A, B".</param>
-internal sealed record RefusalFacts(IReadOnlyList<MemberId> Voters, IReadOnlyCollection<MemberId> Refused, string Evidence) : Facts;
+/// <summary>It runs, and its archive has entries that its cluster lacks.</summary>
+/// <param name="Surplus">Those entries.</param>
+/// <param name="ServedUntil">When its cluster is last known to have served, in Unix milliseconds.</param>
+internal sealed record ArchiveFacts(ArchiveSurplus Surplus, long ServedUntil) : Facts;
 
 /// <summary>It runs, and after its request a peer has reached another process with its ID at its peer URL.</summary>
 internal sealed record SecondProcessFacts(MemberId Peer, MemberId Self) : Facts;
 
 /// <summary>It has withdrawn.</summary>
 /// <param name="Verdict">Why.</param>
-internal sealed record WithdrawnFacts(Verdict Verdict) : Facts
+/// <param name="Own">Its data, up to the end of its log.</param>
+/// <param name="Serving">The peers that have a quorum.</param>
+internal sealed record WithdrawnFacts(Verdict Verdict, MemberReport Own, IReadOnlyList<MemberReport> Serving) : Facts
 {
-    /// <summary>Whether the cluster lets its ID go, after a recovery or a rollout without it; null while no peer can tell.</summary>
+    /// <summary>Whether the deployment has grown again since the member was removed; null while no peer can tell.</summary>
     public bool? IsRetired { get; init; }
-
-    /// <summary>For each peer, why it has not shown a quorum; null if it has.</summary>
-    public IReadOnlyList<string?> Obstacles { get; init; } = [];
 }

@@ -5,11 +5,8 @@ namespace Etcd.Server.Lifecycle;
 /// <summary>Log lines about the decisions of <see cref="LifecycleRules"/>.</summary>
 internal static partial class LifecycleLog
 {
-    [LoggerMessage(1163, LogLevel.Warning, "this member was removed and stays idle; to add it again, restart it without its data")]
+    [LoggerMessage(1163, LogLevel.Warning, "this member was removed and stays idle")]
     public static partial void StaysRemoved(ILogger log, string removedMemberId, string dataDir);
-
-    [LoggerMessage(1164, LogLevel.Warning, "this removed member may join again; moved its old data aside")]
-    public static partial void RemovedSetAside(ILogger log, string removedMemberId, string path);
 
     [LoggerMessage(1170, LogLevel.Error, "refused a peer that has committed other entries; keep the data directories of both")]
     public static partial void OtherHistory(ILogger log, string localMemberId, string remotePeerId);
@@ -17,11 +14,11 @@ internal static partial class LifecycleLog
     [LoggerMessage(1171, LogLevel.Error, "this member's data does not fit its cluster; it keeps the data, and does not serve")]
     public static partial void Withdrawn(ILogger log, string dataDir, string error);
 
-    [LoggerMessage(1172, LogLevel.Warning, "waiting for a quorum of the other members, to replace this rolled-back one")]
-    public static partial void WaitsForQuorum(ILogger log, IEnumerable<string> reasons);
+    [LoggerMessage(1172, LogLevel.Error, "a member with another history runs in this deployment; both keep their data, and refuse each other")]
+    public static partial void Rival(ILogger log, string advice);
 
-    [LoggerMessage(1173, LogLevel.Warning, "the other members have a quorum; moved this member's rolled-back data aside")]
-    public static partial void SetAside(ILogger log, string path);
+    [LoggerMessage(1173, LogLevel.Warning, "the cluster has this member's writes, or a recovery has given them up; moved its data aside to join again")]
+    public static partial void SetAside(ILogger log, string verdict, string path);
 
     [LoggerMessage(1174, LogLevel.Error, "refused --force-new-cluster, and starting without it; remove the flag")]
     public static partial void ForceRefused(ILogger log, string reason);

@@ -44,14 +44,17 @@ internal sealed record LifecycleParts(ServerOptions Options, IFileSystem Files, 
         return await call(either.Token);
     }
 
-    /// <summary>Renames the folder of a stopped member, and replaces an earlier one with that suffix.</summary>
+    /// <summary>Renames the folder of a stopped member, and numbers it if an earlier one has that suffix.</summary>
     /// <returns>The new path.</returns>
     public string SetAside(string suffix)
     {
         WriteAheadLog.RequireFree(Files, Options.EffectiveWalDir);
-        Files.DeleteTree(Folders.Member + suffix);
-        Files.Rename(Folders.Member, Folders.Member + suffix);
+        string path = Folders.Member + suffix;
+        for (int number = 2; Files.DirectoryExists(path) || Files.FileExists(path); number++)
+            path = $"{Folders.Member}{suffix}.{number}";
+
+        Files.Rename(Folders.Member, path);
         Files.SyncDirectory(Path.GetDirectoryName(Folders.Member)!);
-        return Folders.Member + suffix;
+        return path;
     }
 }

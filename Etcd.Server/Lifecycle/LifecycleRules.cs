@@ -7,8 +7,8 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Lifecycle;
 
 /// <summary>
-/// Decides whether a member resumes, founds, joins, is replaced, restores, waits or withdraws: the table in docs/lifecycle.md. Pure. Silence
-/// is never proof against a member's data, so a member with data resumes unless a fact speaks against it.
+/// Decides whether a member resumes, founds, joins, is replaced, restores, waits or withdraws: the table in docs/reference/lifecycle.md. Pure.
+/// Silence is never proof against a member's data, and a serving quorum yields only to its own successor.
 /// </summary>
 internal static class LifecycleRules
 {
@@ -20,7 +20,7 @@ internal static class LifecycleRules
         UnusedIdFacts unused => TakeId(unused),
         StoredFacts stored => ResumeOrForce(flags, stored),
         OpenFacts open => JudgeMove(flags, open) ?? JudgeByPeers(flags, open),
-        RefusalFacts refusals => JudgeRefusals(refusals),
+        ArchiveFacts archive => JudgeByArchive(archive),
         SecondProcessFacts second => new(
             NextStep.Withdraw, $"member {second.Peer} is connected to another process with the ID {second.Self}, at this member's peer URL. {Advice.ForCopy}"),
         WithdrawnFacts withdrawn => RejoinOrStay(flags, withdrawn),
@@ -119,7 +119,7 @@ internal static class LifecycleRules
             return null;
 
         MemberReport own = facts.Own;
-        string? proof = move.IsOccupied ? "a member of that cluster is running there"
+        string? proof = move.IsOccupied ? "a member of that cluster has responded there"
             : flags.AutoBootstrap && !move.IsAlias && !own.HasMemberAt(ListedUrls(flags)) ? "--initial-cluster lists no member of that cluster"
             : null;
         return proof is null ? null : new(
@@ -132,56 +132,93 @@ internal static class LifecycleRules
     private static Decision JudgeByPeers(ServerOptions flags, OpenFacts facts)
     {
         MemberReport own = facts.Own;
-        bool isSoleVoter = own.Voters() is [var only] && only.Id == own.Member;
-        List<MemberId> taken = [];
-        foreach (Sighting seen in facts.Peers)
+        IReadOnlyList<string> here = InitialCluster.Advertised(flags);
+        Sighting[] peers = [.. facts.Peers.Where(s => s.Report is { } peer && peer.HasMember(peer.Member))];
+
+        // A member that was down relies on what its peers have seen meanwhile.
+        MemberReport[] witnesses = [.. peers.Select(static s => s.Report!).Where(peer => Histories.AreSame(own, peer))];
+        List<Sighting> rivals = [];
+        foreach (Sighting seen in peers)
         {
-            // A copy that became a cluster of its own has the same cluster ID. Only --auto-bootstrap keeps the list up to date.
-            bool isPeer = own.HasMemberAt(seen.Urls) || (flags.AutoBootstrap && UrlComparison.Overlap(seen.Urls, ListedUrls(flags)));
-            if (seen.Report is not { } peer || !(isPeer || peer.HasMemberAt(InitialCluster.Advertised(flags))))
+            MemberReport peer = seen.Report!;
+
+            // Only --auto-bootstrap keeps the list up to date.
+            bool isOfDeployment = own.HasMemberAt(seen.Urls) || (flags.AutoBootstrap && UrlComparison.Overlap(seen.Urls, ListedUrls(flags)));
+            if (!isOfDeployment && !peer.HasMemberAt(here))
                 continue;
 
-            string who = $"member {peer.Member:x} at {seen.Urls[0]}";
-            switch (Histories.Compare(own, peer))
-            {
-                case Kinship.Successor when isPeer:
-                    return Withdraw(HistoryFault.Removed, $"{who} has continued this cluster without member {own.Member:x}, after a recovery or a forced start");
-                case Kinship.Remover:
-                    return Withdraw(HistoryFault.Removed, $"{who} knows that member {own.Member:x} was removed");
-                case Kinship.Same when isSoleVoter && own.Condition == MemberState.Starting && peer.Index > own.Index:
-                    return Withdraw(HistoryFault.RolledBack, $"{who} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
-                case Kinship.NewerRival when peer.HasQuorum || (isSoleVoter && peer.HasMember(own.Member)):
-                    return Withdraw(HistoryFault.Diverged, $"{who} has another history of this cluster, with later changes of its members than member {own.Member:x} knows");
-                case Kinship.NewerRival or Kinship.Rival when peer.HasQuorum:
-                    taken.AddRange(own.Voters().Where(m => UrlComparison.Overlap(m.Urls, seen.Urls)).Select(static m => new MemberId(m.Id)));
-                    break;
-                default:
-                    break;
-            }
+            if (peer.Cluster != own.Cluster || Histories.IsForeign(own, peer))
+                rivals.Add(seen);
+
+            // A stale DNS record may lead to any cluster.
+            if (peer.Cluster != own.Cluster)
+                continue;
+
+            if (isOfDeployment && Histories.Succeeds(peer, seen.Urls, own) && witnesses.All(witness => peer.Since >= witness.LastContact(seen.Urls)))
+                return Withdraw(HistoryFault.Removed, $"{Who(seen)} has continued this cluster without member {own.Member:x}, after a recovery or a forced start");
+
+            // A member that has not caught up with its own addition has no history yet, but its ID is unique.
+            if (peer.HasRemoved(own.Member) && (Histories.AreSame(own, peer) || !own.HasMember(own.Member)))
+                return Withdraw(HistoryFault.Removed, $"{Who(seen)} knows that member {own.Member:x} was removed");
+
+            bool isAlone = own.IsSoleVoter() && !own.HasMember(peer.Member);
+            if (isAlone && own.Condition == MemberState.Starting && Histories.AreSame(own, peer) && peer.Index > own.Index)
+                return Withdraw(HistoryFault.RolledBack, $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
+
+            if (isAlone && facts.IsNew && peer.HasQuorum && peer.HasMemberAt(here))
+                return Withdraw(HistoryFault.Diverged, $"member {own.Member:x} would be a new cluster of one, but {Who(seen)} serves a cluster that has a member at this URL");
         }
 
-        return JudgeRefusals(new([.. own.Voters().Select(static m => new MemberId(m.Id))], taken, "are gone: members with another history serve at their URLs"));
+        Sighting[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !Histories.Succeeds(own, here, s.Report))];
+        return IsOutnumbered(flags, facts, serving)
+            ? Withdraw(HistoryFault.Diverged, $"another cluster with the same IDs, or another history of this one, serves as {string.Join(" and ", serving.Select(Who))}")
+            : Resume with { Rivals = rivals };
     }
 
-    /// <summary>Of two histories, the one that is left without a quorum gives way.</summary>
-    private static Decision JudgeRefusals(RefusalFacts facts) =>
-        facts.Voters.Intersect(facts.Refused).ToArray() is [_, ..] refused && facts.Voters.Count - refused.Length <= facts.Voters.Count / 2
-            ? Withdraw(HistoryFault.Diverged, $"members {string.Join(", ", refused)} {facts.Evidence}")
-            : Resume;
-
-    private static Decision RejoinOrStay(ServerOptions flags, WithdrawnFacts facts) => facts.Verdict.Fault switch
+    /// <summary>Whether another history has taken over the deployment, so that this member has no quorum, or would make a second one.</summary>
+    private static bool IsOutnumbered(ServerOptions flags, OpenFacts facts, Sighting[] serving)
     {
-        _ when !flags.AutoBootstrap => new(NextStep.Withdraw),
-        // It may be the best copy left until the others show a quorum.
-        HistoryFault.RolledBack when facts.Obstacles.Contains(null) => new(NextStep.Replace),
-        HistoryFault.RolledBack => new(NextStep.Wait) { Obstacles = [.. facts.Obstacles.OfType<string>()] },
-        // Diverged data may be the newest, so only an operator gives it up.
-        HistoryFault.Diverged => new(NextStep.Withdraw),
-        // A removed member that went on asking would return when the others are restarted with the shorter list.
-        HistoryFault.Removed when facts.IsRetired == false || InitialCluster.Of(flags).Members.Count == 1
-            || !InitialCluster.Of(flags).Members.ContainsKey(flags.Name) => new(NextStep.Withdraw),
-        _ => new(facts.IsRetired == true ? NextStep.Replace : NextStep.Wait),
+        MemberReport own = facts.Own;
+        ReportedMember[] voters = own.Voters();
+
+        // A restored member that has committed nothing waits until its peers are restored too.
+        if (serving.Length == 0 || (own.Spans().Count == 0 && own.HasMember(own.Member) && !own.IsSoleVoter()))
+            return false;
+
+        if (voters.Length > 0 && voters.Count(m => !serving.Any(s => UrlComparison.Overlap(m.Urls, s.Urls))) <= voters.Length / 2)
+            return true;
+
+        // A member that serves counts only those that have grown from its own past: it has acknowledged entries that it lacks.
+        Sighting[] counted = [.. serving.Where(s => s.Report is { } peer && (flags.AutoBootstrap || peer.HasMemberAt(InitialCluster.Advertised(flags)))
+            && (!facts.HasServed || (peer.HasMember(own.Member) && peer.Epoch() == own.Epoch() && Histories.AreRelated(own, peer))))];
+        string[][] listed = [.. InitialCluster.Of(flags).Members.Values];
+        return listed.Count(urls => counted.Any(s => UrlComparison.Overlap(urls, s.Urls))) > listed.Length / 2;
+    }
+
+    /// <summary>A copy that shares the archive leaves the same entries as a lost past. They are proof only if nothing else can have written them.</summary>
+    private static Decision JudgeByArchive(ArchiveFacts facts) => facts.Surplus switch
+    {
+        var surplus when facts.ServedUntil > surplus.Time => Resume,
+        { IsSuccessor: true } surplus => Withdraw(HistoryFault.Removed, surplus.Evidence),
+        { IsWritten: null } => new(NextStep.Wait),
+        { IsWritten: true } => Resume,
+        var surplus => Withdraw(HistoryFault.BehindArchive, surplus.Evidence),
     };
+
+    private static Decision RejoinOrStay(ServerOptions flags, WithdrawnFacts facts)
+    {
+        MemberReport own = facts.Own;
+        InitialCluster list = InitialCluster.Of(flags);
+        bool isRemoved = facts.Verdict.Fault == HistoryFault.Removed;
+        if (!flags.AutoBootstrap || (isRemoved && (list.Members.Count == 1 || !list.Members.ContainsKey(flags.Name))))
+            return new(NextStep.Withdraw);
+
+        bool isRedundant = own.Spans() is [.., var newest] && facts.Serving.Any(peer => Histories.AreSame(own, peer) && peer.Index >= newest.Last.Value);
+        bool isGivenUp = facts.Serving.Any(peer => peer.Accepted?.Contains(own.DataName()) == true);
+        return new(isGivenUp || (isRedundant && (!isRemoved || facts.IsRetired == true)) ? NextStep.Replace : NextStep.Wait);
+    }
+
+    private static string Who(Sighting seen) => $"member {seen.Report!.Member:x} at {seen.Urls[0]}";
 
     private static Decision Withdraw(HistoryFault fault, string evidence) => new(NextStep.Withdraw, evidence) { Fault = fault };
 

@@ -2,6 +2,7 @@ using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -21,6 +22,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
 
     // A verdict that the disk has not taken yet.
     private Verdict? _unsaved;
+    private Member[] _peers = [];
     private bool _hasRun;
     private bool _hasNotedFailure;
 
@@ -88,7 +90,11 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
             stored = await survey.BeforeForcingAsync(stored);
         }
 
-        if (!Options.ForceNewCluster)
+        if (decision.Forces)
+        {
+            parts.Starts.NoteSince(parts.Clock);
+        }
+        else if (!Options.ForceNewCluster)
         {
             parts.Starts.RenewForce();
         }
@@ -127,7 +133,9 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         {
             // An operator has overruled the verdict, if there was one.
             parts.Starts.Acquit();
-            OpenFacts facts = await survey.BeforeStartAsync(member.Stored);
+            parts.Starts.AddChecksum();
+            OpenFacts facts = await survey.BeforeStartAsync(member.Stored, ports.ListenAsync);
+            parts.Starts.NoteCopy(facts.Move is { IsOccupied: true, IsConfirmed: false });
             if (member.ContinuesAfter(parts.Decide(facts)))
             {
                 if (facts.Move is { IsConfirmed: false } move)
@@ -149,6 +157,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         if (member.Failure is not (null or WrongHistoryException))
             return 1;
 
+        _peers = [.. member.Members.Where(m => m.Id != member.MemberId)];
         HostingLog.Closed(parts.Log, Options.Name, Options.EffectiveDataDir);
         return null;
     }
@@ -158,7 +167,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         await ports.ServeAsync(member);
         status.Show(member);
         using var watching = new CancellationTokenSource();
-        Task watch = WatchPeersAsync(member, watching.Token);
+        Task watch = new PeerWatch(parts, status, member).RunAsync(watching.Token);
         await member.Ended.WaitAtMostAsync(Timeout.InfiniteTimeSpan, parts.Clock, end);
         NoteFailure(member);
         watching.CancelInline();
@@ -173,26 +182,6 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         member.EndRequests();
         await closing;
         await watch;
-    }
-
-    private async Task WatchPeersAsync(EtcdMember member, CancellationToken end)
-    {
-        var survey = new PeerSurvey(parts, status, end);
-        while (!end.IsCancellationRequested)
-        {
-            try
-            {
-                await Task.Delay(2 * Pause, parts.Clock, end);
-                if (await survey.WhileRunningAsync(member) is { } facts && !member.ContinuesAfter(parts.Decide(facts)))
-                    return;
-            }
-            catch (Exception e)
-            {
-                // A malformed report must stop neither the member nor the watch.
-                if (!end.IsCancellationRequested)
-                    LifecycleLog.SurveyFailed(parts.Log, e);
-            }
-        }
     }
 
     /// <summary>Stores a verdict or logs an error, once, before a bad disk can hang the shutdown.</summary>
@@ -239,7 +228,6 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     private async Task<int?> WithdrawAsync(Verdict verdict, PeerSurvey survey, CancellationToken end)
     {
         status.Show(verdict);
-        status.Forget(status.Dialers);
         bool isRemoved = verdict.Fault == HistoryFault.Removed;
         if (Options.AutoBootstrap || _unsaved is not null)
             await ports.ServeIdleAsync();
@@ -247,45 +235,39 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         if (isRemoved)
             HostingLog.ServerError(parts.Log, EtcdMember.RemovedText);
 
-        LifecycleLog.Withdrawn(parts.Log, Options.EffectiveDataDir, Advice.For(Options, verdict));
         // After an exit, the next process would serve the data again.
         while (TrySaveVerdict() is not null)
             await Task.Delay(Pause, parts.Clock, end);
 
-        Decision decision = parts.Decide(new WithdrawnFacts(verdict));
-        while (decision.Step == NextStep.Wait)
+        var facts = new WithdrawnFacts(verdict, await StoredLog.DescribeAsync(new(verdict.State), parts, end), Serving: []);
+        status.Show(verdict, facts.Own);
+        for (bool? wasAlone = null; ; await Task.Delay(2 * Pause, parts.Clock, end))
         {
-            (IReadOnlyList<string> logged, decision) = (decision.Obstacles, parts.Decide(await survey.WhileWithdrawnAsync(verdict)));
-            if (decision.Step != NextStep.Wait)
+            NextStep step = parts.Decide(facts = await survey.WhileWithdrawnAsync(facts, _peers)).Step;
+            if (step == NextStep.Replace)
+            {
+                LifecycleLog.SetAside(parts.Log, verdict.Evidence, parts.SetAside(isRemoved ? ".removed" : ".rolled-back"));
+                return null;
+            }
+
+            if (wasAlone != (facts.Serving.Count == 0))
+                LifecycleLog.Withdrawn(parts.Log, Options.EffectiveDataDir, Advice.For(Options, facts));
+
+            if (!Options.AutoBootstrap)
                 break;
 
-            if (!decision.Obstacles.SequenceEqual(logged))
-                LifecycleLog.WaitsForQuorum(parts.Log, decision.Obstacles);
+            if (isRemoved && wasAlone is null)
+                LifecycleLog.StaysRemoved(parts.Log, verdict.Member.ToString(), Options.EffectiveDataDir);
 
-            await Task.Delay(Pause, parts.Clock, end);
-        }
-
-        end.ThrowIfCancellationRequested();
-        switch (decision.Step, isRemoved, Options.AutoBootstrap)
-        {
-            case (NextStep.Replace, true, _):
-                LifecycleLog.RemovedSetAside(parts.Log, verdict.Member.ToString(), parts.SetAside(".removed"));
-                return null;
-            case (NextStep.Replace, false, _):
-                LifecycleLog.SetAside(parts.Log, parts.SetAside(".rolled-back"));
-                return null;
-            case (_, true, false):
-                HostingLog.DataMustBeRemoved(parts.Log);
-                return 0;
-            case (_, false, false):
-                return 1;
-            default:
-                if (isRemoved)
-                    LifecycleLog.StaysRemoved(parts.Log, verdict.Member.ToString(), Options.EffectiveDataDir);
-
+            wasAlone = facts.Serving.Count == 0;
+            if (step == NextStep.Withdraw)
                 await Task.Delay(Timeout.InfiniteTimeSpan, parts.Clock, end);
-                return null;
         }
+
+        if (isRemoved)
+            HostingLog.DataMustBeRemoved(parts.Log);
+
+        return isRemoved ? 0 : 1;
     }
 
     /// <summary>After a failure, the data directory is as before.</summary>

@@ -1,4 +1,8 @@
+using Etcd.Server.Archive.Reading;
 using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.History;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle;
 
@@ -6,6 +10,8 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="Condition">What it is doing.</param>
 internal sealed record MemberReport(MemberState Condition)
 {
+    public const int TermsMax = 4096;
+
     public ulong Member { get; init; }
 
     public ulong Cluster { get; init; }
@@ -19,10 +25,13 @@ internal sealed record MemberReport(MemberState Condition)
     /// <summary>The last entry that it has applied. Before it runs and for a recovery, the last one in its log.</summary>
     public ulong Index { get; init; }
 
-    /// <summary>The entries in its log that <see cref="Revision"/> does not include.</summary>
+    /// <summary>The writes in its log that <see cref="Revision"/> does not include. Release 0.3.0 counts all entries.</summary>
     public ulong Unapplied { get; init; }
 
     public long Revision { get; init; }
+
+    /// <summary>The time of its last write, in Unix seconds; zero if unknown.</summary>
+    public long LastWrite { get; init; }
 
     /// <summary>The lineage of its log in the archive; null if it knows none.</summary>
     public string? Lineage { get; init; }
@@ -37,13 +46,46 @@ internal sealed record MemberReport(MemberState Condition)
     /// <summary>Why its last recovery failed; null if none has.</summary>
     public string? Failure { get; init; }
 
-    /// <summary>Its newest committed terms, as in <see cref="History.TermsFile.Format"/>.</summary>
+    /// <summary>Its newest committed terms, as in <see cref="TermsFile.Format"/>.</summary>
     public string? Terms { get; init; }
+
+    /// <summary>The incarnations that it knows, as in <see cref="Peers.PeerHeaders.Incarnations"/>.</summary>
+    public string? Incarnations { get; init; }
+
+    /// <inheritdoc cref="StartRecords.Since"/>
+    public long Since { get; init; }
+
+    /// <inheritdoc cref="ContactsFile.Times"/>
+    public IReadOnlyDictionary<string, long>? Contacts { get; init; }
+
+    /// <inheritdoc cref="StartRecords.Accepted"/>
+    public IReadOnlyList<string>? Accepted { get; init; }
 
     /// <summary>Whether it has withdrawn because the archive has writes that it lacks.</summary>
     public bool IsBehindArchive { get; init; }
 
+    public ulong Epoch() => new Term(Term).Epoch;
+
+    public List<TermSpan> Spans() => TermsFile.Parse(Terms ?? "");
+
+    /// <summary>Its revision if every write in its log has made one.</summary>
+    public long RevisionMax() => Revision + (long)Unapplied;
+
+    /// <summary>Names the exact data of a report for a recovery: the member's incarnation, and the end of its log.</summary>
+    public string DataName() => $"{Incarnations?.Split(',')[0]}:{Term}:{Index}";
+
+    /// <summary>Until when it knows its own cluster to have been at these URLs, in Unix milliseconds.</summary>
+    public long LastContact(IReadOnlyList<string> urls) =>
+        (Contacts?.Where(contact => UrlComparison.Overlap([contact.Key], urls)).Select(static contact => contact.Value) ?? []).Append(Since).Max();
+
+    /// <summary>Its side of a choice between two histories, for an operator.</summary>
+    public string DescribeData() => $"revision {(Unapplied > 0 ? $"{RevisionMax()} at most" : Revision)}, {DescribeLastWrite(LastWrite)}";
+
+    public static string DescribeLastWrite(long second) => second > 0 ? $"last write at {ArchivePoint.TimeText(second)}" : "time of the last write unknown";
+
     public ReportedMember[] Voters() => [.. (Members ?? []).Where(static m => !m.IsLearner)];
+
+    public bool IsSoleVoter() => Voters() is [var only] && only.Id == Member;
 
     public bool HasMember(ulong id) => Members?.Any(m => m.Id == id) == true;
 

@@ -20,7 +20,9 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     // A question needs an ID, and the member has not read its own yet.
     private static readonly MemberId Nobody = new(ulong.MaxValue);
     private static readonly TimeSpan ForcedPause = TimeSpan.FromMilliseconds(200);
-    private static readonly TimeSpan QuorumTimeout = TimeSpan.FromSeconds(10);
+
+    // Peers that know a URL dial it within this time, even if it was unreachable.
+    private static readonly TimeSpan NewFor = TimeSpan.FromSeconds(10);
 
     private readonly long _began = parts.Clock.GetTimestamp();
     private int _forcedRounds;
@@ -50,32 +52,63 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     }
 
     /// <summary>Asks nobody if the flags fit the data.</summary>
-    public async Task<OpenFacts> BeforeStartAsync(MemberReport own)
+    /// <param name="own">The member.</param>
+    /// <param name="listen">Opens the peer port.</param>
+    public async Task<OpenFacts> BeforeStartAsync(MemberReport own, Func<Task> listen)
     {
-        bool asks = own.HasMember(own.Member) && (parts.Options.AutoBootstrap || own.Voters().Length == 1);
-        Task<Sighting[]> strangers = SightAsync(asks ? status.Listed.Where(m => !own.HasMemberAt(m.PeerUrls)) : []);
+        // The flags of a cluster's first member may list only itself. Its peers make themselves known by dialing.
+        if (own.IsSoleVoter() && IsNew(own) && own.Spans().Count == 0)
+        {
+            await listen();
+            await Task.Delay(AutoBootstrap.ListeningTime(parts.Options), parts.Clock, cancellation);
+        }
+
+        bool asks = own.HasMember(own.Member) && (parts.Options.AutoBootstrap || own.IsSoleVoter());
+        Task<Sighting[]> strangers = SightAsync(asks ? (IsNew(own) ? Others : status.Listed).Where(m => !own.HasMemberAt(m.PeerUrls)) : []);
         Move? move = await FindMoveAsync(own);
-        return new OpenFacts(own, await strangers) { Move = move };
+        return new OpenFacts(own, await strangers) { Move = move, IsNew = IsNew(own) };
     }
 
-    /// <summary>Null if all peers are connected: those compare their histories as they connect.</summary>
-    public async Task<OpenFacts?> WhileRunningAsync(EtcdMember member)
+    /// <summary>Asks nobody while the member has a leader and is connected to all peers: those compare their histories as they connect.</summary>
+    public async Task<OpenFacts> WhileRunningAsync(EtcdMember member)
     {
         Member[] dialers = status.Dialers;
-        status.Forget(dialers);
         Member[] known = [.. member.Members.Where(m => m.Id != member.MemberId), .. parts.Options.AutoBootstrap ? status.Listed : [], .. dialers];
-        Sighting[] peers = await SightAsync(known.DistinctBy(static m => string.Join(',', m.PeerUrls)).Where(
-            peer => !member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null)));
-        return peers.Length > 0 ? new OpenFacts(member.Describe(), peers) : null;
+        ILookup<bool, Member> byConnection = known.DistinctBy(static m => string.Join(',', m.PeerUrls)).ToLookup(peer => !member.Leader.IsNone
+            && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
+        bool isNew = IsNew(member.Stored) && parts.Clock.GetElapsedTime(_began) < NewFor;
+        Sighting[] peers = await SightAsync(byConnection[false]);
+        if (peers.Any(static s => s.Report?.Members is not null))
+            peers = [.. peers, .. await SightAsync(byConnection[true])];
+
+        // A stranger that counts this URL as a member is asked again, however rarely it dials.
+        status.Forget(dialers.Where(dialer => !peers.Any(s => UrlComparison.Overlap(s.Urls, dialer.PeerUrls) && s.Report?.HasMemberAt(Advertised) == true)));
+        MemberReport own = peers.Length == 0 ? new(MemberState.Running) : member.Describe();
+        return new OpenFacts(own.Members is null && peers.Length > 0 ? member.Stored : own, peers)
+        {
+            HasServed = member.Started.IsCompletedSuccessfully,
+            IsNew = isNew,
+        };
     }
 
-    public async Task<WithdrawnFacts> WhileWithdrawnAsync(Verdict verdict)
+    /// <param name="before">The facts so far.</param>
+    /// <param name="known">The peers in its data. They may be another deployment's, so they only stand in for a list that nobody maintains.</param>
+    public async Task<WithdrawnFacts> WhileWithdrawnAsync(WithdrawnFacts before, IEnumerable<Member> known)
     {
-        if (verdict.Fault == HistoryFault.RolledBack)
-            return new(verdict) { Obstacles = [.. (await Task.WhenAll(Others.Select(ObstacleAsync))).DefaultIfEmpty("--initial-cluster lists no other member")] };
+        Verdict verdict = before.Verdict;
+        Sighting[] peers = await SightAsync(parts.Options.AutoBootstrap ? Others : Others.Concat(known).DistinctBy(static m => string.Join(',', m.PeerUrls)));
 
-        return new(verdict) { IsRetired = (await AskAllAsync(verdict.Member)).Max(r => r.Given?.ClusterId == verdict.Cluster ? r.Given.IsRetired : null) };
+        // A removed member that went on asking would return when the others are restarted with the shorter list.
+        return before with
+        {
+            Serving = [.. peers.Select(static s => s.Report).OfType<MemberReport>().Where(peer => peer.HasQuorum && peer.Cluster == before.Own.Cluster)],
+            IsRetired = verdict.Fault != HistoryFault.Removed || before.IsRetired is not null ? before.IsRetired
+                : (await AskAllAsync(verdict.Member)).Max(r => r.Given?.ClusterId == verdict.Cluster ? r.Given.IsRetired : null),
+        };
     }
+
+    /// <summary>The term of a new log, and of a restored snapshot, is 1 until the first election.</summary>
+    private static bool IsNew(MemberReport stored) => stored.Term == 1;
 
     private Task<FirstStartReply[]> AskAllAsync(MemberId about) =>
         Task.WhenAll(Others.Select(m => FirstStartReply.GetAsync(parts, m, new FirstStartQuestion(about, ""), cancellation)));
@@ -83,30 +116,13 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     private Task<Sighting[]> SightAsync(IEnumerable<Member> peers) =>
         Task.WhenAll(peers.Select(m => new Sighting(m.Name, m.PeerUrls).AskAsync(parts, forRecovery: false, cancellation)));
 
-    /// <summary>A peer answers this request only after a linearizable read.</summary>
-    private async Task<string?> ObstacleAsync(Member other)
-    {
-        try
-        {
-            var request = new ReplacementRequest(MemberId.None, Advertised, HasBegun: false, MemberId.None);
-            await parts.WithinAsync(QuorumTimeout, limit => parts.Calls.ReplaceAsync(other.PeerUrls, request, limit), cancellation);
-            return null;
-        }
-        catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException)
-        {
-            cancellation.ThrowIfCancellationRequested();
-            // A final refusal means that they have removed it meanwhile.
-            return e is ReplacementException { IsFinal: true } ? null : $"{other.Name}: {e.Message}";
-        }
-    }
-
     /// <summary>The member does not serve its peers yet, so whatever responds at the URLs in its data is another process.</summary>
     private async Task<Move?> FindMoveAsync(MemberReport own)
     {
         if (own.Members is not { Count: > 1 } members || members.FirstOrDefault(m => m.Id == own.Member)?.Urls is not { } from || UrlComparison.Overlap(from, Advertised))
             return null;
 
-        bool isOccupied = await MembersAtAsync(own.Cluster, from) is not null;
+        bool isOccupied = parts.Starts.IsCopy || await MembersAtAsync(own.Cluster, from) is not null;
         if (!isOccupied && !parts.Options.AutoBootstrap)
             return new Move(from, IsOccupied: false, IsAlias: false, IsConfirmed: false);
 

@@ -32,6 +32,9 @@ internal sealed class ProcessStatus(LifecycleParts parts)
     /// <summary>The member, from its start until it has stopped.</summary>
     public EtcdMember? Member => _shown.Member;
 
+    /// <summary>The data of a member that has withdrawn, once it has been read.</summary>
+    public MemberReport? WithdrawnData => _shown.Data;
+
     /// <summary>Answers empty members while there is no <see cref="Member"/>; null to let them wait.</summary>
     public Func<FirstStartQuestion, FirstStartAnswer>? Answer => _shown.Answer;
 
@@ -60,7 +63,7 @@ internal sealed class ProcessStatus(LifecycleParts parts)
 
     public void Show(EtcdMember member) => _shown = new(MemberState.Running, member);
 
-    public void Show(Verdict verdict) => _shown = new(verdict.State, Verdict: verdict);
+    public void Show(Verdict verdict, MemberReport? data = null) => _shown = new(verdict.State, Verdict: verdict) { Data = data };
 
     public void OnDialed(PeerAddress peer, ulong cluster)
     {
@@ -123,5 +126,8 @@ internal sealed class ProcessStatus(LifecycleParts parts)
         }
     }
 
-    private sealed record Shown(MemberState State, EtcdMember? Member = null, Verdict? Verdict = null, Func<FirstStartQuestion, FirstStartAnswer>? Answer = null);
+    private sealed record Shown(MemberState State, EtcdMember? Member = null, Verdict? Verdict = null, Func<FirstStartQuestion, FirstStartAnswer>? Answer = null)
+    {
+        public MemberReport? Data { get; init; }
+    }
 }

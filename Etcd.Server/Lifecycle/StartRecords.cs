@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Etcd.Server.Io;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Disk;
@@ -16,6 +17,9 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="syncs">Whether records survive a crash of the machine.</param>
 internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 {
+    /// <summary>The <see cref="Origin"/> of a cluster that serves beside other entries in its archive.</summary>
+    public const string ArchiveConflict = "archive_conflict";
+
     private const string FileName = "STARTS";
     private const string TemporaryName = "STARTS.tmp";
     private const string Own = "own";
@@ -23,10 +27,17 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     private const string Replaced = "replaced";
     private const string RetiredPrefix = "retired-";
     private const string Forced = "forced";
+    private const string SinceKey = "since";
+    private const string AcceptedKey = "accepted";
+    private const string Copy = "copy";
     private const string History = "history";
     private const string OriginKey = "origin";
     private const string Voter = "voter";
     private const string Learner = "learner";
+
+    // Older releases keep this line when they rewrite the file, but sort it first. So it counts only as the last of several.
+    private const string ChecksumPrefix = "#crc32 ";
+    private const int ChecksumLength = 16;
 
     private readonly FolderFiles _files = new(files, folder, syncs);
     private readonly Lock _gate = new();
@@ -44,7 +55,16 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     /// <summary>Why this member's data must not be served; usually null.</summary>
     public Verdict? Verdict => Value(History) is { } text ? Verdict.Parse(text) : null;
 
-    /// <summary>How and when the cluster began, if its operator may not have expected that; usually null.</summary>
+    /// <summary>When this data took its place by a first start, a recovery or a forced start, in Unix milliseconds; zero if unknown.</summary>
+    public long Since => long.TryParse(Value(SinceKey), CultureInfo.InvariantCulture, out long time) ? time : 0;
+
+    /// <summary>The <see cref="MemberReport.DataName"/> of all data whose loss an operator has accepted in a recovery at this member.</summary>
+    public string[] Accepted => Value(AcceptedKey)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
+
+    /// <summary>Whether a start with other peer URLs has found this data's original running.</summary>
+    public bool IsCopy => Value(Copy) is not null;
+
+    /// <summary>How and when the cluster began, or parted from its archive, if its operator may not have expected that; usually null.</summary>
     public (string Kind, long Second)? Origin =>
         Value(OriginKey)?.Split(' ') is [var kind, var time] && long.TryParse(time, CultureInfo.InvariantCulture, out long second) ? (kind, second) : null;
 
@@ -103,7 +123,22 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 
     public void RenewForce() => UnlessDiskIsFull(() => Forget(Forced));
 
-    public void NoteOrigin(string kind, TimeProvider clock) => Change(records => records[OriginKey] = $"{kind} {clock.GetUtcNow().ToUnixTimeSeconds()}");
+    public void NoteOrigin(string kind, TimeProvider clock) =>
+        UnlessDiskIsFull(() => Change(records => records[OriginKey] = $"{kind} {clock.GetUtcNow().ToUnixTimeSeconds()}"));
+
+    public void NoteSince(TimeProvider clock) =>
+        UnlessDiskIsFull(() => Change(records => records[SinceKey] = $"{clock.GetUtcNow().ToUnixTimeMilliseconds()}"));
+
+    public void Accept(IEnumerable<string> dataNames) => Change(records => records[AcceptedKey] = string.Join(' ', dataNames));
+
+    public void NoteCopy(bool isCopy) => UnlessDiskIsFull(isCopy ? () => Change(static records => records[Copy] = "yes") : () => Forget(Copy));
+
+    /// <summary>Protects a file that an older release has written.</summary>
+    public void AddChecksum()
+    {
+        if (Encoding.ASCII.GetString(_files.Read(FileName)) is { Length: > 0 } text && !HasChecksum(text))
+            UnlessDiskIsFull(() => Change(static _ => { }));
+    }
 
     /// <summary>Call it after the member's folder was replaced.</summary>
     public void Reload()
@@ -155,6 +190,10 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
         }
     }
 
+    private static string ChecksumLine(string text) => $"{ChecksumPrefix}{CheckedLine.Checksum(text)}\n";
+
+    private static bool HasChecksum(string text) => text.Length > ChecksumLength && text[^ChecksumLength..].StartsWith(ChecksumPrefix, StringComparison.Ordinal);
+
     // A full disk must not stop a start. The next one tries again.
     private static void UnlessDiskIsFull(Action change)
     {
@@ -205,13 +244,26 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
             change(next);
             files.CreateDirectoryDurably(folder);
             string text = string.Concat(next.OrderBy(r => r.Key, StringComparer.Ordinal).Select(r => $"{r.Key} {r.Value}\n"));
-            _files.Replace(FileName, TemporaryName, Encoding.ASCII.GetBytes(text));
+            _files.Replace(FileName, TemporaryName, Encoding.ASCII.GetBytes(text.Length == 0 ? "" : text + ChecksumLine(text)));
             _records = next;
         }
     }
 
-    private Dictionary<string, string> Read() => _records ??= Encoding.ASCII.GetString(_files.Read(FileName))
-        .Split('\n', StringSplitOptions.RemoveEmptyEntries)
-        .Select(static line => line.Split(' ', 2))
-        .ToDictionary(static words => words[0], static words => words[^1], StringComparer.Ordinal);
+    private Dictionary<string, string> Read() => _records ??= Parse(Encoding.ASCII.GetString(_files.Read(FileName)));
+
+    private Dictionary<string, string> Parse(string text)
+    {
+        if (HasChecksum(text) && text[^ChecksumLength..] != ChecksumLine(text[..^ChecksumLength]))
+        {
+            throw new IOException(
+                $"{_files.PathOf(FileName)} is corrupt: its checksum does not match. It holds no keys. "
+                + "If this member was serving, delete the file and start the member again");
+        }
+
+        Dictionary<string, string> records = new(StringComparer.Ordinal);
+        foreach (string line in text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(static line => line[0] != ChecksumPrefix[0]))
+            records[line.Split(' ')[0]] = line.Split(' ', 2)[^1];
+
+        return records;
+    }
 }

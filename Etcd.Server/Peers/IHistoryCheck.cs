@@ -28,12 +28,10 @@ internal interface IHistoryCheck
     /// <param name="header">The header of its own request, which has all that release 0.2.0 sends.</param>
     bool AdmitsSnapshot(ref Message message, string header);
 
-    /// <summary>Whether to believe a peer that says that this member was removed.</summary>
-    /// <param name="incarnations">The peer's <see cref="PeerHeaders.Incarnations"/>, which name it.</param>
-    bool BelievesRemoval(string incarnations);
-
-    /// <summary>Whether to send a message as a request, which compares the terms again, even if a stream is open.</summary>
-    bool NeedsRequest(MessageType type);
+    /// <summary>Whether a response that says that this member was removed is proof of that by itself.</summary>
+    /// <param name="incarnations">The response's <see cref="PeerHeaders.Incarnations"/>, which name the peer.</param>
+    /// <param name="header">Its <see cref="PeerHeaders.Terms"/>; null from release 0.3.0 and earlier.</param>
+    bool BelievesRemoval(string incarnations, string? header);
 
     /// <summary>A peer is connected to another process with this member's ID, at its peer URL.</summary>
     /// <param name="peer">The peer.</param>

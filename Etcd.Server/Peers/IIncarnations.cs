@@ -9,7 +9,11 @@ internal interface IIncarnations
     /// <summary>The value of <see cref="PeerHeaders.Incarnations"/>. Never blocks.</summary>
     string Header { get; }
 
-    /// <summary>Whether a peer shares this member's history. Waits for the disk if the header has news.</summary>
+    /// <summary>Whether a peer may share this member's history. Never blocks.</summary>
     /// <param name="header">The peer's header. etcd and older releases send none, and are always admitted.</param>
     bool Admits(string header);
+
+    /// <summary>Remembers the incarnations of a peer that has accepted a request at its own URL. Waits for the disk if there are new ones.</summary>
+    /// <param name="header">The header of its response, which was admitted.</param>
+    void Learn(string header);
 }

@@ -52,7 +52,10 @@ internal static class PeerHeaders
     /// <summary>The incarnations that the sender knows, its own first: <c>ID=NAME,ID=NAME</c>. Not etcd's.</summary>
     public const string Incarnations = "X-Etcd-Incarnations";
 
-    /// <summary>The sender's newest committed terms: <c>ID;TERM:FIRST:LAST:FINGERPRINT,...</c>, and <c>;refused</c> in a refusal. Not etcd's.</summary>
+    /// <summary>
+    /// The sender's newest committed terms: <c>ID;TERM:FIRST:LAST:FINGERPRINT,...</c>, and <c>;refused</c> in a refusal. In a response to a
+    /// removed member, the word <c>removed</c> replaces the ID. Not etcd's.
+    /// </summary>
     public const string Terms = "X-Etcd-Terms";
 
     /// <summary>A random name of the sender's process. Not etcd's.</summary>

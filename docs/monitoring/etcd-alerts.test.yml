@@ -278,6 +278,34 @@ tests:
       - alertname: EtcdMemberStalled
         eval_time: 5m
 
+  - name: another history runs beside the cluster, and has written its archive
+    interval: 1h
+    input_series:
+      - series: etcd_server_origin_timestamp_seconds{job="etcd", instance="a", origin="archive_conflict"}
+        values: 0x30
+      - series: etcd_server_conflicting_peers{job="etcd", instance="a"}
+        values: 1 1 0x28
+    alert_rule_test:
+      - alertname: EtcdHistoryConflict
+        eval_time: 62m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: etcd}
+            exp_annotations:
+              summary: Members of etcd have different histories
+              description: They refuse each other, and both sides may serve. Keep all volumes. Their logs and etcdctl diagnose show both sides.
+      - alertname: EtcdHistoryConflict
+        eval_time: 122m
+      - alertname: EtcdArchiveConflict
+        eval_time: 23h
+        exp_alerts:
+          - exp_labels: {severity: critical, job: etcd}
+            exp_annotations:
+              summary: The archive of etcd has writes that the cluster lacks
+              description: >-
+                A copy shares the archive, or the volumes were rolled back. The cluster serves, but is not backed up while a copy writes there.
+      - alertname: EtcdArchiveConflict
+        eval_time: 25h
+
   - name: a healthy cluster of one raises nothing
     interval: 1m
     input_series:

@@ -136,6 +136,25 @@ groups:
           description: >-
             Volumes were restored from older copies. The member does not serve, and may have the newest data. Keep its volume, and read its log.
 
+      - alert: EtcdHistoryConflict
+        expr: max by (job, namespace, cluster) (etcd_server_conflicting_peers) > 0
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: "Members of {{ $labels.job }} have different histories"
+          description: >-
+            They refuse each other, and both sides may serve. Keep all volumes. Their logs and etcdctl diagnose show both sides.
+
+      - alert: EtcdArchiveConflict
+        expr: time() - max by (job, namespace, cluster) (etcd_server_origin_timestamp_seconds{origin="archive_conflict"}) < 86400
+        labels:
+          severity: critical
+        annotations:
+          summary: "The archive of {{ $labels.job }} has writes that the cluster lacks"
+          description: >-
+            A copy shares the archive, or the volumes were rolled back. The cluster serves, but is not backed up while a copy writes there.
+
       - alert: EtcdNoSpace
         expr: max by (job, namespace, cluster) (etcd_debugging_server_alarms{alarm_type="NOSPACE"}) > 0
         labels:

@@ -22,8 +22,11 @@ internal sealed partial class MemberFigures
             .As("etcd.server.cluster.member_connected", "1"),
         Gauge(
             "etcd_server_origin_timestamp_seconds",
-            "When this member restored its cluster automatically, or founded it empty beside other clusters' archived data, in Unix time.",
-            () => _metrics.Origin is { } origin ? [new Sample(origin.Second, ("origin", origin.Kind))] : []),
+            "When this member restored its cluster automatically, founded it empty beside other clusters' archived data, or found other "
+                + "entries than its own in the archive, in Unix time.",
+            () => _metrics.Origin() is { } origin ? [new Sample(origin.Second, ("origin", origin.Kind))] : []),
+        Gauge("etcd_server_conflicting_peers", "The members at this deployment's peer URLs that run with another history.", () => _metrics.Rivals()),
+        MemberStateFigures.LastWrite(() => api.Reads.Store.Times.LastSecond),
     ];
 
     /// <summary>The others cannot see that a member is stalled, so it leaves itself out. The lowest value in a cluster counts.</summary>

@@ -72,10 +72,13 @@ internal sealed record MemberMetrics
     public Func<IEnumerable<(string Flag, double UnixSeconds)>> CertificateExpiry { get; init; } = static () => [];
 
     /// <summary>
-    /// How and when, in Unix time, this member began its cluster: <c>auto_restore</c> or <c>empty_beside_archive</c>; null in all other cases.
-    /// Set it before the metrics are served.
+    /// How and when, in Unix time, this member began its cluster or parted from its archive: <c>auto_restore</c>, <c>empty_beside_archive</c> or
+    /// <c>archive_conflict</c>; null in all other cases.
     /// </summary>
-    public (string Kind, long Second)? Origin { get; set; }
+    public Func<(string Kind, long Second)?> Origin { get; set; } = static () => null;
+
+    /// <summary>Returns how many peers run with another history.</summary>
+    public Func<int> Rivals { get; init; } = static () => 0;
 
     /// <summary>Damage to the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();

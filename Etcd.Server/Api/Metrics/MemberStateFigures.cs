@@ -16,10 +16,24 @@ internal static class MemberStateFigures
         () => Enum.GetValues<MemberState>().Where(static state => state < MemberState.Starting).Select(
             state => new Sample(state == (current < MemberState.Starting ? current : MemberState.Waiting) ? 1 : 0, ("state", LabelOf(state)))));
 
+    public static Figure LastWrite(Func<long> second) => new(
+        FigureType.Gauge, "etcd_server_last_write_timestamp_seconds", "When the newest revision was written, in Unix time; 0 if unknown.", () => [new(second())]);
+
     /// <summary>The figures of a process whose member is not running.</summary>
-    public static IEnumerable<Figure> Idle(MemberState state) => state is MemberState.RolledBack or MemberState.Diverged
-        ? [State(state), new(FigureType.Gauge, Unavailable, UnavailableHelp, () => [new(1, ("cause", LabelOf(state)))])]
-        : [State(state)];
+    /// <param name="state">Its state.</param>
+    /// <param name="withdrawn">Its data, if it has withdrawn.</param>
+    public static IEnumerable<Figure> Idle(MemberState state, (long Revision, long LastWrite)? withdrawn)
+    {
+        yield return State(state);
+        if (state is MemberState.RolledBack or MemberState.Diverged)
+            yield return new(FigureType.Gauge, Unavailable, UnavailableHelp, () => [new(1, ("cause", LabelOf(state)))]);
+
+        if (withdrawn is not var (revision, lastWrite))
+            yield break;
+
+        yield return new(FigureType.Gauge, "etcd_debugging_mvcc_current_revision", "The current revision of store.", () => [new(revision)]);
+        yield return LastWrite(() => lastWrite);
+    }
 
     private static string LabelOf(MemberState state) => JsonNamingPolicy.SnakeCaseLower.ConvertName(state.ToString());
 }

@@ -8,7 +8,8 @@ internal sealed class MetricsPage(ApiContext api)
     public string Write() => Collect().ToString();
 
     /// <summary>The page of a process whose member is not running.</summary>
-    public static string WriteIdle(MemberState state) => Collect(MemberStateFigures.Idle(state)).ToString();
+    public static string WriteIdle(MemberState state, (long Revision, long LastWrite)? withdrawn = null) =>
+        Collect(MemberStateFigures.Idle(state, withdrawn)).ToString();
 
     internal MetricText Collect() => Collect(new MemberFigures(api) { HidesCallers = api.Metrics.HidesCallers }.All);
 

@@ -11,6 +11,9 @@ internal sealed class ArchiveBookmark
 {
     private const string FileName = "archive";
 
+    // With this before it, older releases find no lineage.
+    private const char OverruledMark = '!';
+
     private readonly Func<FolderTarget> _openFolder;
     private readonly string _place;
     private readonly CancellationToken _closed;
@@ -35,7 +38,7 @@ internal sealed class ArchiveBookmark
             return;
         }
 
-        _lineage = isNewLog ? "" : lineage;
+        (_lineage, IsOverruled) = isNewLog ? ("", false) : (lineage.TrimStart(OverruledMark), lineage.StartsWith(OverruledMark));
         Root = seen == _place && Enum.TryParse(root, out ArchiveRoot kind) ? kind : ArchiveRoot.Missing;
     }
 
@@ -60,7 +63,7 @@ internal sealed class ArchiveBookmark
         Save();
     }
 
-    /// <summary>An operator has chosen the member's data. Until that is in a lineage, the old one is no proof against it, even after a restart.</summary>
+    /// <summary>An operator has chosen the member's data. Until that is in a lineage, the old one is no proof against it.</summary>
     public void Overrule()
     {
         IsOverruled = true;
@@ -70,7 +73,7 @@ internal sealed class ArchiveBookmark
     private void Save()
     {
         _closed.ThrowIfCancellationRequested();
-        string content = $"{(IsOverruled ? "" : _lineage)}\n{Root}\n{_place}";
+        string content = $"{(IsOverruled ? OverruledMark : null)}{_lineage}\n{Root}\n{_place}";
         if (content == _saved)
             return;
 

@@ -1,32 +1,42 @@
-using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// Looks in the archive for proof against a member's data, once per start and before the member writes there. The archive has only committed
-/// entries, so the cluster must have them all. A running member cannot be rolled back: what differs later was written by a copy, which must
-/// not be able to stop its original.
+/// Looks in the archive for entries that the member's cluster lacks, once per start and before the member writes there. The archive has only
+/// committed entries, so they are a lost past or a copy's. A running member cannot be rolled back: what differs later was written by a copy.
 /// </summary>
 internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
 {
+    private readonly WriterWatch _watch = new(parts);
     private IReadOnlyList<Lineage>? _listed;
     private Task? _confirmed;
     private (Term, uint, bool)? _compared;
+    private volatile Suspicion? _suspicion;
+    private long _listedAt;
 
-    /// <summary>Stops a member whose cluster was recovered without it.</summary>
-    public static bool StopsForSuccessor(ArchiveParts parts, Lineage lineage)
+    /// <summary>Whether it has found such entries, and watches for their writer. Any thread.</summary>
+    public bool IsWatching => _suspicion is not null;
+
+    /// <summary>Finds the timeline that a recovery or a forced start has begun without this member; null if the lineage ends with none.</summary>
+    /// <param name="parts">The member.</param>
+    /// <param name="lineage">Its lineage.</param>
+    /// <param name="all">All lineages with the cluster's ID.</param>
+    public static ArchiveSurplus? FindLaterEpoch(ArchiveParts parts, Lineage lineage, IReadOnlyList<Lineage> all)
     {
-        Timeline? successor = lineage.Timelines.LastOrDefault(timeline => timeline.LastIndex > parts.Node.Applied
-            && !parts.Knows(timeline.Name.Member)
-            && lineage.Timelines.Any(earlier => earlier.Tags.Contains(TagNames.Recovery(timeline.Name.Member))));
-        if (successor is null || parts.Bookmark.IsOverruled)
-            return false;
+        Timeline? later = lineage.Timelines.Where(static t => t.Pieces.Count > 0).OrderByDescending(static t => t.Name.Began)
+            .TakeWhile(t => t.EntryAt(t.Pieces[0].First, parts.Target)?.Term.Epoch > parts.Node.Term.Epoch).LastOrDefault();
+        if (later is null || parts.Bookmark.IsOverruled)
+            return null;
 
-        parts.Node.Fail(new WrongHistoryException(
-            HistoryFault.Removed, $"this cluster was recovered without member {parts.Owner.Member}, and has continued in timeline {successor.Name} of the archive"));
-        return true;
+        DateTimeOffset began = later.Name.Began;
+        bool hasRunOn = lineage.Timelines.Any(t => t.Name.Began < began && t.LastSecond > began.ToUnixTimeSeconds()) || all.Any(l => l.IsFork && l.Id.Began > began);
+        return new($"this cluster was recovered without member {parts.Owner.Member}, and has continued in the archive: {lineage.Newest.Describe()}", began.ToUnixTimeMilliseconds())
+        {
+            IsSuccessor = !hasRunOn && !later.IsElsewhere(parts.Founders()),
+            IsWritten = true,
+        };
     }
 
     /// <summary>Returns true once the archive is known to have no proof. With proof, it stops the member.</summary>
@@ -35,13 +45,20 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         if (parts.Bookmark.IsOverruled || parts.Bookmark.Lineage is not { } id)
             return true;
 
+        if (_suspicion is { } suspicion)
+            return parts.Clock.GetElapsedTime(_listedAt) >= parts.Options.Interval && Watch(suspicion);
+
         _listed ??= [.. view.Lineages(createsRoot: false).Where(static l => l.WasRestorable)];
+
         // After a conflict, the entries may be a copy's.
         if (_listed.FirstOrDefault(l => l.Id == id) is not { Current.Conflict: null } own)
             return true;
 
-        if (!parts.HasReplayed() || parts.Node.Failed.IsCompleted || StopsForSuccessor(parts, own))
+        if (!parts.HasReplayed() || parts.Node.Failed.IsCompleted)
             return false;
+
+        if (_compared is null && FindLaterEpoch(parts, own, _listed) is { } later)
+            return parts.MayServeDespite(later);
 
         // What was listed was committed before this read. A member that merely lags has applied it afterwards.
         if (_confirmed is null or { IsFaulted: true } && !parts.Node.Leader.IsNone)
@@ -57,47 +74,43 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         // The cluster may have begun another lineage, after a gap or to leave this one to a copy. This member need not have noticed that.
         Lineage last = _listed.LastOrDefault(l => l.Follows(own) && l.Current.Conflict is null && BeginsWithin(l.Timelines[0], terms)) ?? own;
         Timeline end = last.Current;
-        bool?[] fits = [.. _listed.Where(l => l.Id == last.Id || (l.IsFork && l.Id.Began > id.Began)).Select(l => Fits(l.Current, terms, applied))];
+        bool IsCandidate(Lineage lineage) => lineage.Id == last.Id || (lineage.IsFork && lineage.Id.Began > id.Began);
+        bool?[] fits = [.. _listed.Where(IsCandidate).Select(l => Fits(l.Current, terms, applied))];
         _compared = (newest.Term, newest.Fingerprint, isConfirmed);
         if (fits.Contains(true))
             return true;
 
-        if (isConfirmed || !fits.Contains(null))
-        {
-            parts.Node.Fail(new WrongHistoryException(
-                HistoryFault.BehindArchive,
-                $"the archive has committed entries that member {parts.Owner.Member} lacks: timeline {end.Name} reaches revision {end.LastRevision}, "
-                + $"and the member has revision {parts.Store.CurrentRevision}"));
-        }
+        if (!isConfirmed && fits.Contains(null))
+            return false;
 
-        return false;
+        var surplus = new ArchiveSurplus($"the archive has committed entries that member {parts.Owner.Member} lacks: {end.Describe()}", (end.LastWrite + 1) * 1000);
+        return Watch(_suspicion = new(surplus, IsCandidate));
     }
 
-    /// <summary>Whether the member has committed the timeline's first entry, and no operator has chosen its data since.</summary>
-    private bool BeginsWithin(Timeline timeline, TermSpan[] terms) => timeline.Pieces is [var piece, ..] && EntryAt(timeline, piece.First) is { } first
-        && terms.Any(span => span.Term == first.Term && span.First <= first.Index && first.Index <= span.Last) && first.Term.Epoch == parts.Node.Term.Epoch;
+    private bool Watch(Suspicion suspicion)
+    {
+        try
+        {
+            _listed = [.. view.Lineages(createsRoot: false).Where(static l => l.WasRestorable)];
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The entries were there, and an outage shows no writer.
+        }
+
+        _listedAt = parts.Clock.GetTimestamp();
+        return !parts.Node.Failed.IsCompleted && parts.MayServeDespite(suspicion.Surplus with { IsWritten = _watch.IsWritten(_listed!.Where(suspicion.Concerns)) });
+    }
+
+    /// <summary>Whether the member has committed the timeline's first entry.</summary>
+    private bool BeginsWithin(Timeline timeline, TermSpan[] terms) => timeline.Pieces is [var piece, ..] && timeline.EntryAt(piece.First, parts.Target) is { } first
+        && terms.Any(span => span.Term == first.Term && span.First <= first.Index && first.Index <= span.Last);
 
     /// <returns>Whether the timeline has nothing against the member; null if it is longer than the member's log.</returns>
-    private bool? Fits(Timeline timeline, TermSpan[] terms, LogIndex applied)
-    {
-        if (EntryAt(timeline, timeline.LastIndex) is { } entry && terms.LastOrDefault(span => span.First < entry.Index) is { First.Value: > 0 } shared)
-        {
-            // Both histories may have continued with the same term, at the same index.
-            bool differs = EntryAt(timeline, shared.First.Next) is { } second
-                && (Contradicts(second) || (second.IsRequest() && shared.Fingerprint != 0 && shared.Fingerprint != TermSpan.FingerprintOf(second)));
-            if (differs || Contradicts(entry))
-                return false;
-        }
+    private bool? Fits(Timeline timeline, TermSpan[] terms, LogIndex applied) =>
+        timeline.Contradicts(terms, timeline.LastIndex, parts.Target) ? false : timeline.LastIndex <= applied ? true : null;
 
-        return timeline.LastIndex <= applied ? true : null;
-
-        bool Contradicts(Entry archived) => terms.Any(span => span.Contradicts(new TermSpan(archived.Term, archived.Index, archived.Index, Fingerprint: 0)));
-    }
-
-    private Entry? EntryAt(Timeline timeline, LogIndex index) => timeline.Pieces
-        .Where(piece => piece.First <= index && index <= piece.Last)
-        .SelectMany(piece => parts.Target.Read(timeline.Name.Log + piece) is { } content ? LogPiece.Decode(piece, content).Entries : [])
-        .Where(entry => entry.Index == index)
-        .Select(static entry => (Entry?)entry)
-        .FirstOrDefault();
+    /// <param name="Surplus">The entries.</param>
+    /// <param name="Concerns">Selects the lineages in which their writer would continue.</param>
+    private sealed record Suspicion(ArchiveSurplus Surplus, Func<Lineage, bool> Concerns);
 }

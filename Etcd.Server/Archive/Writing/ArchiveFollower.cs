@@ -41,7 +41,7 @@ internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
     private bool Find()
     {
         _seen = null;
-        if (OwnLineage.Find(parts, view.Lineages(createsRoot: false)) is not { IsApart: false } own)
+        if (OwnLineage.Find(parts, view.Lineages(createsRoot: false)) is not { IsApart: false, IsOfEarlierEpoch: false } own)
             return false;
 
         parts.Bookmark.Save(own.Lineage.Id);

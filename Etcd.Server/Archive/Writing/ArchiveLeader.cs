@@ -10,6 +10,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
+    private readonly WriterWatch _watch = new(parts);
     private IReadOnlyList<Lineage> _listed = [];
     private Task? _confirmed;
     private Lineage? _lineage;
@@ -102,9 +103,11 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
 
         _confirmed.GetAwaiter().GetResult();
         var own = OwnLineage.Find(parts, _listed);
-        // Members that were given up may have run all along, and now be a quorum again.
-        if (own is not null && ArchiveCheck.StopsForSuccessor(parts, own.Lineage))
+        if (own is not null && !MayWrite(own))
+        {
+            _confirmed = null;
             return parts.Options.Interval;
+        }
 
         bool continues = TryContinue(own);
         sweep.DeleteOwnAttempts(_listed, own, () => _timeline?.KeepUp());
@@ -114,12 +117,36 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         return TimeSpan.Zero;
     }
 
+    /// <summary>A cluster that has left its lineage, or may be a copy, writes nothing while another one writes that lineage.</summary>
+    /// <returns>False to ask again.</returns>
+    /// <exception cref="IOException">Another one does.</exception>
+    private bool MayWrite(OwnLineage own)
+    {
+        // Members that were given up may have run all along, and now be a quorum again.
+        ArchiveSurplus? later = ArchiveCheck.FindLaterEpoch(parts, own.Lineage, _listed);
+        if (later is not null && !parts.MayServeDespite(later))
+            return false;
+
+        // After a copy's recovery or a conflict, the original must still be backed up.
+        bool watches = later is null && own.Last.Conflict is null && (own.IsApart || own.IsOfEarlierEpoch) && !own.IsRecovered;
+        bool? isWritten = watches ? _watch.IsWritten([own.Lineage]) : false;
+        if (isWritten == true || (isWritten == false && own is { IsApart: true, IsOfEarlierEpoch: false, HasMoved: false } && !parts.Bookmark.IsOverruled))
+        {
+            ArchiveLog.OtherHistory(parts.Logger, own.Last.Describe(), parts.Store.CurrentRevision, parts.Store.Times.LastSecond);
+            parts.OnConflict();
+        }
+
+        return isWritten == true
+            ? throw new IOException($"another cluster is writing timeline {own.Last.Name}. Stop the copy, or give it its own --archive")
+            : isWritten == false;
+    }
+
     private bool OpenAtStop(Func<StateExport>? export)
     {
         _listed = view.Lineages(createsRoot: export is not null);
         var own = OwnLineage.Find(parts, _listed);
         // Without a confirmation, a longer log in the archive may be that of a newer leader.
-        if (own is { IsApart: true } || (export is null && own?.CanContinue(parts.Target, out _) != true))
+        if (own is { IsApart: true } or { IsOfEarlierEpoch: true, IsRecovered: false } || (export is null && own?.CanContinue(parts.Target, out _) != true))
             return false;
 
         if (!TryContinue(own) && export is not null && !TryBeginAtRestore())
@@ -204,7 +231,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         else if (_isFork)
             Tag(name, TagNames.Fork);
 
-        foreach (MemberId founder in parts.Founders)
+        foreach (MemberId founder in parts.Founders())
             Tag(name, TagNames.Founder(founder));
 
         Timeline.Begin(parts.Target, name);

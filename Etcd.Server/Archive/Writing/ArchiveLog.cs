@@ -43,6 +43,9 @@ internal static partial class ArchiveLog
     [LoggerMessage(1131, LogLevel.Warning, "cannot delete from the archive; backups continue, but it grows until deletes are allowed")]
     public static partial void CannotDelete(ILogger log, string error);
 
+    [LoggerMessage(1133, LogLevel.Error, "the archive has writes that this cluster lacks, from a copy or from before a rollback; both histories are kept")]
+    public static partial void OtherHistory(ILogger log, string archiveHas, long revision, long lastWriteUnixTime);
+
     [LoggerMessage(1132, LogLevel.Information, "deletes from the archive work again")]
     public static partial void DeletesAgain(ILogger log);
 }

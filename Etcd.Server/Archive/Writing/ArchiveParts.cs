@@ -28,8 +28,23 @@ internal sealed record ArchiveParts
     /// <summary>The member and its cluster.</summary>
     public required MemberMetadata Owner { get; init; }
 
-    /// <summary>The IDs that the listed members would have in a new cluster; none without --auto-bootstrap.</summary>
-    public IReadOnlyList<MemberId> Founders { get; init; } = [];
+    /// <summary>The IDs that founders would have at the cluster's peer URLs: the listed ones with --auto-bootstrap, otherwise the members'.</summary>
+    public required Func<MemberId[]> Founders { get; init; }
+
+    /// <summary>Those that the flags vouch for. The members in the data of a copy have the original's URLs.</summary>
+    public required IReadOnlyList<MemberId> Here { get; init; }
+
+    /// <summary>Whether the flags are kept up to date, as with --auto-bootstrap. Otherwise <see cref="Here"/> counts only after a forced start.</summary>
+    public required bool ListsAllMembers { get; init; }
+
+    /// <summary>How long a lineage must stay unchanged before nobody counts as writing it.</summary>
+    public required TimeSpan QuietTime { get; init; }
+
+    /// <summary>Whether the member resumes. If not, it has been stopped, or must ask again.</summary>
+    public required Func<ArchiveSurplus, bool> MayServeDespite { get; init; }
+
+    /// <summary>Alerts the operator that the cluster serves beside other entries in its lineage.</summary>
+    public required Action OnConflict { get; init; }
 
     /// <summary>Whether an ID is or was that of a member of this cluster.</summary>
     public required Func<MemberId, bool> Knows { get; init; }
@@ -37,7 +52,7 @@ internal sealed record ArchiveParts
     /// <summary>Whether the member has applied all that it had committed before its start.</summary>
     public required Func<bool> HasReplayed { get; init; }
 
-    /// <summary>The member's newest committed terms, oldest first.</summary>
+    /// <summary>The member's newest committed terms, oldest first. A recovery has settled those of earlier epochs, so they are left out.</summary>
     public required Func<TermSpan[]> Terms { get; init; }
 
     /// <summary>The other members, and for how long each has been connected.</summary>

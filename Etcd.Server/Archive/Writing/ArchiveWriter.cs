@@ -36,6 +36,9 @@ internal sealed class ArchiveWriter
     /// <summary>Completes when the <see cref="ArchiveCheck"/> has passed, or has found the archive unreadable.</summary>
     public Task Checked => _checked.Task;
 
+    /// <inheritdoc cref="ArchiveCheck.IsWatching"/>
+    public bool IsWatching => _check?.IsWatching == true;
+
     /// <inheritdoc cref="ArchiveDeletes.IsFailing"/>
     public bool IsDeleteFailing => _parts.Deletes.IsFailing;
 
@@ -123,8 +126,8 @@ internal sealed class ArchiveWriter
         if (_check?.TryPass() == false)
             return _parts.Options.Interval / 20;
 
-        _check = null;
         _checked.TrySetResult();
+        _check = null;
         if (_term == default)
         {
             if (_follower.RunOnce())

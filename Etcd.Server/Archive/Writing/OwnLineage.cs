@@ -10,8 +10,17 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
 {
     public Timeline Last => Lineage.Current;
 
+    /// <summary>Whether a recovery or a forced start lies between its end and the member's log. The member may then be a copy.</summary>
+    public bool IsOfEarlierEpoch { get; init; }
+
+    /// <summary>Whether the member runs at other addresses than the lineage's cluster.</summary>
+    public bool HasMoved { get; init; }
+
+    /// <summary>Whether the member descends from a recovery that has made sure that nobody else writes the lineage.</summary>
+    public bool IsRecovered { get; init; }
+
     /// <summary>Whether the member's log has left it, or has not caught up with it yet.</summary>
-    public bool IsApart => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null;
+    public bool IsApart => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null || HasMoved;
 
     /// <summary>The entry of the newest state in the archive.</summary>
     public LogIndex NewestState => Last.States is [.., var state] ? state.Index : default;
@@ -23,7 +32,14 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
         foreach (Lineage lineage in lineages.Where(static l => l.WasRestorable).Reverse().OrderByDescending(static l => l.Current.LastIndex.Value))
         {
             Timeline last = lineage.Current;
-            var found = new OwnLineage(lineage, LogComparison.Of(parts, last.Name, last.Pieces));
+            var end = LogComparison.Of(parts, last.Name, last.Pieces);
+            bool isEarlier = end.LastRequest.IsRequest() && end.LastRequest.Term.Epoch < parts.Node.Term.Epoch;
+            var found = new OwnLineage(lineage, end)
+            {
+                IsOfEarlierEpoch = isEarlier,
+                HasMoved = (isEarlier || parts.ListsAllMembers) && last.IsElsewhere(parts.Here),
+                IsRecovered = isEarlier && last.Tags.Any(tag => TagNames.RecoveryIn(tag) is { } member && parts.Knows(member)),
+            };
             if (found is { End.Relation: LogRelation.Same, IsApart: false })
                 return found;
 
@@ -40,6 +56,7 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
     public bool CanContinue(IArchiveTarget target, out string? obstacle)
     {
         obstacle = IsApart ? "it has entries of another cluster"
+            : IsOfEarlierEpoch ? "a recovery or a forced start has ended it"
             : Last.End is null ? "its full state or its log is missing"
             : End.Damage ?? (End.Relation == LogRelation.Unknown ? "this member's log does not reach back to its end" : FormatFault(target));
         // The first state already includes the restore that began the timeline.

@@ -47,7 +47,7 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
         if (TagNames.LineageIn(timeline.Tags) is null)
             parts.Target.Write($"{timeline.Name}/{TagNames.Lineage(lineage)}", default);
 
-        foreach (string tag in parts.Founders.Select(TagNames.Founder).Except(timeline.Tags))
+        foreach (string tag in parts.Founders().Select(TagNames.Founder).Except(timeline.Tags))
             parts.Target.Write($"{timeline.Name}/{tag}", default);
 
         // A deposed leader may have finished a newer one.

@@ -6,7 +6,7 @@ using static Etcd.Server.Hosting.Flags.FlagChecks;
 
 namespace Etcd.Server.Hosting.Flags;
 
-/// <summary>Reads and checks the flags of docs/bootstrap.md. No error quotes a secret.</summary>
+/// <summary>Reads and checks the flags of docs/cluster.md#automatic-bootstrap. No error quotes a secret.</summary>
 internal static class BootstrapFlags
 {
     private const int JoinSecretCharsMin = 16;

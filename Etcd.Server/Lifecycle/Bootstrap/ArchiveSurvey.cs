@@ -73,11 +73,11 @@ internal sealed class ArchiveSurvey(LifecycleParts parts)
             if (own.Length == 0)
             {
                 return all.MaxBy(static l => l.Current.LastSecond) is { } newest
-                    ? new(ArchiveContent.Foreign, ClusterArchive.Describe(newest.Current))
+                    ? new(ArchiveContent.Foreign, newest.Current.Describe())
                     : new(ArchiveContent.Nothing) { IsMissing = archive.Target.FindRoot() == ArchiveRoot.Missing };
             }
 
-            string detail = string.Join("; ", own.Select(static l => ClusterArchive.Describe(l.Current)));
+            string detail = string.Join("; ", own.Select(static l => l.Current.Describe()));
             if (own is not [var only])
                 return new(ArchiveContent.Several, detail);
 

@@ -17,6 +17,9 @@ internal sealed record ArchiveEnd(Lineage Lineage, Timeline Timeline, Term Term)
     /// <summary>The cluster's other lineages. Clients may have seen their revisions too.</summary>
     public IReadOnlyList<Lineage> Others { get; init; } = [];
 
+    /// <summary>The members whose history has parted from this one, by name.</summary>
+    public IReadOnlyDictionary<string, ArchiveFork> Forks { get; init; } = new Dictionary<string, ArchiveFork>();
+
     /// <summary>Makes an order take this state, or the one at a revision.</summary>
     public RecoveryOrder AsSource(RecoveryOrder order, long to = 0) => AsFloor(order) with { Timeline = Timeline.Name.ToString(), To = to };
 
@@ -44,6 +47,9 @@ internal sealed class ClusterArchive : IDisposable
 
     public ArchiveReader Reader { get; }
 
+    /// <summary>The IDs that the listed members would have in a new cluster.</summary>
+    public MemberId[] Founders => field ??= [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)];
+
     /// <summary>
     /// How long a lineage must stay unchanged before nobody counts as writing it. A leader marks it every second, and an idle one on S3 every ten;
     /// the rest covers an election.
@@ -52,8 +58,8 @@ internal sealed class ClusterArchive : IDisposable
         + (5 * options.SafeTimeout);
 
     /// <summary>A text that changes whenever a cluster writes to one of the lineages. Take them from <see cref="BegunLineages"/>.</summary>
-    public string ActivityOf(IEnumerable<Lineage> lineages) => string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(
-        t => $"{t.Name}/{t.LastIndex}/{t.States.Count}/{FirstCopyParts(t)}/{(t.Marks is [.., var mark] ? mark.ToString() : "")}"));
+    public string ActivityOf(IEnumerable<Lineage> lineages) =>
+        string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(t => $"{t.Activity}/{FirstCopyParts(t)}"));
 
     /// <summary>Makes an order start above everything in these lineages.</summary>
     public static RecoveryOrder Above(IReadOnlyList<Lineage> lineages, RecoveryOrder order) => order with
@@ -68,9 +74,6 @@ internal sealed class ClusterArchive : IDisposable
             CultureInfo.InvariantCulture,
             $"timeline {lineage.Newest.Name} reaches revision {lineage.Newest.LastRevision}, but its full copy was never completed, so its writes cannot be restored")
         : null;
-
-    public static string Describe(Timeline timeline) => string.Create(
-        CultureInfo.InvariantCulture, $"revision {timeline.LastRevision} of {ArchivePoint.TimeText(timeline.LastSecond)} (--timeline {timeline.Name})");
 
     /// <summary>Lists the archive. A directory that does not exist yet is an empty one.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
@@ -91,16 +94,16 @@ internal sealed class ClusterArchive : IDisposable
     public IReadOnlyList<Lineage> Lineages() => [.. BegunLineages().Where(static l => l.WasRestorable)];
 
     /// <summary>
-    /// The lineages that this deployment may have written. A cluster's ID comes from its first member list, which may have changed since, so the
-    /// members count too.
+    /// The lineages that this deployment may have written. Copies keep the IDs, so the addresses decide where a lineage has them. Elsewhere, the
+    /// members count too: a cluster's ID comes from its first member list, which may have changed since.
     /// </summary>
     public Lineage[] Own(IReadOnlyList<Lineage> all, ulong clusterId = 0, string? known = null)
     {
-        MemberId[] founders = [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)];
-        ulong planned = Membership.ClusterIds.ForCluster(founders);
-        HashSet<string> tags = [.. founders.Select(TagNames.Founder), .. founders.Select(TagNames.Member)];
-        return [.. all.Where(l => l.Id.ClusterId == planned || l.Id.ClusterId == clusterId || l.Id.ToString() == known || founders.Contains(l.Id.Member)
-            || l.Timelines.Any(t => founders.Contains(t.Name.Member) || t.Tags.Any(tags.Contains)))];
+        ulong planned = Membership.ClusterIds.ForCluster(Founders);
+        HashSet<string> tags = [.. Founders.Select(TagNames.Founder), .. Founders.Select(TagNames.Member)];
+        return [.. all.Where(l => l.Id.ToString() == known || (!l.Timelines.All(t => t.IsElsewhere(Founders))
+            && (l.Id.ClusterId == planned || l.Id.ClusterId == clusterId || Founders.Contains(l.Id.Member)
+                || l.Timelines.Any(t => Founders.Contains(t.Name.Member) || t.Tags.Any(tags.Contains)))))];
     }
 
     /// <summary>Reads the last piece of a timeline.</summary>

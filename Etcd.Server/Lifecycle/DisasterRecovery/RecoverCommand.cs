@@ -1,4 +1,3 @@
-using Etcd.Server.Archive;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Peers;
@@ -7,7 +6,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
 /// <summary>
-/// <c>recover</c>: compares the members and the archive, and orders one member to continue from the newest data (docs/recovery.md). That order
+/// <c>recover</c>: compares the members and the archive, and orders one member to continue from the newest data (docs/recover.md). That order
 /// is its only change, so it may be interrupted at any time.
 /// </summary>
 internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, TextWriter output)
@@ -46,10 +45,12 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         Sighting[] members = await SurveyAsync();
         await output.WriteAsync(RecoveryText.Members(members));
         RecoveryPlan.RequireLost(members, own.Gone);
-        ArchiveEnd? archive = own.WithoutArchive || parts.Options.Archive.Name.Length == 0 ? null : await FindArchiveEndAsync(members);
-        var plan = RecoveryPlan.Of(members, archive, own.To, RecoveryOrder.NewMember(parts));
-        if (own.WithoutArchive && parts.Options.Archive.Name.Length > 0)
-            plan = plan with { Order = await StayAboveArchiveAsync(plan.Order) };
+        (ArchiveEnd? archive, bool isRead) = await ReadArchiveAsync(RecoveryPlan.Survivors(members));
+        var plan = RecoveryPlan.Of(members, archive, own, RecoveryOrder.NewMember(parts));
+
+        // Another cluster may be writing the lineage, or have continued it through a recovery that these members know nothing of.
+        if (!isRead)
+            plan = plan with { Order = plan.Order with { Lineage = null } };
 
         await output.WriteAsync(RecoveryText.Plan(plan, members));
         RecoveryPlan.RequireNamed(members, own.Gone);
@@ -89,96 +90,21 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         }
     }
 
-    /// <summary>Clients may have seen the archive's revisions and terms, even if its data is not wanted.</summary>
-    private async Task<RecoveryOrder> StayAboveArchiveAsync(RecoveryOrder order)
+    private async Task<(ArchiveEnd? End, bool IsRead)> ReadArchiveAsync(Sighting[] survivors)
     {
         try
         {
-            using var archive = new ClusterArchive(parts, CancellationToken.None);
-            Lineage[] ours = archive.Own(archive.Lineages(), order.Cluster, order.Lineage);
-            return ClusterArchive.Above(ours, order) with { Term = ours.Select(l => archive.EndOf(l, l.Current).Term.Value).Append(order.Term).Max() };
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            await output.WriteLineAsync($"The archive cannot be read, so the cluster will begin another history there: {e.Message}");
-            // The lineage may have gone further, through a recovery that these members know nothing of.
-            return order with { Lineage = null };
-        }
-    }
-
-    /// <summary>Finds the cluster's lineage, and waits to see that nobody writes it. Null if the archive has none.</summary>
-    private async Task<ArchiveEnd?> FindArchiveEndAsync(Sighting[] members)
-    {
-        try
-        {
-            using var archive = new ClusterArchive(parts, CancellationToken.None);
-            MemberReport[] survivors = [.. RecoveryPlan.Survivors(members).Select(static s => s.Report!)];
-            string? known = survivors.Select(static r => r.Lineage).FirstOrDefault(static lineage => lineage is not null);
-            IReadOnlyList<Lineage> begun = archive.BegunLineages();
-            Lineage[] all = [.. begun.Where(static l => l.WasRestorable)];
-            (Lineage Lineage, Timeline Timeline)? named = Named(all);
-            Lineage[] ours = Ours(all);
-            if (Choose(ours, named, survivors.Length > 0, known) is not var (lineage, timeline))
-            {
-                await output.WriteLineAsync("The archive has nothing of this cluster.");
-                return null;
-            }
-
-            string activity = archive.ActivityOf(Ours(begun));
-            TimeSpan quiet = ClusterArchive.QuietTime(parts.Options);
-            await output.WriteLineAsync($"The archive has {ClusterArchive.Describe(timeline)}, log index {timeline.LastIndex}.");
-            if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
-                await output.WriteLineAsync($"Warning: {unrestorable}.");
-
-            if (ours.Length > 1)
-                await output.WriteLineAsync("It also has other histories of this cluster. Until they expire or you delete them, --auto-restore waits for a choice.");
-
-            await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
-            await Task.Delay(quiet, _clock);
-            return archive.ActivityOf(Ours(archive.BegunLineages())) == activity
-                ? archive.EndOf(lineage, timeline) with { Others = [.. ours.Where(l => l.Id != lineage.Id)] }
-                : throw new RecoveryException("a cluster is still writing to the archive: the silent members, or a copy. Stop it, or repair the network");
-
-            Lineage[] Ours(IReadOnlyList<Lineage> lineages) =>
-                archive.Own(lineages, survivors.FirstOrDefault()?.Cluster ?? named?.Lineage.Id.ClusterId ?? 0, known);
+            return (parts.Options.Archive.Name.Length == 0 ? null : await new ArchiveInspection(own, parts, output).FindEndAsync(survivors), true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && e is not RecoveryException)
         {
-            throw new RecoveryException($"the archive cannot be read: {e.Message}. It may have the newest data. To recover without it, add --without-archive", e);
+            if (!own.ExcludesArchive)
+                throw new RecoveryException($"the archive cannot be read: {e.Message}. It may have the newest data. To recover without it, add --without-archive", e);
+
+            await output.WriteLineAsync($"The archive cannot be read, so the cluster will begin another history there: {e.Message}");
+            return (null, false);
         }
     }
-
-    /// <param name="ours">The cluster's lineages.</param>
-    /// <param name="named">What --timeline names.</param>
-    /// <param name="hasSurvivor">Whether a member has data.</param>
-    /// <param name="known">The lineage that the survivors remember; null for none.</param>
-    private (Lineage, Timeline)? Choose(Lineage[] ours, (Lineage Lineage, Timeline Timeline)? named, bool hasSurvivor, string? known)
-    {
-        Lineage? theirs = ours.FirstOrDefault(l => l.Id.ToString() == known);
-        if (known is not null && theirs is null)
-            throw new IOException($"{parts.Options.Archive.Name} lacks the lineage {known}, which the members have written");
-
-        if (named is var (lineage, timeline))
-        {
-            // Log positions compare only within a lineage.
-            return !hasSurvivor || (theirs is null ? ours.Contains(lineage) : theirs.Id == lineage.Id) ? named : throw new RecoveryException(
-                $"timeline {timeline.Name} is not of the history that the members have. To restore it, delete their volumes first");
-        }
-
-        // A history that ended before the survivors' began was given up long ago.
-        Lineage[] choices = [.. ours.Where(l => theirs is null || l.Id == theirs.Id || l.Current.LastSecond >= theirs.Id.Began.ToUnixTimeSeconds())];
-        return choices switch
-        {
-            [] => null,
-            [var only] => (only, only.Current),
-            _ => throw new RecoveryException("the archive has several histories of this cluster. Choose one:" + string.Concat(choices.Select(
-                l => $"\n  {ClusterArchive.Describe(l.Current)}{(l.Id == theirs?.Id ? ", which the members have" : "")}"))),
-        };
-    }
-
-    private (Lineage, Timeline)? Named(Lineage[] all) => own.Timeline.Length == 0 ? null
-        : all.SelectMany(static l => l.Timelines, static (l, t) => (l, t)).Where(p => p.t.Name.ToString() == own.Timeline).ToArray() is [var found] ? found
-        : throw new RecoveryException($"the archive has no timeline \"{own.Timeline}\"");
 
     /// <summary>Waits as long as the member is at work: that depends on the size of the data.</summary>
     private async Task<MemberReport> WaitForFirstAsync(RecoveryPlan plan)
@@ -209,7 +135,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
     private async Task WaitForOthersAsync(RecoveryPlan plan, Sighting[] members)
     {
         string[] missing = [.. members
-            .Where(s => s != plan.First && s.Report?.Condition is not (null or MemberState.Removed or MemberState.Diverged))
+            .Where(s => s != plan.First && s.Report is not null)
             .Select(static s => s.Name)];
         for (long began = _clock.GetTimestamp(); missing.Length > 0 && _clock.GetElapsedTime(began) < Patience; await Task.Delay(Pause, _clock))
         {

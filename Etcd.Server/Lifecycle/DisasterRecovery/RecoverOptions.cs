@@ -15,6 +15,10 @@ internal sealed record RecoverOptions
         new("yes", "false", "Recover. Without it, only show what would happen.", (o, v) => o with { IsConfirmed = FlagValues.Bool(v) }, IsBool: true),
         new("timeline", "", "The archive's timeline to use, if the archive has several histories of this cluster.", (o, v) => o with { Timeline = v }),
         new("to", "", "The revision to restore, if the end of the archive is corrupt.", (o, v) => o with { To = Revision(v) }),
+        new("keep", "", "The member whose data to keep, whatever its state. This loses writes that only other members or the archive have.",
+            (o, v) => o with { Keep = v.Length > 0 ? v : throw new FormatException("it must be a member's name") }),
+        new("keep-archive", "false", "Keep the archive's data. This loses writes that only members have.",
+            (o, v) => o with { KeepsArchive = FlagValues.Bool(v) }, IsBool: true),
         new("without-archive", "false", "Compare only the members. This loses writes that only the archive has.",
             (o, v) => o with { WithoutArchive = FlagValues.Bool(v) }, IsBool: true),
     ];
@@ -31,6 +35,14 @@ internal sealed record RecoverOptions
 
     public bool WithoutArchive { get; init; }
 
+    /// <summary>Empty unless the operator has chosen a member's data.</summary>
+    public string Keep { get; init; } = "";
+
+    public bool KeepsArchive { get; init; }
+
+    /// <summary>Whether the archive is no source. It is still read if possible, to see who writes it and what is lost.</summary>
+    public bool ExcludesArchive => WithoutArchive || Keep.Length > 0;
+
     /// <summary>Parses the command's flags, and those of a member after <c>--</c>.</summary>
     /// <exception cref="FlagException">They are invalid.</exception>
     public static (RecoverOptions Own, ServerOptions Member) Parse(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment)
@@ -45,8 +57,9 @@ internal sealed record RecoverOptions
                 + "Other clusters recover with --force-new-cluster");
         }
 
-        bool usesArchive = !own.WithoutArchive && member.Archive.Name.Length > 0;
-        return !usesArchive && (own.Timeline.Length > 0 || own.To != 0) ? throw new FlagException("--timeline and --to need an archive") : (own, member);
+        return (own.Timeline.Length > 0 || own.To != 0 || own.KeepsArchive) && (own.ExcludesArchive || member.Archive.Name.Length == 0)
+            ? throw new FlagException("--timeline, --to and --keep-archive need an archive, and cannot be combined with --keep or --without-archive")
+            : (own, member);
     }
 
     public static string Help() => $"""

@@ -3,6 +3,7 @@ using Etcd.Server.Archive.Writing;
 using Etcd.Server.Bolt;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -78,7 +79,11 @@ internal sealed class RecoveredFolder(LifecycleParts parts)
 
         var starts = new StartRecords(parts.Files, Unfinished, syncs: true);
         starts.Begin(self.Id, self.Id.ToString());
+        starts.Accept(order.Accepted ?? []);
+
+        // Survivors of release 0.3.0 go by their IDs.
         starts.Retire([.. order.SurvivorIds()]);
+        new TermsFile(parts.Files, Unfinished, syncs: true).Save(new CommittedTerms(TermsFile.Parse(order.Terms ?? "")));
         if (parts.Options.ForceNewCluster)
             starts.SpendForce();
 

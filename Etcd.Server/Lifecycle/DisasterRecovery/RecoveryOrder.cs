@@ -34,8 +34,14 @@ internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
     /// <summary>The highest revision that any of them has.</summary>
     public long Revision { get; init; }
 
-    /// <summary>The members whose data was compared. They set it aside and join again, whereas any other old member stays idle.</summary>
+    /// <summary>The members whose data was compared.</summary>
     public IReadOnlyList<ulong>? Survivors { get; init; }
+
+    /// <summary>Their <see cref="MemberReport.DataName"/>. They set that very data aside and join again, whereas any other stays idle.</summary>
+    public IReadOnlyList<string>? Accepted { get; init; }
+
+    /// <summary>The committed terms of the source, or else of the newest survivor. By them, old members recognize their successor.</summary>
+    public string? Terms { get; init; }
 
     /// <summary>The IDs that any survivor knows, since the chosen state may not have them all.</summary>
     public IReadOnlyList<ulong>? Known { get; init; }

@@ -1,5 +1,4 @@
 using Etcd.Server.Lifecycle.History;
-using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
@@ -8,13 +7,12 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 /// <param name="Order">The order.</param>
 internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
 {
-    /// <summary>The members that have the cluster's data, newest first. A member that another one knows to be removed has an earlier history.</summary>
+    /// <summary>What the members and the archive have, and the source lacks.</summary>
+    public IReadOnlyList<string> Losses { get; init; } = [];
+
+    /// <summary>The members that have intact data, whatever verdict they hold against it. The newest log is the first.</summary>
     public static Sighting[] Survivors(IReadOnlyList<Sighting> members) =>
-    [
-        .. members.Where(s => s.Report is { Condition: MemberState.Running or MemberState.RolledBack or MemberState.Diverged, Index: > 0 } report
-                && !members.Any(other => other.Report?.HasRemoved(report.Member) == true))
-            .OrderByDescending(static s => (s.Report!.Term, s.Report.Index)),
-    ];
+        [.. members.Where(static s => s.Report is { Condition: not MemberState.Damaged, Index: > 0 }).OrderByDescending(static s => (s.Report!.Term, s.Report.Index))];
 
     /// <summary>Refuses unless the cluster has lost its quorum, and each member is accounted for.</summary>
     /// <param name="members">The members.</param>
@@ -41,10 +39,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         if (gone.FirstOrDefault(name => members.All(s => s.Name != name)) is { } unknown)
             throw new RecoveryException($"--gone: there is no member \"{unknown}\"");
 
-        Refuse(members.Where(s => gone.Contains(s.Name) && s.Report is { Condition: not MemberState.Waiting }), "--gone: {0} responds with data. Stop it, or do not name it");
-        if (Survivors(members) is var survivors && survivors.DistinctBy(static s => s.Report!.Cluster).Count() > 1)
-            Refuse(survivors, "{0} belong to different clusters. Stop those of the wrong one, and name them in --gone");
-    }
+        Refuse(members.Where(s => gone.Contains(s.Name) && s.Report is { Condition: not MemberState.Waiting }), "--gone: {0} responds with data. Stop it, or do not name it");    }
 
     /// <summary>Refuses while a silent member is not named as gone.</summary>
     /// <exception cref="RecoveryException">One is not.</exception>
@@ -59,63 +54,72 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         }
     }
 
-    /// <summary>Chooses the newest data.</summary>
+    /// <summary>Takes the operator's choice, or else the source that has all that the others have.</summary>
     /// <param name="members">The members.</param>
     /// <param name="archive">The cluster's end in the archive; null for none.</param>
-    /// <param name="to">The revision to take from the archive; zero for the newest data.</param>
+    /// <param name="choice">The command's options.</param>
     /// <param name="newMember">The ID of the recovered cluster's first member.</param>
-    /// <exception cref="RecoveryException">There is no data.</exception>
-    public static RecoveryPlan Of(IReadOnlyList<Sighting> members, ArchiveEnd? archive, long to, ulong newMember)
+    /// <exception cref="RecoveryException">There is no such source.</exception>
+    public static RecoveryPlan Of(IReadOnlyList<Sighting> members, ArchiveEnd? archive, RecoverOptions choice, ulong newMember)
     {
         Sighting[] survivors = Survivors(members);
-        // A removed member's data is the last resort.
-        Sighting? newest = archive is not null ? survivors.FirstOrDefault(s => !IsRefuted(s.Report!, archive, survivors))
-            : survivors.FirstOrDefault()
-                ?? members.Where(static s => s.Report is { Condition: MemberState.Removed, Index: > 0 }).MaxBy(static s => (s.Report!.Term, s.Report.Index));
-        // Terms and indexes do not rank two histories.
-        if (archive is not null || survivors.Any(static s => s.Report!.Condition != MemberState.Diverged))
-        {
-            Refuse(
-                survivors.Where(s => s.Report!.Condition == MemberState.Diverged || (newest is not null && Histories.Contradict(newest.Report!, s.Report))),
-                "{0} has a different history from the other members, and perhaps from the archive. To keep its data, stop the other members that have data, "
-                + "and add --without-archive. To discard it, stop it and name it in --gone");
-        }
-
-        if (to != 0 && archive is null)
-            throw new RecoveryException("--to needs an archive of this cluster");
-
-        if (to != 0 && newest?.Report is { } data && to < data.Revision + (long)data.Unapplied)
-            throw new RecoveryException($"{newest.Name} may have more than revision {to}. Recover without --to, or with --without-archive; then go back with \"etcdctl restore\"");
-
-        if (newest is null && archive is null)
-            throw new RecoveryException("no member has intact data, and there is no archive of this cluster to restore. To start empty, delete all volumes");
-
+        var sides = new RecoverySides(survivors, archive);
+        Sighting? source = Choose(survivors, choice.ExcludesArchive ? null : archive, sides, choice);
         MemberReport[] reports = [.. members.Select(static s => s.Report).OfType<MemberReport>().Where(static r => r.Member != 0)];
-        var order = new RecoveryOrder(newMember, newest?.Report!.Cluster ?? archive!.Timeline.Name.ClusterId)
+        var order = new RecoveryOrder(newMember, source?.Report!.Cluster ?? archive!.Timeline.Name.ClusterId)
         {
-            Lineage = newest?.Report!.Lineage,
+            Lineage = source?.Report!.Lineage,
+            Terms = (source ?? survivors.FirstOrDefault())?.Report!.Terms,
             Term = reports.Select(static r => r.Term).DefaultIfEmpty().Max(),
             Index = reports.Select(static r => r.Index).DefaultIfEmpty().Max(),
-            Revision = reports.Select(static r => r.Revision).DefaultIfEmpty().Max(),
-            Survivors = [.. reports.Where(static r => r.Condition != MemberState.Removed).Select(static r => r.Member)],
+            Revision = reports.Select(static r => r.RevisionMax()).DefaultIfEmpty().Max(),
+            Survivors = [.. reports.Select(static r => r.Member)],
+            Accepted = [.. reports.Select(static r => r.DataName())],
             Known = [.. reports.SelectMany(static r => (r.Members ?? []).Select(static m => m.Id).Concat(r.Removed ?? []).Append(r.Member)).Distinct()],
         };
-        if (newest is not null && to == 0 && (archive is null || !IsNewer(archive, newest.Report!)))
-            return new RecoveryPlan(newest, archive?.AsFloor(order) ?? order);
+        if (source is not null)
+        {
+            order = archive is null ? order : choice.ExcludesArchive ? archive.AsFloor(order) with { UsesArchive = false, Lineage = order.Lineage } : archive.AsFloor(order);
+            return new RecoveryPlan(source, order) { Losses = LossesOf(source, sides) };
+        }
 
         // An empty volume has the most room.
         Sighting first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberState.Waiting)!;
-        return new RecoveryPlan(first, archive!.AsSource(order, to));
+        return new RecoveryPlan(first, archive!.AsSource(order, choice.To)) { Losses = [.. sides.MembersBeyondArchive()] };
     }
 
-    /// <summary>Whatever members have written since they were rolled back, the archive is newer. A follower may still hold such entries unapplied.</summary>
-    private static bool IsRefuted(MemberReport survivor, ArchiveEnd archive, Sighting[] survivors) => survivor.IsBehindArchive
-        || (survivor.Condition == MemberState.Running && survivor.Index - survivor.Unapplied < archive.Timeline.LastIndex.Value
-            && survivor.Term != archive.Term.Value && survivors.Any(static s => s.Report!.IsBehindArchive));
+    /// <returns>Null for the archive.</returns>
+    private static Sighting? Choose(Sighting[] survivors, ArchiveEnd? archive, RecoverySides sides, RecoverOptions choice)
+    {
+        if (choice.Keep.Length > 0)
+            return survivors.FirstOrDefault(s => s.Name == choice.Keep) ?? throw new RecoveryException($"--keep: no member \"{choice.Keep}\" responds with intact data");
 
-    /// <summary>The archive has only committed entries. A log has them all if it is as long, and does not end in an earlier term.</summary>
-    private static bool IsNewer(ArchiveEnd archive, MemberReport survivor) =>
-        archive.Timeline.LastIndex.Value > survivor.Index || archive.Term > new Term(survivor.Term);
+        if (archive is null && (choice.To != 0 || choice.KeepsArchive))
+            throw new RecoveryException("--to and --keep-archive need an archive of this cluster");
+
+        if (archive is null && survivors.Length == 0)
+            throw new RecoveryException("no member has intact data, and there is no archive of this cluster to restore. To start empty, delete all volumes");
+
+        if (choice.KeepsArchive)
+            return null;
+
+        if (choice.To != 0 && survivors.FirstOrDefault(s => s.Report!.RevisionMax() > choice.To) is { } later)
+            throw new RecoveryException($"{later.Name} may have more than revision {choice.To}. Recover without --to, or with --without-archive; then go back with \"etcdctl restore\"");
+
+        if (choice.To == 0 && survivors.FirstOrDefault(s => !sides.MembersBeyond(s).Any() && (archive is null || sides.ArchiveBeyond(s) is null)) is { } complete)
+            return complete;
+
+        if (archive is not null && !sides.MembersBeyondArchive().Any())
+            return null;
+
+        IEnumerable<string> choices = survivors.Select(s => $"--keep {s.Name}: {s.Report!.DescribeData()}. Loses {string.Join(", and ", LossesOf(s, sides))}");
+        if (archive is not null)
+            choices = choices.Append($"--keep-archive: {archive.Timeline.Describe()}. Loses {string.Join(", and ", sides.MembersBeyondArchive())}");
+
+        throw new RecoveryException($"the histories differ, and each has writes that another lacks. Choose one:{string.Concat(choices.Select(static c => $"\n  {c}"))}");
+    }
+
+    private static string[] LossesOf(Sighting source, RecoverySides sides) => [.. sides.MembersBeyond(source).Append(sides.ArchiveBeyond(source)).OfType<string>()];
 
     private static void Refuse(IEnumerable<Sighting> members, string message)
     {

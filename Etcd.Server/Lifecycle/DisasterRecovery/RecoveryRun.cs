@@ -43,7 +43,8 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
     private RecoveredStart Build(ClusterArchive? archive, CancellationToken cancellation)
     {
         // An earlier recovery from the same point may have served, and been lost before it archived anything.
-        int earlier = archive is null ? 0 : archive.Own(archive.Lineages(), order.Cluster).Sum(static l => l.Current.Tags.Count(TagNames.IsRecovery));
+        int earlier = archive is null ? 0 : archive.Own(archive.Lineages(), order.Cluster, order.Lineage)
+            .Sum(static l => l.Current.Tags.Count(static tag => TagNames.RecoveryIn(tag) is not null));
         string snapshot = _folder.Begin();
         if (order.Timeline is { } timeline && archive is not null)
             archive.Reader.Save(ArchivePoint.AtRevision(order.To) with { Timeline = timeline }, snapshot, cancellation);
@@ -101,7 +102,7 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
             RecoveryLog.Unrestorable(parts.Log, unrestorable);
     }
 
-    /// <summary>Tells the old members that the cluster continues without them, even if it takes no data from the archive.</summary>
+    /// <summary>Lets the recovered cluster continue its lineage, unless that is another deployment's or has grown meanwhile.</summary>
     private async Task AnnounceAsync(CancellationToken cancellation)
     {
         Task announcing = LongWork.RunAsync(() => Announce(cancellation), cancellation).MayFailLate();
@@ -118,8 +119,11 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
         try
         {
             using var archive = new ClusterArchive(parts, cancellation);
-            if (archive.Lineages().FirstOrDefault(l => l.Id.ToString() == order.Lineage) is { WasRestorable: true } lineage)
+            if (archive.Lineages().FirstOrDefault(l => l.Id.ToString() == order.Lineage) is { } lineage
+                && lineage.Newest.LastIndex.Value <= order.Index && !lineage.Current.IsElsewhere(archive.Founders))
+            {
                 archive.Target.Write($"{lineage.Current.Name}/{TagNames.Recovery(new MemberId(order.Member))}", default);
+            }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

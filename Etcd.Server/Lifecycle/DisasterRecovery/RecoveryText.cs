@@ -18,17 +18,17 @@ internal static class RecoveryText
         string[] lost = [.. members.Where(static s => s.Report?.Condition is null or MemberState.Waiting or MemberState.Damaged).Select(static s => s.Name)];
         var text = new StringBuilder("\n");
         Line(order.To != 0 ? $"Source:  the archive, at revision {order.To}."
-            : $"Source:  {(order.Timeline is null ? plan.First.Name : "the archive")}, which has the newest data.");
+            : $"Source:  {(order.Timeline is null ? plan.First.Name : "the archive")}{(plan.Losses.Count == 0 ? ", which has the newest data" : "")}.");
         if (order.Timeline is null && plan.First.Report!.Condition == MemberState.Removed)
             Line($"Warning: {plan.First.Name} was removed, and has nothing that the cluster has written since.");
 
         Line(order.To != 0 || lost.Length == 0 ? "Lost:    any later write." : $"Lost:    any later write, which can have reached only {string.Join(", ", lost)}.");
-        if (members.Any(static s => s.Report?.IsBehindArchive == true))
-            Line(order.UsesArchive ? "         Also any write that members have accepted since they were rolled back." : "         Also the later writes in the archive.");
+        foreach (string loss in plan.Losses)
+            Line($"         Also {loss}.");
 
         Line($"Changed: the revision rises by at least {RecoveryOrder.Margin}, history is compacted, and all leases are revoked with their keys.");
         Line("Members: all get new IDs. Those that respond rejoin, and keep their old data on their volumes.");
-        foreach (Sighting idle in members.Where(s => s != plan.First && s.Report?.Condition is null or MemberState.Diverged or MemberState.Removed))
+        foreach (Sighting idle in members.Where(static s => s.Report is null))
             Line($"         {idle.Name} is rejected with its old data. It joins when it starts with an empty volume.");
 
         return text.Append('\n').ToString();
@@ -44,8 +44,7 @@ internal static class RecoveryText
         { Condition: MemberState.Starting } => "starting",
         { Condition: MemberState.Recovering } => "recovering",
         { Condition: MemberState.Damaged } report => $"corrupt: {report.Damage}",
-        var report => $"revision {report.Revision}{(report.Unapplied > 0 ? $" and {report.Unapplied} more log entries" : "")}, "
-            + $"log index {report.Index}, term {report.Term}, member {new MemberId(report.Member)}"
+        var report => $"{report.DescribeData()}, log index {report.Index}, term {report.Term}, member {new MemberId(report.Member)}"
             + report.Condition switch
             {
                 MemberState.RolledBack => ", rolled back",

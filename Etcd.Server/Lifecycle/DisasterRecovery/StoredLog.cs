@@ -1,11 +1,15 @@
 using Etcd.Server.Archive.Writing;
+using Etcd.Server.Bolt;
+using Etcd.Server.Commands;
 using Etcd.Server.DataDirectory;
-using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Snapshots;
+using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage.Disk;
+using Etcd.Server.Storage.Times;
 using Etcd.Server.Wal;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
@@ -14,37 +18,92 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 internal static class StoredLog
 {
     /// <summary>Completes a report.</summary>
-    public static Task<MemberReport> DescribeAsync(MemberReport report, LifecycleParts parts, CancellationToken cancellation) =>
-        LongWork.RunAsync(() => Describe(report, parts.Options, parts.Files, parts.Folders), cancellation);
-
-    private static MemberReport Describe(MemberReport report, ServerOptions options, IFileSystem files, MemberFolders folders)
-    {
-        try
+    public static Task<MemberReport> DescribeAsync(MemberReport report, LifecycleParts parts, CancellationToken cancellation) => LongWork.RunAsync(
+        () =>
         {
-            using var store = StoreFolder.Open(files, folders.Store);
-            CheckpointMark start = store.Mark ?? default;
-            if (new SnapshotDirectory(files, folders.Snapshots).FindNewest() is { } snapshot && snapshot.Index > start.Index)
-                start = new CheckpointMark(snapshot.Index, snapshot.Term);
-
-            WalContent log = WriteAheadLog.Read(files, folders.Wal, new WalSnapshotMark(start.Index, start.Term, null), static _ => false);
-            var owner = MemberMetadata.Decode(log.Metadata.Span);
-            CheckpointMark end = log.Entries is [.., Entry last] ? new(last.Index, last.Term) : start;
-            // A running member has reported its revision, and the index at which it had it.
-            (long revision, ulong applied) = report.Index > 0 ? (report.Revision, report.Index) : (Math.Max(1, store.Revision), store.Mark?.Index.Value ?? 0);
-            return report with
+            try
             {
-                Member = owner.Member.Value,
-                Cluster = owner.ClusterId,
-                Term = end.Term.Value,
-                Index = end.Index.Value,
-                Revision = revision,
-                Unapplied = end.Index.Value - Math.Min(applied, end.Index.Value),
-                Lineage = new ArchiveBookmark(files, folders.Member, options.Archive.Name, isNewLog: false, CancellationToken.None).Lineage?.ToString(),
+                return Describe(report, parts);
+            }
+            catch (Exception e) when (e is IOException or InvalidDataException)
+            {
+                return report with { Condition = MemberState.Damaged, Damage = e.Message };
+            }
+        },
+        cancellation);
+
+    private static MemberReport Describe(MemberReport report, LifecycleParts parts)
+    {
+        (IFileSystem files, MemberFolders folders) = (parts.Files, parts.Folders);
+        using var store = StoreFolder.Open(files, folders.Store);
+        var snapshots = new SnapshotDirectory(files, folders.Snapshots);
+        CheckpointMark checkpoint = store.Mark ?? default;
+        CheckpointMark start = snapshots.FindNewest() is { } snapshot && snapshot.Index > checkpoint.Index ? new(snapshot.Index, snapshot.Term) : checkpoint;
+
+        // A running member has reported its revision, and the index at which it had it.
+        bool isRunning = report.Index > 0;
+        LogIndex applied = isRunning ? new(report.Index) : start.Index;
+        var scan = new Scan(applied);
+        WalContent log = WriteAheadLog.Read(files, folders.Wal, new WalSnapshotMark(start.Index, start.Term, null), scan.NeedsData);
+        var owner = MemberMetadata.Decode(log.Metadata.Span);
+        CheckpointMark end = log.Entries is [.., Entry last] ? new(last.Index, last.Term) : start;
+        long[] writes = [.. log.Entries.Where(e => scan.Writes.ContainsKey((e.Term, e.Index))).Select(e => scan.Writes[(e.Term, e.Index)])];
+        if (!isRunning)
+        {
+            Snapshot? state = start.Index == default ? null : new Snapshot(start.Index, start.Term, ConfState.Empty, default);
+            HardState commit = log.HardState with { Commit = new(Math.Max(log.HardState.Commit.Value, LogEnd.Read(files, folders.Store).Value)) };
+            CommittedTerms terms = new TermsFile(files, folders.Member, syncs: false).Load(new RecoveredLog(commit, state, log.Entries, start.Index, ConfState.Empty));
+            report = report with
+            {
+                Revision = start == checkpoint ? Math.Max(1, store.Revision) : RevisionOf(snapshots, start.Index),
+                LastWrite = start == checkpoint ? LastWriteOf(store) : 0,
+                Terms = TermsFile.Format(terms.Newest(MemberReport.TermsMax)),
+                Incarnations = $"{owner.Member}={parts.Starts.Incarnations().GetValueOrDefault(owner.Member, Incarnations.Unnamed)}",
             };
         }
-        catch (Exception e) when (e is IOException or InvalidDataException)
+
+        return report with
         {
-            return report with { Condition = MemberState.Damaged, Damage = e.Message };
+            Member = owner.Member.Value,
+            Cluster = owner.ClusterId,
+            Term = end.Term.Value,
+            Index = end.Index.Value,
+            Unapplied = (ulong)writes.Length,
+            LastWrite = writes.Append(report.LastWrite).Max(),
+            Lineage = new ArchiveBookmark(files, folders.Member, parts.Options.Archive.Name, isNewLog: false, CancellationToken.None).Lineage?.ToString(),
+        };
+    }
+
+    private static long RevisionOf(SnapshotDirectory snapshots, LogIndex index)
+    {
+        using Stream database = snapshots.OpenDatabase(index);
+        return new RecoveredState(new BoltReader(database)).Revision;
+    }
+
+    private static long LastWriteOf(StoreFolder store)
+    {
+        var records = new TimeRecords();
+        foreach (MetaRecord record in store.Meta.Where(static r => r.Bucket == TimeRecords.Bucket))
+            records.Take(record.Key, record.Value);
+
+        return records.Revision == store.Revision && records.Blocks is [.., var block] ? block.Rows()[^1].Second : 0;
+    }
+
+    /// <summary>Sees each entry once, so that a large log's data need not be kept.</summary>
+    private sealed class Scan(LogIndex applied)
+    {
+        private readonly Dictionary<Term, LogIndex> _firstOfTerm = [];
+
+        /// <summary>The time of each write after the applied entry, including those that were overwritten later.</summary>
+        public Dictionary<(Term, LogIndex), long> Writes { get; } = [];
+
+        /// <summary>A term's fingerprint needs its second entry.</summary>
+        public bool NeedsData(Entry entry)
+        {
+            if (entry.Index > applied && entry.MayWrite())
+                Writes[(entry.Term, entry.Index)] = entry.Second();
+
+            return _firstOfTerm.TryAdd(entry.Term, entry.Index) || entry.Index == _firstOfTerm[entry.Term].Next;
         }
     }
 }

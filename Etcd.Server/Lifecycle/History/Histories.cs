@@ -1,83 +1,45 @@
+using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle.History;
 
-/// <summary>What a peer's history is to a member's.</summary>
-internal enum Kinship
-{
-    /// <summary>It proves nothing: it is of another cluster, or an operator has given it up.</summary>
-    None,
-
-    /// <summary>One of them may be the beginning of the other.</summary>
-    Same,
-
-    /// <summary>It has removed the member.</summary>
-    Remover,
-
-    /// <summary>An operator has chosen it later, and it lacks the member.</summary>
-    Successor,
-
-    /// <summary>They have parted.</summary>
-    Rival,
-
-    /// <summary>They have parted, and the peer's has a later epoch, or more changes of the members. At most one of two rivals is the newer.</summary>
-    NewerRival,
-}
-
-/// <summary>Compares the reports of two members (docs/internals/raft.md, Two quorums). Pure.</summary>
+/// <summary>
+/// Compares the reports of two members (docs/internals/raft.md, Two histories). Pure. The flags determine the IDs, so every copy and
+/// reinstallation has the same ones: only what members have committed relates them.
+/// </summary>
 internal static class Histories
 {
-    public static Kinship Compare(MemberReport own, MemberReport peer)
-    {
-        List<TermSpan> ours = TermsOf(own), theirs = TermsOf(peer);
-        if (peer.Cluster != own.Cluster || peer.Member == own.Member || !peer.HasMember(peer.Member) || theirs is not [.., var newest])
-            return Kinship.None;
+    /// <summary>Whether both records have one term with the same first request.</summary>
+    public static bool Overlap(IEnumerable<TermSpan> one, IEnumerable<TermSpan> other) =>
+        one.Where(static span => span.Fingerprint != 0).IntersectBy(other.Select(Beginning), Beginning).Any();
 
-        // A member that has not caught up with its own addition has nothing to compare. A peer with a quorum has applied that addition.
-        if (!own.HasMember(own.Member))
-            return peer.HasQuorum && !peer.HasMember(own.Member) ? Kinship.Remover : Kinship.None;
+    /// <summary>Whether they have a past in common. A recovery from the archive alone inherits no terms, but continues the lineage.</summary>
+    public static bool AreRelated(MemberReport one, MemberReport other) =>
+        Overlap(one.Spans(), other.Spans()) || (one.Lineage is not null && one.Lineage == other.Lineage);
 
-        ulong epoch = new Term(own.Term).Epoch;
-        bool isChosenLater = newest.Term.Epoch > epoch;
-        if (isChosenLater && !peer.HasMember(own.Member))
-            return peer.HasQuorum || !BeginsWithRestore(ours) ? Kinship.Successor : Kinship.None;
-
-        if (newest.Term.Epoch < epoch)
-            return Kinship.None;
-
-        // Without an entry in common, the member may have been restored, or the peer may be left over from an earlier cluster with the same IDs.
-        bool isRelated = ours.Where(static span => span.Fingerprint != 0).IntersectBy(theirs.Select(Beginning), Beginning).Any()
-            || (peer.HasQuorum && (epoch > 0 || ours is [{ First.Value: 1 }, ..]));
-        if (!isRelated)
-            return Kinship.None;
-
-        bool isRemoved = peer.HasRemoved(own.Member);
-        if (isRemoved != own.HasRemoved(peer.Member))
-            return isRemoved ? Kinship.Remover : Contradict(own, peer) ? Kinship.Rival : Kinship.None;
-
-        // Of two members of one history, the later one knows the earlier.
-        bool areStrangers = !peer.HasMember(own.Member) && !own.HasMember(peer.Member);
-        return !areStrangers && !Contradict(own, peer) ? Kinship.Same
-            : isChosenLater || RankOf(peer).CompareTo(RankOf(own)) > 0 ? Kinship.NewerRival
-            : Kinship.Rival;
-    }
-
+    /// <summary>Whether no log can contain what both have committed.</summary>
     public static bool Contradict(MemberReport one, MemberReport other) =>
-        new CommittedTerms(TermsOf(one)).FindContradiction(TermsOf(other)) is not null;
+        new CommittedTerms(one.Spans()).FindContradiction(other.Spans()) is not null || Incarnations.Contradict(one.Incarnations, other.Incarnations);
+
+    /// <summary>Whether what one of them has committed is the beginning of what the other has.</summary>
+    public static bool AreSame(MemberReport one, MemberReport other) => AreRelated(one, other) && one.Epoch() == other.Epoch() && !Contradict(one, other);
+
+    /// <summary>Whether a peer cannot be of the member's cluster. One that lacks the member without a quorum may only be lagging.</summary>
+    public static bool IsForeign(MemberReport own, MemberReport peer) =>
+        Contradict(own, peer) || (!peer.HasMember(own.Member) && (peer.HasQuorum || peer.HasRemoved(own.Member)));
 
     /// <summary>
-    /// Whether a record of terms may be that of a cluster that was restored from a snapshot. Such a log lacks its first entries, one for each
-    /// member. It has the founders' IDs again, which a member of the earlier cluster may know as removed.
+    /// Whether a recovery or a forced start has continued a member's history, in place of the member at one of its deployment's addresses.
+    /// A copy with the same addresses, in another network, shows all but the last: the member that it claims to replace ran on after it began.
     /// </summary>
-    public static bool BeginsWithRestore(IReadOnlyList<TermSpan> terms) => terms is [] or [{ First.Value: > 1 and <= 10 }, ..];
-
-    private static List<TermSpan> TermsOf(MemberReport report) => TermsFile.Parse(report.Terms ?? "");
+    /// <param name="later">The possible successor.</param>
+    /// <param name="urls">Where it runs.</param>
+    /// <param name="earlier">The member.</param>
+    public static bool Succeeds(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
+        later.Epoch() > earlier.Epoch() && AreRelated(later, earlier) && IsForeign(earlier, later)
+        && later.Members?.Any(m => m.Id == later.Member && UrlComparison.Overlap(m.Urls, urls)) == true
+        && later.Since >= earlier.LastContact(urls);
 
     private static TermSpan Beginning(TermSpan span) => span with { Last = default };
-
-    /// <summary>The count grows with each addition, promotion and removal. The IDs only break a tie.</summary>
-    private static (int Changes, ulong Ids) RankOf(MemberReport report) => (
-        report.Members!.Count + report.Voters().Length + (3 * (report.Removed?.Count ?? 0)),
-        report.Voters().Aggregate(0UL, static (all, m) => all ^ m.Id));
 }

@@ -11,13 +11,16 @@ namespace Etcd.Server.Lifecycle.History;
 /// <param name="self">This member.</param>
 /// <param name="terms">What it has committed.</param>
 /// <param name="cluster">The members.</param>
-/// <param name="report">Is called with each refusal.</param>
+/// <param name="report">Is called with proof that this process is a copy.</param>
 /// <param name="log">The log.</param>
 internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Facts> report, ILogger log) : IHistoryCheck
 {
     // A peer that is further behind is judged by this member alone, and learns the result from the response.
     private const int SpansSent = 64;
     private const string Refused = "refused";
+
+    // Not an ID, so older releases skip the terms after it. They would refuse a forced member's, and never learn of their removal.
+    private const string Removed = "removed";
 
     private readonly HashSet<MemberId> _refused = [];
     private readonly Lock _gate = new();
@@ -32,13 +35,27 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     /// <inheritdoc/>
     public bool AdmitsRequest(string header, out string? response)
     {
-        bool? agrees = Judge(header, isResponse: false);
-        response = agrees is null ? null : agrees.Value ? Header : $"{Header};{Refused}";
-        return agrees ?? true;
+        response = null;
+        if (Greeting.Parse(header) is not { } greeting)
+            return true;
+
+        ClusterState.Snapshot now = cluster.Current;
+        if (now.Removed.Contains(greeting.Peer))
+        {
+            response = $"{Removed};{TermsFile.Format(terms.Newest(SpansSent))}";
+            return true;
+        }
+
+        if (IsStranger(greeting, now))
+            return false;
+
+        bool agrees = Agrees(greeting);
+        response = agrees ? Header : $"{Header};{Refused}";
+        return agrees;
     }
 
     /// <inheritdoc/>
-    public bool AdmitsResponse(string header) => Judge(header, isResponse: true) ?? true;
+    public bool AdmitsResponse(string header) => Greeting.Parse(header) is not { } greeting || Agrees(greeting);
 
     /// <inheritdoc/>
     public Message WithOwnTerms(in Message snapshot) => snapshot with { Context = Encoding.ASCII.GetBytes($"{self};{TermsFile.Format(terms.Newest())}") };
@@ -50,22 +67,18 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         if (message.Snapshot is { } snapshot && sent.Split(';') is [_, var text, ..])
             message = message with { Snapshot = snapshot with { SenderTerms = TermsFile.Parse(text) }, Context = default };
 
-        return Judge(sent, isResponse: false) ?? true;
+        return AdmitsRequest(sent, out _);
     }
 
     /// <inheritdoc/>
-    public bool BelievesRemoval(string incarnations) => !PeerIdentity.TryParseId(incarnations.Split('=')[0], out MemberId peer)
-        || cluster.Current.Find(self) is null || cluster.Current.Find(peer) is not null || !Histories.BeginsWithRestore(terms.Newest());
-
-    /// <inheritdoc/>
-    public bool NeedsRequest(MessageType type)
+    public bool BelievesRemoval(string incarnations, string? header)
     {
-        if (type is not (MessageType.PreVote or MessageType.Vote))
-            return false;
+        ClusterState.Snapshot now = cluster.Current;
+        if (!PeerIdentity.TryParseId(incarnations.Split('=')[0], out MemberId peer) || now.Find(self) is null)
+            return true;
 
-        // A stream may be older than the divergence. If only the leader were refused, this member would campaign forever.
-        lock (_gate)
-            return _refused.Any(peer => cluster.Current.Find(peer) is not null);
+        // What is not believed here is left to the peer's report, which also shows whether a later epoch is this member's successor.
+        return header?.Split(';') is [Removed, var text] ? IsSameHistory(TermsFile.Parse(text)) : now.Find(peer) is not null;
     }
 
     /// <inheritdoc/>
@@ -76,38 +89,40 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
             report(new SecondProcessFacts(peer, self));
     }
 
-    /// <returns>Null if the header is malformed, or its sender was removed: after --force-new-cluster it differs, but must learn of its removal.</returns>
-    private bool? Judge(string header, bool isResponse)
+    private static ulong EpochOf(IReadOnlyList<TermSpan> spans) => spans is [.., var newest] ? newest.Term.Epoch : 0;
+
+    private bool IsSameHistory(List<TermSpan> theirs) =>
+        terms.Newest() is var ours && Histories.Overlap(ours, theirs) && EpochOf(ours) == EpochOf(theirs) && terms.FindContradiction(theirs) is null;
+
+    /// <summary>
+    /// An unknown sender has usually joined while this member lagged. But nobody joins without the only voter, and a later epoch has begun
+    /// without this member. Such a sender belongs to a copy, whose log may continue this one without contradicting it.
+    /// </summary>
+    private bool IsStranger(Greeting greeting, ClusterState.Snapshot now) => now.Find(greeting.Peer) is null && now.Find(self) is not null
+        && ((now.Voters() is [var only] && only == self) || (terms.Newest(1) is [_] ours && EpochOf(greeting.Terms) > EpochOf(ours)));
+
+    private bool Agrees(Greeting greeting)
     {
-        ClusterState.Snapshot now = cluster.Current;
-        if (header.Split(';') is not [var id, var text, .. var verdict] || !PeerIdentity.TryParseId(id, out MemberId peer) || now.Removed.Contains(peer))
-            return null;
-
-        List<TermSpan> theirs = TermsFile.Parse(text);
-        TermSpan? contradicted = terms.FindContradiction(theirs);
-        bool agrees = contradicted is null && verdict is not [Refused, ..];
+        bool agrees = !greeting.HasRefused && terms.FindContradiction(greeting.Terms) is null;
         if (agrees)
-            terms.NoteCommitted(peer, [.. theirs.TakeLast(SpansSent)]);
-
-        if (now.Find(peer) is null)
-            return agrees;
+            terms.NoteCommitted(greeting.Peer, [.. greeting.Terms.TakeLast(SpansSent)]);
 
         lock (_gate)
         {
             if (agrees)
-            {
-                if (isResponse)
-                    _refused.Remove(peer);
-
-                return true;
-            }
-
-            if (_refused.Add(peer))
-                LifecycleLog.OtherHistory(log, self.ToString(), peer.ToString());
-
-            string where = contradicted is { } span ? $", in or after term {span.Term} (index {span.First})" : "";
-            report(new RefusalFacts(now.Voters(), _refused, $"have committed entries that differ from those of member {self}{where}"));
-            return false;
+                _refused.Remove(greeting.Peer);
+            else if (cluster.Current.Find(greeting.Peer) is not null && _refused.Add(greeting.Peer))
+                LifecycleLog.OtherHistory(log, self.ToString(), greeting.Peer.ToString());
         }
+
+        return agrees;
+    }
+
+    /// <summary>A value of <see cref="PeerHeaders.Terms"/>.</summary>
+    private sealed record Greeting(MemberId Peer, List<TermSpan> Terms, bool HasRefused)
+    {
+        public static Greeting? Parse(string header) => header.Split(';') is [var id, var text, .. var rest] && PeerIdentity.TryParseId(id, out MemberId peer)
+            ? new(peer, TermsFile.Parse(text), HasRefused: rest is [Refused, ..])
+            : null;
     }
 }

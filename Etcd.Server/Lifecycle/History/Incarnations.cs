@@ -14,15 +14,14 @@ namespace Etcd.Server.Lifecycle.History;
 /// </summary>
 internal sealed class Incarnations : IIncarnations
 {
-    // A member whose data directory comes from etcd or an older release has no name. It can get one only by starting without data.
-    private const string Unnamed = "-";
+    /// <summary>A member whose data directory comes from etcd or an older release has no name. It can get one only by starting without data.</summary>
+    public const string Unnamed = "-";
+
     private const int NameLengthMax = 64;
 
     private readonly MemberId _self;
     private readonly StartRecords _starts;
     private readonly ClusterState _cluster;
-    private readonly IReadOnlyList<MemberId> _joined;
-    private readonly Action<RefusalFacts> _report;
     private readonly ILogger _logger;
     private readonly ConcurrentDictionary<MemberId, string> _known;
     private readonly HashSet<MemberId> _refused = [];
@@ -30,21 +29,11 @@ internal sealed class Incarnations : IIncarnations
     private int _hasNews;
 
     /// <summary>Reads what this member knows.</summary>
-    /// <param name="self">This member.</param>
-    /// <param name="starts">Stores the incarnations.</param>
-    /// <param name="cluster">The members.</param>
-    /// <param name="joined">The members that this one has just joined, which its log may not have yet.</param>
-    /// <param name="report">Is called with each refusal.</param>
-    /// <param name="logger">The logger.</param>
-    public Incarnations(
-        MemberId self, StartRecords starts, ClusterState cluster, IReadOnlyList<MemberId> joined, Action<RefusalFacts> report,
-        ILogger logger)
+    public Incarnations(MemberId self, StartRecords starts, ClusterState cluster, ILogger logger)
     {
         _self = self;
         _starts = starts;
         _cluster = cluster;
-        _joined = joined;
-        _report = report;
         _logger = logger;
         _known = new(starts.Incarnations().Where(static known => IsValid(known.Value)));
         _known.TryAdd(self, Unnamed);
@@ -56,37 +45,40 @@ internal sealed class Incarnations : IIncarnations
         .OrderBy(known => known.Key != _self)
         .Select(static known => $"{known.Key}={known.Value}"));
 
+    /// <summary>Whether two values of <see cref="Header"/> give one ID two names.</summary>
+    public static bool Contradict(string? one, string? other) =>
+        (from ours in Parse(one ?? "") ?? []
+         join theirs in Parse(other ?? "") ?? [] on ours.Member equals theirs.Member
+         select ours.Name != theirs.Name && ours.Name != Unnamed && theirs.Name != Unnamed).Contains(true);
+
     /// <inheritdoc/>
     public bool Admits(string header)
     {
-        if (Parse(header) is not [{ Member: var peer }, ..] claims)
+        if (ClaimsOf(header) is not [{ Member: var peer }, ..] claims)
             return true;
 
-        // After --force-new-cluster, a removed ID may live on in another cluster. Having heard of it does not make a peer part of that one.
-        ClusterState.Snapshot now = _cluster.Current;
-        claims.RemoveAll(claim => claim.Member != peer && now.Removed.Contains(claim.Member));
+        Claim? conflict = claims.Find(claim => Contradicts(claim, peer));
         lock (_gate)
         {
-            if (claims.Find(claim => Contradicts(claim, peer)) is { } conflict)
-            {
-                Refuse(peer, conflict.Member);
-                return false;
-            }
+            if (conflict is null)
+                _refused.Remove(peer);
+            else if (_refused.Add(peer))
+                MembershipLog.OtherIncarnation(_logger, _self.ToString(), peer.ToString(), conflict.Member.ToString());
+        }
 
-            _refused.Remove(peer);
-            // Only members are believed: another cluster may still dial this URL.
-            if (now.Removed.Contains(peer) || (now.Find(peer) is null && !_joined.Contains(peer)))
-                return true;
+        return conflict is null;
+    }
 
-            foreach (Claim claim in claims)
-            {
-                if (_known.TryAdd(claim.Member, claim.Name))
-                    _hasNews = 1;
-            }
+    /// <inheritdoc/>
+    public void Learn(string header)
+    {
+        foreach (Claim claim in ClaimsOf(header))
+        {
+            if (_known.TryAdd(claim.Member, claim.Name))
+                Volatile.Write(ref _hasNews, 1);
         }
 
         SaveNews();
-        return true;
     }
 
     private static bool IsValid(string name) => name == Unnamed || (name.Length is > 0 and <= NameLengthMax && name.All(char.IsAsciiLetterOrDigit));
@@ -116,14 +108,9 @@ internal sealed class Incarnations : IIncarnations
         return known == Unnamed ? claim.Member == peer : claim.Name != known;
     }
 
-    private void Refuse(MemberId peer, MemberId recreated)
-    {
-        if (_refused.Add(peer))
-            MembershipLog.OtherIncarnation(_logger, _self.ToString(), peer.ToString(), recreated.ToString());
-
-        _report(new RefusalFacts(
-            _cluster.Current.Voters(), _refused, $"belong to another cluster with the same IDs, because the data directory of member {recreated} was lost or replaced"));
-    }
+    /// <summary>After --force-new-cluster, a removed ID may live on in another cluster. Having heard of it does not make a peer part of that one.</summary>
+    private List<Claim> ClaimsOf(string header) =>
+        [.. (Parse(header) ?? []).Where((claim, i) => i == 0 || !_cluster.Current.Removed.Contains(claim.Member))];
 
     private void SaveNews()
     {

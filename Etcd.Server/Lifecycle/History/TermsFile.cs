@@ -1,6 +1,4 @@
 using System.Globalization;
-using System.IO.Hashing;
-using System.Text;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -44,7 +42,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
     /// <summary>Reads the file, and continues it with the committed part of the log.</summary>
     public CommittedTerms Load(RecoveredLog log)
     {
-        string text = Encoding.ASCII.GetString(_files.Read(FileName)).Split('\n') is [var line, var sum, ..] && sum == Checksum(line) ? line : "";
+        string text = CheckedLine.Parse(_files.Read(FileName));
 
         // Without fsync, the log may have lost what the file knows, and a lone member goes on from there.
         List<TermSpan> spans = [.. Parse(text).Where(span => span.First <= log.Applied).Select(span => span.Last <= log.Applied
@@ -75,8 +73,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
 
             try
             {
-                string line = Format(terms.Newest());
-                _files.Replace(FileName, FileName + ".tmp", Encoding.ASCII.GetBytes($"{line}\n{Checksum(line)}\n"));
+                _files.Replace(FileName, FileName + ".tmp", CheckedLine.Format(Format(terms.Newest())));
                 _saved = (last.Term, last.Fingerprint);
             }
             catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)
@@ -85,8 +82,6 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
             }
         }
     }
-
-    private static string Checksum(string line) => $"{Crc32.HashToUInt32(Encoding.ASCII.GetBytes(line)):x8}";
 
     private static ulong? Number(string text) =>
         ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong value) ? value : null;

@@ -67,25 +67,32 @@ internal static class PeerAnswers
     /// <exception cref="HttpRequestException">The peer has the same IDs, but another history.</exception>
     public static void RequireSameHistory(PeerContext context, HttpResponseMessage answer)
     {
-        if (answer.Headers.TryGetValues(PeerHeaders.Incarnations, out IEnumerable<string>? values)
-            && context.Identity.Incarnations?.Admits(values.First()) == false)
-        {
+        string? incarnations = HeaderOf(answer, PeerHeaders.Incarnations);
+        if (incarnations is not null && context.Identity.Incarnations?.Admits(incarnations) == false)
             throw new HttpRequestException(PeerAdmission.IncarnationMismatch);
-        }
 
-        if (answer.Headers.TryGetValues(PeerHeaders.Terms, out values) && context.Identity.History?.AdmitsResponse(values.First()) == false)
+        if (HeaderOf(answer, PeerHeaders.Terms) is { } terms && context.Identity.History?.AdmitsResponse(terms) == false)
             throw new HttpRequestException(PeerAdmission.HistoryMismatch);
+
+        if (incarnations is not null && answer.IsSuccessStatusCode)
+            context.Identity.Incarnations?.Learn(incarnations);
     }
 
     /// <summary>Acts on a response that says that this member was removed, and returns the request's error.</summary>
     public static HttpRequestException OnRemoved(PeerContext context, HttpResponseMessage answer)
     {
-        if (answer.Headers.TryGetValues(PeerHeaders.Incarnations, out IEnumerable<string>? values) && context.Identity.History?.BelievesRemoval(values.First()) == false)
-            return new HttpRequestException(PeerAdmission.IncarnationMismatch);
+        if (HeaderOf(answer, PeerHeaders.Incarnations) is { } incarnations
+            && context.Identity.History?.BelievesRemoval(incarnations, HeaderOf(answer, PeerHeaders.Terms)) == false)
+        {
+            return new HttpRequestException(PeerAdmission.HistoryMismatch);
+        }
 
         context.Options.OnRemoved();
         return new HttpRequestException(EtcdMember.RemovedText);
     }
+
+    private static string? HeaderOf(HttpResponseMessage answer, string name) =>
+        answer.Headers.TryGetValues(name, out IEnumerable<string>? values) ? values.First() : null;
 
     private static bool IsTaken(HttpResponseMessage answer) => answer.StatusCode == HttpStatusCode.NoContent;
 

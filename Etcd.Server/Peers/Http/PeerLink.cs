@@ -67,8 +67,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Queues a message; call <see cref="Kick"/> afterwards.</summary>
     public void Add(in Message message)
     {
-        bool needsRequest = _context.Identity.History?.NeedsRequest(message.Type) == true;
-        if (needsRequest ? Outbox.Pipeline.Add(message) : Outbox.Add(message) != PeerChannel.Dropped)
+        if (Outbox.Add(message) != PeerChannel.Dropped)
             return;
 
         if (_droppedLine.IsDue())

@@ -16,7 +16,8 @@ internal sealed class DiagnosisReport
         // The members of different clusters would be compared with each other.
         IEnumerable<Finding> all = facts.HasSeveralClusters ? MemberRules.OfEndpoints(facts) : isAboutSecurity ? SecurityRules.Of(facts) :
         [
-            .. MemberRules.OfQuorum(facts), .. MemberRules.OfEndpoints(facts), .. MemberRules.OfMembers(facts), .. DataRules.OfIntegrity(facts),
+            .. MemberRules.OfQuorum(facts), .. MemberRules.OfEndpoints(facts), .. HistoryRules.Of(facts), .. MemberRules.OfMembers(facts),
+            .. DataRules.OfIntegrity(facts),
             .. ResourceRules.OfSpace(facts), .. ResourceRules.OfMembers(facts), .. DataRules.OfArchive(facts), .. UpkeepRules.OfVersions(facts),
             .. UpkeepRules.OfCertificates(facts), .. UserRules.OfDeclarations(facts), .. UserRules.OfRotations(facts), .. UserRules.OfIssuers(facts),
             .. DataRules.OfSettings(facts),
@@ -74,8 +75,8 @@ internal sealed class DiagnosisReport
     private static string StateOf(Observation member) =>
         member.IdleState ?? (member.Stall is not null ? "stalled" : !member.HasLeader ? "no leader" : member.IsLeader ? "leader" : member.IsLearner ? "learner" : "follower");
 
-    private (string, ulong, string, Observation?) RowOf(Member member) => Facts.Find(member) is { Last: { Responds: true } seen }
-        ? (Facts.NameOf(member.ID), member.ID, StateOf(seen), seen)
+    private (string, ulong, string, Observation?) RowOf(Member member) => Facts.Find(member) is { Last: { Responds: true } seen } found
+        ? (Facts.NameOf(member.ID), member.ID, Facts.Outsiders.Contains(found) ? "conflicting" : StateOf(seen), seen)
         : (Facts.NameOf(member.ID), member.ID, Facts.IsUp(member) ? "not checked" : "down", null);
 
     private IEnumerable<string> RawLines()

@@ -34,6 +34,7 @@ internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, A
             CheckStore();
 
         CheckState();
+        CheckStartRecords();
         output(_damages == 0 ? "no corruption found" : string.Create(CultureInfo.InvariantCulture, $"{_damages} corrupt"));
         return _damages;
     }
@@ -78,6 +79,19 @@ internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, A
                 output($"uncommitted: {writes}. {UncommittedWrites.Outcome(includesUncommitted)}");
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
+        {
+            Report(e.Message);
+        }
+    }
+
+    private void CheckStartRecords()
+    {
+        try
+        {
+            if (new Server.Lifecycle.StartRecords(folder.Files, folder.Folders.Member, syncs: false).Verdict is { } verdict)
+                output($"withdrawn: {verdict.Evidence}");
+        }
+        catch (IOException e)
         {
             Report(e.Message);
         }

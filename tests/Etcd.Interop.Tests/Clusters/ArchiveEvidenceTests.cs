@@ -33,7 +33,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         // They open their ports before they have a leader, as members do that start one after the other.
         Array.ForEach(Deployment.All, i => _cluster.Launch(i, "--wait-cluster-ready-timeout=100ms"));
         await _cluster.RequireMostWithdrawAsync("rolled_back");
-        Assert.Contains(remedy, (await _cluster.DiagnoseAsync()).Commands("wrong-history"));
+        Assert.Equal(["etcd recover"], (await _cluster.DiagnoseAsync()).Commands("wrong-history"));
         string archive = Archive.Split('=', 2)[1];
         Directory.Move(archive, archive + ".unmounted");
         await _cluster.WaitUntilAsync("a refusal", async () => $"{await _cluster.RecoverAsync("--yes")}".Contains("lacks the lineage", StringComparison.Ordinal));
@@ -85,6 +85,32 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_recovery_counts_the_writes_of_a_rolled_back_member_and_of_the_archive_and_needs_a_choice()
+    {
+        _cluster.Flags = [.. _cluster.Flags, _cluster.ListOf(1)];
+        await RollBackAsync(0);
+        string archive = Archive.Split('=', 2)[1];
+        Directory.Move(archive, archive + ".unmounted");
+        await _cluster.StartAsync(0);
+        await _cluster.PutAsync(0, "other", 30);
+        await _cluster.KillAsync(0);
+        Directory.Move(archive + ".unmounted", archive);
+
+        // Release 0.3.0 withdrew at this point, and has stored this verdict.
+        string starts = Path.Combine(_cluster.Volume(0), "member", "STARTS");
+        await File.AppendAllTextAsync(starts, "history Diverged BehindArchive:1:1 the archive has committed entries that member 1 lacks\n", Cancel);
+        _cluster.Launch(0);
+        await _cluster.UntilStateAsync(0, "rolled_back");
+        CommandResult refused = await _cluster.RecoverAsync("--yes");
+
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Matches($"--keep m0: revision 34.*, last write at 20.* Loses up to {LateKeys} revisions that only the archive has", refused.Output);
+        Assert.Matches("--keep-archive: revision 24, last write at 20.* Loses up to 30 revisions that only m0 has", refused.Output);
+        await _cluster.RequireRecoveryAsync("--keep=m0");
+        Assert.Equal((0, 30), (await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
+    }
+
+    [Fact]
     public async Task An_empty_cluster_beside_the_archive_of_another_is_reported()
     {
         await ArchiveAndStopAsync(Deployment.All);
@@ -116,11 +142,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     private async Task ArchiveAndStopAsync(params int[] members)
     {
         await _cluster.StartAsync(members);
-        await _cluster.PutAsync(0, "early", 3);
-        // Members that stop within their first second have not seen their lineage yet.
-        foreach (string bookmark in members.Select(i => Path.Combine(_cluster.Volume(i), "member", "archive")))
-            await _cluster.WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]));
-
+        await _cluster.PutAsync(0, "early", 3);        await _cluster.UntilArchivedAsync(members);
         await _cluster.StopAsync(members);
     }
 

@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Interop.Tests.Comparison;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;
@@ -68,6 +69,32 @@ internal sealed class Deployment : IAsyncDisposable
 
     public Task<CommandResult> RecoverAsync(params string[] flags) =>
         CapturedProcess.RunAsync(ServerProgram.Ours.Executable, ["recover", .. flags, "--", .. FlagsOf(0)], cancellation: Cancel);
+
+    /// <summary>Replaces a stopped member's volume with a snapshot, for a cluster of the first <paramref name="size"/> members.</summary>
+    public async Task RestoreSnapshotAsync(int member, string snapshot, int size = 3)
+    {
+        if (Directory.Exists(Volume(member)))
+            DeleteVolumes(member);
+
+        CommandResult result = await CtlProgram.Own.RunUtlAsync(
+            [
+                "snapshot", "restore", snapshot, $"--data-dir={Volume(member)}", $"--name=m{member}", ListOf(size),
+                $"--initial-advertise-peer-urls={PeerUrl(member)}",
+            ],
+            Cancel);
+        Assert.True(result.ExitCode == 0, result.ToString());
+    }
+
+    public async Task<string> SaveSnapshotAsync(int member)
+    {
+        string snapshot = _folder.File("snapshot.db");
+        CommandResult result = await CtlProgram.Own.RunAsync([$"--endpoints={ClientUrl(member)}", "snapshot", "save", snapshot], "", Cancel);
+        Assert.True(result.ExitCode == 0, result.ToString());
+        return snapshot;
+    }
+
+    /// <summary>The flag that lists the first members.</summary>
+    public string ListOf(int size) => $"--initial-cluster={string.Join(',', All[..size].Select(m => $"m{m}={PeerUrl(m)}"))}";
 
     public EtcdClient Connect(int member, string? rootPassword = null) =>
         new(new EtcdClientOptions { Endpoints = { ClientUrl(member) }, Username = rootPassword is null ? null : "root", Password = rootPassword });
@@ -184,7 +211,7 @@ internal sealed class Deployment : IAsyncDisposable
     [
         $"--name=m{i}", $"--data-dir={Volume(i)}", "--unsafe-no-fsync", "--join-secret=hush-hush-hush-hush",
         "--heartbeat-interval=50", "--election-timeout=500", "--strict-reconfig-check=false", "--bcrypt-cost=4",
-        $"--initial-cluster={string.Join(',', All.Select(m => $"m{m}={PeerUrl(m)}"))}",
+        ListOf(All.Length),
         $"--listen-peer-urls={PeerUrl(i)}", $"--initial-advertise-peer-urls={PeerUrl(i)}",
         $"--listen-client-urls={ClientUrl(i)}", $"--advertise-client-urls={ClientUrl(i)}",
         $"--listen-metrics-urls=http://127.0.0.1:{_ports[i].Metrics}", .. Flags,

@@ -56,6 +56,25 @@ internal static class DeploymentChecks
         Assert.True(result.ExitCode == 0, result.ToString());
     }
 
+    /// <summary>Members that stop within their first second have not seen their lineage yet.</summary>
+    public static async Task UntilArchivedAsync(this Deployment cluster, params int[] members)
+    {
+        foreach (string bookmark in members.Select(i => Path.Combine(cluster.Volume(i), "member", "archive")))
+            await cluster.WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]));
+    }
+
+    /// <summary>Loses two volumes, and recovers from m1. Afterwards, the founders' IDs are removed.</summary>
+    public static async Task RecoverOnceAsync(this Deployment cluster)
+    {
+        await cluster.CountAsync(1, "any");
+        await cluster.KillAsync(0, 2);
+        cluster.DeleteVolumes(0, 2);
+        await cluster.UntilMetricAsync(1, "etcd_server_has_leader 0");
+        await cluster.RequireRecoveryAsync("--gone=m0,m2");
+        await cluster.StartAsync(0, 2);
+        await Task.WhenAll(Deployment.All.Select(i => cluster.UntilMetricAsync(i, "etcd_cluster_voters 3")));
+    }
+
     public static async Task<Report> DiagnoseAsync(this Deployment cluster) => new(await CtlProgram.Own.RunAsync(
         [$"--endpoints={string.Join(',', Deployment.All.Select(cluster.ClientUrl))}", "diagnose", "-w", "json"], "", Cancel));
 

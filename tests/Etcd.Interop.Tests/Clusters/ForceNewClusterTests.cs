@@ -74,7 +74,7 @@ public sealed class ForceNewClusterTests
         await Load.RequireAsync(forced, "k", Keys, Token);
     }
 
-    /// <summary>docs/members.md says which one to keep.</summary>
+    /// <summary>docs/recover.md says which one to keep.</summary>
     [Fact]
     public async Task Of_two_that_are_left_the_newer_log_has_all_that_was_acknowledged()
     {

@@ -113,21 +113,24 @@ public sealed class RecoveryTests : IAsyncLifetime
     public async Task Nothing_is_recovered_while_a_cluster_that_cannot_be_reached_writes_the_archive()
     {
         await using var elsewhere = new Deployment { Flags = _cluster.Flags };
+
+        // It has other ports, but lists the same peer URLs, as the same flags in another network would.
+        string[] sameAddresses = [_cluster.ListOf(3), $"--initial-advertise-peer-urls={_cluster.PeerUrl(0)}"];
+
         // A copy that lacks an archived entry begins a second history, and a stopping leader's successor adds one. Without m1, every commit needs m0.
         await _cluster.StopAsync(1);
         await _cluster.PutAsync(0, "caught-up", 1);
         await _cluster.StopAsync(0, 2);
         Deployment.Copy(_cluster.Volume(0), elsewhere.Volume(0));
         _cluster.DeleteVolumes(Deployment.All);
-        elsewhere.Launch(0, "--force-new-cluster");
-        await elsewhere.UntilReadyAsync(0);
-
+        await elsewhere.Launch(0, [.. sameAddresses, "--force-new-cluster"]).WaitForLineAsync("archived a full state", Cancel);
         Array.ForEach(Deployment.All, i => _cluster.Launch(i, AutoRestore));
+
         await _cluster[0].WaitForLineAsync("a running cluster is writing", Cancel);
         await RefusesAsync("still writing to the archive", "--yes");
+
         await elsewhere.PutAsync(0, "late", 2);
         await elsewhere.StopAsync(0);
-
         await _cluster.UntilReadyAsync(Deployment.All);
         Assert.Equal(2, await _cluster.CountAsync(1, "late"));
     }
@@ -216,12 +219,10 @@ public sealed class RecoveryTests : IAsyncLifetime
         await _cluster.KillAsync(0, 1);
         _cluster.DeleteVolumes(0, 1);
 
-        string list = string.Join(',', Deployment.All.Select(i => $"m{i}={_cluster.PeerUrl(i)}"));
-        await Task.WhenAll(Deployment.All[..2].Select(i => UtlAsync(
-            "snapshot", "restore", backup, $"--data-dir={_cluster.Volume(i)}", $"--name=m{i}", $"--initial-cluster={list}",
-            $"--initial-advertise-peer-urls={_cluster.PeerUrl(i)}")));
+        await Task.WhenAll(Deployment.All[..2].Select(i => _cluster.RestoreSnapshotAsync(i, backup)));
+
         await _cluster.StartAsync(0, 1);
-        await _cluster[2].WaitForLineAsync("removed", Cancel);
+        await _cluster.UntilStateAsync(2, "diverged");
         await _cluster.KillAsync(2);
         _cluster.DeleteVolumes(2);
         await _cluster.StartAsync(2);
@@ -292,12 +293,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         return result;
     }
 
-    // Members that stop within their first second have not seen their lineage yet.
-    private async Task UntilArchivedAsync()
-    {
-        foreach (string bookmark in Deployment.All.Select(i => Path.Combine(_cluster.Volume(i), "member", "archive")))
-            await _cluster[0].WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]), Cancel);
-    }
+    private Task UntilArchivedAsync() => _cluster.UntilArchivedAsync(Deployment.All);
 
     private Task UntilMetricAsync(int member, string line) =>
         _cluster[member].WaitUntilAsync(line, async () => (await _cluster.PageAsync(member, "metrics"))?.Split('\n').Contains(line) == true, Cancel);

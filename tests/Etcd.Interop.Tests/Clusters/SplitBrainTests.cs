@@ -50,14 +50,46 @@ public sealed class SplitBrainTests : IAsyncDisposable
         Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(0), "member.rolled-back", "wal")));
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_rolled_back_founder_that_starts_first_withdraws_when_the_others_return(bool listsOnlyItself)
+    [Fact]
+    public async Task A_rolled_back_founder_that_lists_only_itself_and_has_served_keeps_serving_and_both_sides_alert()
     {
         await GrowAndRollBackFounderAsync();
         await _cluster.KillAsync(1, 2);
-        _cluster.Launch(0, listsOnlyItself ? [OnlyFounder] : []);
+        _cluster.Launch(0, OnlyFounder);
+        await _cluster.PutAsync(0, "other", 1);
+
+        // To the founder, they look exactly like a copy of it that has grown.
+        await _cluster.StartAsync(1, 2);
+
+        await _cluster[0].WaitForLineAsync("a member with another history runs in this deployment", Cancel);
+        await _cluster.UntilMetricAsync(1, "etcd_server_conflicting_peers 1");
+        Assert.Contains("The cluster serves without m0", (await _cluster.DiagnoseAsync()).Summary("history-conflict"), StringComparison.Ordinal);
+        Assert.Equal((1, 0, 5), (await _cluster.CountAsync(0, "other"), await _cluster.CountAsync(1, "other"), await _cluster.CountAsync(2, "late")));
+    }
+
+    [Fact]
+    public async Task A_removed_majority_that_has_served_again_withdraws_when_its_successor_returns()
+    {
+        await _cluster.StartAsync(Deployment.All);
+        await _cluster.PutAsync(1, "early", 3);
+        await _cluster.KillAsync(0, 2);
+        await RecoverSurvivorAsync();
+        await _cluster.KillAsync(1);
+        await _cluster.StartAsync(0, 2);
+        await _cluster.PutAsync(0, "other", 1);
+
+        await _cluster.StartAsync(1);
+
+        await Task.WhenAll(_cluster.UntilStateAsync(0, "removed"), _cluster.UntilStateAsync(2, "removed"));
+        Assert.Equal((3, 0), (await _cluster.CountAsync(1, "early"), await _cluster.CountAsync(1, "other")));
+    }
+
+    [Fact]
+    public async Task A_rolled_back_founder_that_starts_first_withdraws_when_the_others_return()
+    {
+        await GrowAndRollBackFounderAsync();
+        await _cluster.KillAsync(1, 2);
+        _cluster.Launch(0);
         await _cluster.PutAsync(0, "other", 1);
 
         await _cluster.StartAsync(1, 2);

@@ -1,3 +1,4 @@
+using Etcd.Interop.Tests.Comparison;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
 
@@ -37,7 +38,12 @@ public sealed class WrongHistoryTests : IAsyncLifetime
 
         await _cluster.StartAsync(Deployment.All);
         staging.Flags = [];
-        await RequireFailureAsync(staging.Launch(1), "a member of that cluster is running there");
+        await RequireFailureAsync(staging.Launch(1), "a member of that cluster has responded there");
+
+        // A supervisor restarts the copy, perhaps just while its original is down.
+        await _cluster.KillAsync(1);
+        await RequireFailureAsync(staging.Launch(1), "a member of that cluster has responded there");
+        await _cluster.StartAsync(1);
 
         staging.Flags = ["--auto-bootstrap"];
         staging.Launch(0, Force);
@@ -93,6 +99,7 @@ public sealed class WrongHistoryTests : IAsyncLifetime
         int[] others = [.. Deployment.All.Where(i => i != member)];
         ulong id = (await _cluster.StatusAsync(member)).Header.MemberId;
         await RollBackAsync(member);
+        string earlier = Directory.CreateDirectory(Path.Combine(_cluster.Volume(member), "member.rolled-back", "kept")).FullName;
 
         // Without the flag it only names the cause.
         _cluster.Flags = [];
@@ -101,14 +108,15 @@ public sealed class WrongHistoryTests : IAsyncLifetime
         // No leader is left that could tell it again.
         _cluster.Flags = ["--auto-bootstrap"];
         await _cluster.KillAsync(others[0]);
-        await _cluster.Launch(member).WaitForLineAsync("waiting for a quorum", Cancel);
+        await _cluster.Launch(member).WaitForLineAsync("No other member is known to serve", Cancel);
         await RequireAlertAsync(member, "rolled_back");
 
         await _cluster.StartAsync(others[0]);
         await _cluster.UntilReadyAsync(member);
         Assert.Equal(5, await _cluster.CountAsync(member, "late"));
         Assert.NotEqual(id, (await _cluster.StatusAsync(member)).Header.MemberId);
-        Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(member), "member.rolled-back", "wal")));
+        Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(member), "member.rolled-back.2", "wal")));
+        Assert.True(Directory.Exists(earlier));
     }
 
     [Theory]
@@ -214,6 +222,25 @@ public sealed class WrongHistoryTests : IAsyncLifetime
     {
         await _cluster.KillAsync(0);
         await _cluster.Launch(0, Force, $"--initial-cluster=m0={_cluster.PeerUrl(0)}").WaitForLineAsync(ForceRefused, Cancel);
+        await RequireOneClusterAsync();
+    }
+
+    [Fact]
+    public async Task A_flipped_bit_in_the_start_records_is_reported_as_corruption_and_blames_no_peer()
+    {
+        await _cluster.CountAsync(2, "early");
+        await _cluster.StopAsync(2);
+        string starts = Path.Combine(_cluster.Volume(2), "member", "STARTS");
+        byte[] content = await File.ReadAllBytesAsync(starts, Cancel);
+        content[content.AsSpan().IndexOf("incarnation-"u8) + 32] ^= 1;
+        await File.WriteAllBytesAsync(starts, content, Cancel);
+
+        await RequireFailureAsync(_cluster.Launch(2), "STARTS is corrupt");
+
+        CommandResult verified = await CtlProgram.Own.RunUtlAsync(["verify", "--data-dir", _cluster.Volume(2)], Cancel);
+        Assert.True(verified.ExitCode == 1 && verified.Output.Contains("STARTS is corrupt", StringComparison.Ordinal), verified.ToString());
+        File.Delete(starts);
+        await _cluster.StartAsync(2);
         await RequireOneClusterAsync();
     }
 

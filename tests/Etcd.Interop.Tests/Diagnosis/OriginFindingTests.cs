@@ -9,13 +9,16 @@ namespace Etcd.Interop.Tests.Diagnosis;
 public sealed class OriginFindingTests
 {
     [Fact]
-    public async Task An_automatic_restore_is_a_finding_for_a_day()
+    public async Task An_automatic_restore_or_a_conflict_in_the_archive_is_a_finding_for_a_day()
     {
         await using InProcessMember member = await InProcessMember.StartAsync();
         await using var cluster = new DiagnosedCluster(0) { Endpoints = [member.Url] };
 
         SetOrigin(member, "auto_restore", hoursAgo: 23);
         await cluster.UntilAsync("auto-restored");
+
+        SetOrigin(member, "archive_conflict", hoursAgo: 23);
+        await cluster.UntilAsync("archive-conflict");
 
         SetOrigin(member, "auto_restore", hoursAgo: 25);
         await cluster.UntilHealthyAsync();
@@ -50,5 +53,5 @@ public sealed class OriginFindingTests
     }
 
     private static void SetOrigin(InProcessMember member, string kind, int hoursAgo) =>
-        member.Member.Api.Metrics.Origin = (kind, DateTimeOffset.UtcNow.AddHours(-hoursAgo).ToUnixTimeSeconds());
+        member.Member.Api.Metrics.Origin = () => (kind, DateTimeOffset.UtcNow.AddHours(-hoursAgo).ToUnixTimeSeconds());
 }

@@ -35,6 +35,13 @@ internal sealed partial class Walkthrough(string page) : IAsyncDisposable
         return output.ToString();
     }
 
+    /// <summary>Leaves out the commands before the one with a text.</summary>
+    public void SkipTo(string text)
+    {
+        while (!_commands.Peek().Contains(text, StringComparison.Ordinal))
+            _commands.Dequeue();
+    }
+
     /// <summary>Starts the next command as member a, and its equivalents as b and c, on ports 223xx and 323xx.</summary>
     public Task FollowWithThreeMembersAsync()
     {

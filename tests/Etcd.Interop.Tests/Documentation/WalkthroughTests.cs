@@ -63,7 +63,6 @@ public sealed class WalkthroughTests
         await using var page = new Walkthrough("docs/cluster.md");
         Assert.Contains("hello", await page.FollowAsync(until: "--initial-cluster"), StringComparison.Ordinal);
         await page.FollowWithThreeMembersAsync();
-        await page.FollowAsync();
 
         Assert.Equal(3, (await page.RunAsync("etcdctl member list")).Split('\n').Length);
     }
@@ -72,7 +71,8 @@ public sealed class WalkthroughTests
     [Trait("Category", "Slow")]
     public async Task A_cluster_bootstraps_with_authentication()
     {
-        await using var page = new Walkthrough("docs/bootstrap.md");
+        await using var page = new Walkthrough("docs/cluster.md");
+        page.SkipTo("--auto-bootstrap");
         page.Placeholders["0.0.0.0:23"] = page.Placeholders["a:23"] = "127.0.0.1:23";
         page.Placeholders["b:23"] = "127.0.0.1:223";
         page.Placeholders["c:23"] = "127.0.0.1:323";
@@ -81,6 +81,7 @@ public sealed class WalkthroughTests
         page.Folder.Write("join", RandomNumberGenerator.GetHexString(64));
 
         await page.FollowWithThreeMembersAsync();
+        page.SkipTo("member shrink");
         await page.FollowAsync();
 
         Assert.Contains("Status: true", await page.RunAsync("etcdctl --user root auth status"), StringComparison.Ordinal);
@@ -89,12 +90,13 @@ public sealed class WalkthroughTests
     [Fact]
     public async Task A_member_is_added_and_removed()
     {
-        await using var page = new Walkthrough("docs/members.md");
+        await using var page = new Walkthrough("docs/cluster.md");
+        page.SkipTo("member add");
         await StartWithKeyAsync(page);
 
         page.Placeholders["ID"] = (await page.FollowAsync(until: "member remove")).Split(' ', StringSplitOptions.RemoveEmptyEntries)[1];
 
-        Assert.Contains("removed from cluster", await page.FollowAsync(), StringComparison.Ordinal);
+        Assert.Contains("removed from cluster", await page.FollowAsync(until: "member shrink"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -8,6 +8,8 @@ public sealed class PreviousRelease() : ReleasedServer("8fabe3d1", "ETCD_PREVIOU
 
 public sealed class Release020() : ReleasedServer("4a210bdd", "ETCD_0_2_0_SERVER");
 
+public sealed class Release030() : ReleasedServer("6b9eacd3", "ETCD_0_3_0_SERVER");
+
 /// <summary>Today's DeployedWorker on the SDK of 0.2.0.</summary>
 public sealed class Worker020() : ReleasedProgram("4a210bdd", Project, "ETCD_0_2_0_WORKER")
 {

@@ -1,3 +1,4 @@
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Raft;
 using Etcd.Server.Tests.Node;
 using Etcd.TestKit.Disk;
@@ -9,28 +10,33 @@ public sealed class ArchiveCheckTests
 {
     private readonly SharedDisk _archive = new();
 
-    [Theory]
-    [InlineData(0)]
-    [InlineData(40)]
-    public void An_old_volume_stops_once_the_archive_responds_even_if_its_log_has_become_longer(int writesMeanwhile)
+    [Fact]
+    public void An_old_volume_stops_once_the_archive_responds()
     {
-        TestCluster cluster = _archive.Start();
-        cluster[1].Stop();
-        SimDisk old = cluster[1].Disk.Image(CrashKind.NothingUnsynced);
-        // Both histories continue with the same term, at the same index.
-        cluster[1].Boot();
-        cluster.WriteAndWait("later");
-        cluster[1].Stop();
-        (cluster[1].Disk, _archive.IsAway) = (old, true);
-        cluster[1].Boot();
-        for (int i = 0; i < writesMeanwhile; i++)
-            cluster.Write();
-
+        TestCluster cluster = RollBackWhileArchiveIsAway();
         _archive.IsAway = false;
 
         Exception failure = Assert.Throws<InvalidOperationException>(() => cluster.Wait(40));
+
         Assert.Equal(HistoryFault.BehindArchive, Assert.IsType<WrongHistoryException>(failure.InnerException).Fault);
         Assert.Single(_archive.Reader().List());
+    }
+
+    [Fact]
+    public void An_old_volume_that_has_served_keeps_serving_and_alerts_and_both_histories_stay_restorable()
+    {
+        TestCluster cluster = RollBackWhileArchiveIsAway();
+        cluster.Wait(2);
+        for (int i = 0; i < 40; i++)
+            cluster.Write();
+
+        _archive.IsAway = false;
+        cluster.Wait(40);
+
+        Assert.Equal(42, cluster.Write());
+        Assert.Equal(StartRecords.ArchiveConflict, cluster[1].Member.Api.Metrics.Origin()?.Kind);
+        Assert.Equal(2, _archive.Reader().List().Count);
+        Assert.Empty(_archive.Verify());
     }
 
     [Fact]
@@ -50,5 +56,20 @@ public sealed class ArchiveCheckTests
 
         Assert.True(follower.Member.ArchiveWriter!.Checked.IsCompleted);
         Assert.Equal(revision, follower.Member.Revision);
+    }
+
+    private TestCluster RollBackWhileArchiveIsAway()
+    {
+        TestCluster cluster = _archive.Start();
+        cluster[1].Stop();
+        SimDisk old = cluster[1].Disk.Image(CrashKind.NothingUnsynced);
+
+        // Both histories continue with the same term, at the same index.
+        cluster[1].Boot();
+        cluster.WriteAndWait("later");
+        cluster[1].Stop();
+        (cluster[1].Disk, _archive.IsAway) = (old, true);
+        cluster[1].Boot();
+        return cluster;
     }
 }

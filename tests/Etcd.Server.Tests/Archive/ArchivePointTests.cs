@@ -206,7 +206,9 @@ public sealed class ArchivePointTests
         cluster[1].Stop();
         cluster[1].Disk = original;
         cluster[1].Boot(forced: true);
-        cluster.Wait(3);
+
+        // It first watches for 8 s that the copy has stopped.
+        cluster.Wait(12);
 
         _archive.Refusal(drill with { Lineage = cluster[1].Member.ArchiveWriter!.Lineage });
     }

@@ -135,7 +135,7 @@ public sealed class AccessTests
         Caller[] callers = await CallersAsync(host, "simple");
         await using WebApplication metrics =
             ClientServer.BuildForMetrics(AnyPort with { ListenMetricsUrls = AnyPort.ListenClientUrls }, host.Host.Member, NullLoggerFactory.Instance)!;
-        await using WebApplication waiting = WaitingServer.Build(AnyPort, NullLoggerFactory.Instance, static () => MemberState.Waiting);
+        await using WebApplication waiting = WaitingServer.Build(AnyPort, NullLoggerFactory.Instance, static () => (MemberState.Waiting, null));
         await AssertServesAsync(metrics, MonitoringRoutes);
         AssertSame(MonitoringRoutes, RoutesOf(metrics.Services));
         await AssertServesAsync(waiting, ["/version", "/metrics", "/livez", "/livez/serializable_read"]);

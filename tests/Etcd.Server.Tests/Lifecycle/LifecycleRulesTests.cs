@@ -1,5 +1,6 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
@@ -18,34 +19,95 @@ public sealed class LifecycleRulesTests
     [Theory]
     [InlineData(RolledBack, true, "Diverged")]
     [InlineData(RolledBack, false, "Diverged")]
-    [InlineData(Refounded, true, "Diverged")]
-    [InlineData(Refounded, false, "Diverged")]
+    [InlineData(Refounded, true, "")]
     [InlineData(Restored, true, "")]
     [InlineData(Forced, true, "")]
-    public void A_sole_voter_gives_way_to_its_grown_cluster_unless_an_operator_has_chosen_its_data(string terms, bool isAuto, string fault) =>
-        Assert.Equal(fault, Judge(Flags(isAuto), Report(1, terms, 1), Report(2, Continued, 1, 2, 3)));
+    public void A_sole_voter_that_serves_gives_way_only_to_the_listed_cluster_that_has_grown_from_it(string terms, bool isAuto, string fault) =>
+        Assert.Equal(fault, Judge(Flags(isAuto), Report(1, terms, 1), Report(2, Continued, 1, 2, 3), Report(3, Continued, 1, 2, 3)));
+
+    [Theory]
+    [InlineData(Refounded, true, false, "Diverged")]
+    [InlineData(Refounded, false, true, "")]
+    [InlineData("", true, false, "Diverged")]
+    public void A_new_sole_voter_starts_no_second_cluster_beside_peers_that_it_does_not_list(string terms, bool isNew, bool alerts, string fault)
+    {
+        var facts = new OpenFacts(Report(1, terms, 1), [At(2, Report(2, Continued, 1, 2, 3))]) { IsNew = isNew, HasServed = true };
+
+        Decision decision = LifecycleRules.Decide(Flags(false) with { InitialCluster = $"m1={Url(1)}" }, facts);
+
+        Assert.Equal((fault, alerts), ($"{decision.Fault}", decision.Rivals.Count > 0));
+    }
 
     [Fact]
     public void A_sole_voter_gives_way_to_the_cluster_that_was_forced_from_its_later_data() =>
-        Assert.Equal("Diverged", Judge(Flags(true), Report(1, RolledBack, 1), Report(2, Forced, 1, 2, 3)));
+        Assert.Equal("Removed", Judge(Flags(true), Report(1, RolledBack, 1), Report(2, Forced, 1, 2, 3)));
 
     [Theory]
-    [InlineData(Restored, Forced)]
-    [InlineData(Refounded, Continued)]
-    public void A_member_that_is_left_over_from_an_earlier_cluster_stops_nobody(string terms, string earlier) => Assert.Empty(
-        Judge(Flags(true), Report(1, terms, 1, 2, 3), Report(4, earlier, 4, 5, 6) with { Removed = [1, 2, 3], HasQuorum = false }, address: 3));
+    [InlineData(Restored, Forced, true)]
+    [InlineData(Refounded, Forced, true)]
+    [InlineData(Refounded, Forced, false)]
+    [InlineData(Refounded, Continued, true)]
+    public void A_member_that_is_left_over_from_an_earlier_cluster_stops_nobody_and_is_reported(string terms, string earlier, bool hasQuorum)
+    {
+        Sighting stray = At(3, Report(3, earlier, 3) with { Removed = [1, 2], HasQuorum = hasQuorum, Since = long.MaxValue });
+
+        Decision decision = LifecycleRules.Decide(Flags(true), new OpenFacts(Report(1, terms, 1, 2, 3), [stray]));
+
+        Assert.Equal((NextStep.Resume, stray), (decision.Step, Assert.Single(decision.Rivals)));
+    }
+
+    [Theory]
+    [InlineData("", "")]
+    [InlineData(Restored, "Diverged")]
+    public void A_restored_member_waits_for_the_next_restore_unless_it_has_committed_something(string terms, string fault) => Assert.Equal(fault, Judge(
+        Flags(true), Report(1, terms, 1, 2, 3), Report(2, Forced, 2, 3) with { Removed = [1] }, Report(3, Forced, 2, 3) with { Removed = [1] }));
 
     [Fact]
     public void The_grown_cluster_does_not_give_way_too() =>
         Assert.Empty(Judge(Flags(true), Report(1, Continued, 1, 2, 3), Report(2, RolledBack, 2)));
 
     [Theory]
-    [InlineData(2, false, "Removed")]
-    [InlineData(3, true, "Removed")]
-    [InlineData(3, false, "")]
-    [InlineData(9, true, "")]
-    public void A_forced_copy_counts_only_at_the_url_of_a_member_or_at_a_listed_one_with_auto_bootstrap(int address, bool isAuto, string fault) =>
-        Assert.Equal(fault, Judge(Flags(isAuto), Report(1, Continued, 1, 2), Report(2, Forced, 2) with { Removed = [1] }, address));
+    [InlineData(2, 2, false, "Removed")]
+    [InlineData(3, 3, true, "Removed")]
+    [InlineData(3, 3, false, "")]
+    [InlineData(9, 9, true, "")]
+    [InlineData(9, 2, true, "")]
+    public void A_forced_copy_counts_only_at_its_own_url_if_that_is_of_this_deployment(int forcedAt, int runsAt, bool isAuto, string fault)
+    {
+        Sighting forced = At(runsAt, Report(forcedAt, Forced, forcedAt) with { Removed = [1] });
+
+        Assert.Equal(fault, $"{LifecycleRules.Decide(Flags(isAuto), new OpenFacts(Report(1, Continued, 1, 2, 4), [forced])).Fault}");
+    }
+
+    [Theory]
+    [InlineData(99, 0, "Removed")]
+    [InlineData(101, 0, "")]
+    [InlineData(99, 101, "")]
+    public void A_forced_start_is_no_successor_if_the_member_that_it_replaces_has_run_since(long contact, long contactOfPeer, string fault)
+    {
+        static MemberReport Old(int id, long at) => Report(id, Continued, 1, 2, 3) with { Contacts = new Dictionary<string, long> { [Url(2)] = at } };
+
+        Assert.Equal(fault, Judge(Flags(true), Old(1, contact), Old(3, contactOfPeer), Report(2, Forced, 2) with { Removed = [1, 3], Since = 100 }));
+    }
+
+    [Theory]
+    [InlineData("RolledBack", Founded, null, false, "Replace")]
+    [InlineData("Diverged", Founded, null, false, "Replace")]
+    [InlineData("RolledBack", RolledBack, null, false, "Wait")]
+    [InlineData("Removed", Founded, true, false, "Replace")]
+    [InlineData("Removed", Founded, false, false, "Wait")]
+    [InlineData("Removed", Refounded, true, false, "Wait")]
+    [InlineData("Removed", "", true, false, "Wait")]
+    [InlineData("Removed", Refounded, null, true, "Replace")]
+    public void Data_is_replaced_only_if_it_is_redundant_or_was_given_up(string fault, string terms, bool? isRetired, bool isAccepted, string step)
+    {
+        MemberReport own = Report(1, terms, 1, 2, 3) with { Incarnations = "1=a" };
+        MemberReport serving = Report(2, Continued, 2, 3) with { Accepted = [(isAccepted ? own : own with { Incarnations = "1=b" }).DataName()] };
+
+        var facts = new WithdrawnFacts(new(Enum.Parse<HistoryFault>(fault), ""), own, [serving]) { IsRetired = isRetired };
+
+        Assert.Equal(step, $"{LifecycleRules.Decide(Flags(true), facts).Step}");
+    }
 
     [Fact]
     public void A_member_that_has_only_missed_the_growth_of_its_cluster_resumes() =>
@@ -75,17 +137,19 @@ public sealed class LifecycleRulesTests
         InitialCluster = $"m1={Url(1)},m2={Url(2)},m3={Url(3)}",
     };
 
-    private static MemberReport Report(ulong id, string terms, params int[] voters) => new(MemberState.Running)
+    private static MemberReport Report(int id, string terms, params int[] voters) => new(MemberState.Running)
     {
-        Member = id,
+        Member = (ulong)id,
         Cluster = 7,
         HasQuorum = true,
         Terms = terms,
-        Term = Convert.ToUInt64(terms.Split(',')[^1].Split(':')[0], 16),
-        Index = Convert.ToUInt64(terms.Split(':')[^2], 16),
+        Term = TermsFile.Parse(terms).LastOrDefault().Term.Value,
+        Index = TermsFile.Parse(terms).LastOrDefault().Last.Value,
         Members = [.. voters.Select(static v => new ReportedMember((ulong)v, $"m{v}", [Url(v)], IsLearner: false))],
     };
 
-    private static string Judge(ServerOptions flags, MemberReport own, MemberReport peer, int? address = null) =>
-        $"{LifecycleRules.Decide(flags, new OpenFacts(own, [new Sighting("peer", [Url(address ?? (int)peer.Member)], peer)])).Fault}";
+    private static Sighting At(int address, MemberReport peer) => new("peer", [Url(address)], peer);
+
+    private static string Judge(ServerOptions flags, MemberReport own, params MemberReport[] peers) =>
+        $"{LifecycleRules.Decide(flags, new OpenFacts(own, [.. peers.Select(static peer => At((int)peer.Member, peer))]) { HasServed = true }).Fault}";
 }

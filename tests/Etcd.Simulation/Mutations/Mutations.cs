@@ -35,6 +35,11 @@ internal static class AllMutations
         ["admit-any-history"] = static () => new AdmitAnyHistory(),
         ["start-copy"] = static () => new StartCopy(),
         ["unreadable-as-empty"] = static () => new UnreadableAsEmpty(),
+        ["overlook-archive-writer"] = static () => new OverlookArchiveWriter(),
+        ["yield-to-drill"] = static () => new YieldToDrill(),
+        ["yield-to-stranger"] = static () => new YieldToStranger(),
+        ["ignore-contacts"] = static () => new IgnoreContacts(),
+        ["replace-restored"] = static () => new ReplaceRestored(),
     };
 }
 

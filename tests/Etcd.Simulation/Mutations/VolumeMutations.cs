@@ -1,7 +1,6 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle;
 using Etcd.Server.Peers;
-using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Simulation.Engine;
 using Etcd.Simulation.Volumes;
@@ -23,6 +22,13 @@ internal class VolumeMutation : Mutation
     public virtual void BeforeStart(SimDisk disk)
     {
     }
+
+    public virtual void OnArchived(HostProcess writer, string name)
+    {
+    }
+
+    /// <summary>Whether a process sees an object of the archive.</summary>
+    public virtual bool Lists(HostProcess reader, string name) => true;
 
     /// <summary>Changes a message after the checker has seen it.</summary>
     public virtual Message Receive(IRaft raft, Message message) => message;
@@ -64,11 +70,10 @@ internal sealed class StartCopy : VolumeMutation
     public override Decision Decide(ServerOptions flags, Facts facts) => base.Decide(flags, facts is OpenFacts open ? open with { Move = null } : facts);
 }
 
-/// <summary>A sole founder does not compare its history with peers that its data does not know.</summary>
+/// <summary>A member does not compare its history with peers that refuse it, or that its data does not know.</summary>
 internal sealed class IgnoreStrangers : VolumeMutation
 {
-    public override Decision Decide(ServerOptions flags, Facts facts) =>
-        base.Decide(flags, facts is OpenFacts { Own.Members.Count: 1 } open && new Term(open.Own.Term).Epoch == 0 ? open with { Peers = [] } : facts);
+    public override Decision Decide(ServerOptions flags, Facts facts) => base.Decide(flags, facts is OpenFacts open ? open with { Peers = [] } : facts);
 }
 
 /// <summary>A member takes itself for a copy if a peer still receives from its last process after 15 s.</summary>

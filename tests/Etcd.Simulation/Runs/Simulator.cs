@@ -70,13 +70,14 @@ internal sealed class Simulator
                 ThreadPoolChecker.Check(RunPhases);
 
             if (_volumes is not null)
-                ThreadPoolChecker.Check(new VolumePhase(_volumes).Run);
+                ThreadPoolChecker.Check(_volumes.Mutation is BystanderMutation ? new BystanderPhase(_volumes).Run : new VolumePhase(_volumes).Run);
         }
         catch (Exception e)
         {
             string what = $"seed {_seed} failed after {Simulated.TotalSeconds:F3} s: {e.Message} [{_cluster.Options}]";
-            if (_isDrawn)
-                what += $"\nTrace it with:\ndotnet run --project tests/Etcd.Simulation -- --seed {_seed}{(onlyVolumes ? " --volumes" : "")} --trace";
+            bool isBystander = _cluster.Mutation?.GetType() == typeof(BystanderMutation);
+            if (_isDrawn || isBystander)
+                what += $"\nTrace it with:\ndotnet run --project tests/Etcd.Simulation -- --seed {_seed}{(isBystander ? " --bystander" : onlyVolumes ? " --volumes" : "")} --trace";
 
             throw new SimulationFailure((e as SimulationFailure)?.Checker ?? "exception", what, e);
         }

@@ -18,6 +18,7 @@ internal static class SimulatorCommands
         --from A --count N [--jobs J]              N runs; each failure comes with the command that repeats it
                  [--lasting]                       only those of the N seeds that have a lasting fault
         --volumes                                  with --seed or --from: only the phase with rolled-back, copied and unreadable volumes
+        --bystander                                with --seed or --from: a healthy cluster beside a second deployment, instead
         --mutations [--mutation NAME]              runs the simulator against members that are wrong, until it notices
         --help-simulation                          this
         Anything else goes to xunit.
@@ -37,9 +38,11 @@ internal static class SimulatorCommands
             return 0;
         }
 
+        bool isBystander = args.Contains("--bystander");
+        Mutation? Bug() => mutation is not null ? AllMutations.ByName[mutation]() : isBystander ? new BystanderMutation() : null;
         if (Value(args, "--seed") is { } seed)
         {
-            return RunOne(Number(seed), args.Contains("--trace"), mutation, args.Contains("--first-load"), args.Contains("--volumes"));
+            return RunOne(Number(seed), args.Contains("--trace"), Bug(), args.Contains("--first-load"), args.Contains("--volumes"));
         }
 
         if (args.Contains("--mutations"))
@@ -52,7 +55,8 @@ internal static class SimulatorCommands
             (int)Number(Value(args, "--count") ?? "100"),
             (int)Number(Value(args, "--jobs") ?? "1"),
             args.Contains("--lasting"),
-            args.Contains("--volumes"));
+            args.Contains("--volumes"),
+            Bug);
     }
 
     /// <summary>Searches for the first seed that finds a mutation, among the seeds that are made for its kind.</summary>
@@ -73,7 +77,7 @@ internal static class SimulatorCommands
             catch (SimulationFailure found) when (found.Checker != ThreadPoolChecker.Rule)
             {
                 // Without this control, a bug in the product would pass for any mutation.
-                new Simulator(seed, mutation: bug is VolumeMutation ? new VolumeMutation() : new SameOptions(bug)).Run();
+                new Simulator(seed, mutation: bug is BystanderMutation ? new BystanderMutation() : bug is VolumeMutation ? new VolumeMutation() : new SameOptions(bug)).Run();
                 return found;
             }
         }
@@ -81,12 +85,12 @@ internal static class SimulatorCommands
         return null;
     }
 
-    private static int RunOne(ulong seed, bool trace, string? mutation, bool firstLoad, bool onlyVolumes)
+    private static int RunOne(ulong seed, bool trace, Mutation? mutation, bool firstLoad, bool onlyVolumes)
     {
         var simulator = new Simulator(
             seed,
             trace ? Console.Out : null,
-            mutation is null ? null : AllMutations.ByName[mutation](),
+            mutation,
             firstLoad ? static options => options.WithFirstLoad : null);
         if (RunOrReport(simulator, onlyVolumes) is not { } result)
             return 1;
@@ -110,7 +114,7 @@ internal static class SimulatorCommands
         }
     }
 
-    private static int RunRange(ulong from, int count, int jobs, bool onlyLasting, bool onlyVolumes)
+    private static int RunRange(ulong from, int count, int jobs, bool onlyLasting, bool onlyVolumes, Func<Mutation?> mutation)
     {
         ulong[] seeds = [.. Enumerable.Range(0, count).Select(i => from + (ulong)i).Where(s => !onlyLasting || Simulator.HasLastingFault(s))];
         count = seeds.Length;
@@ -121,7 +125,7 @@ internal static class SimulatorCommands
         Lock gate = new();
         Parallel.For(0, count, new ParallelOptions { MaxDegreeOfParallelism = jobs }, i =>
         {
-            if (RunOrReport(new Simulator(seeds[i]), onlyVolumes) is not { } result)
+            if (RunOrReport(new Simulator(seeds[i], mutation: mutation()), onlyVolumes) is not { } result)
             {
                 Interlocked.Increment(ref failures);
                 return;

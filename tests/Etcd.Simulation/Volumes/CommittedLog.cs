@@ -32,7 +32,8 @@ internal sealed record CommittedLog(ImmutableList<(Term Term, ulong Hash)> Entri
         ? Last > 0 && other.Last > 0
         : Math.Min(Entries.Count, other.Entries.Count) is > 0 and var both && Entries[both - 1].Hash != other.Entries[both - 1].Hash;
 
-    /// <summary>Whether the terms in a request of the other log's member show that.</summary>
-    public bool ProvablyContradicts(CommittedLog other) =>
-        Recovery == other.Recovery && Contradicts(other) && other.Entries.DistinctBy(static e => e.Term).Count() <= TermsSent;
+    /// <summary>Whether the terms in a response of the other log's member show that it continues this one, within one epoch.</summary>
+    public bool IsProvablyContinuedBy(CommittedLog other) => Recovery == other.Recovery && !Contradicts(other) && Last <= other.Last
+        && Entries.CountBy(static e => e.Term).Any(static term => term.Key.Value > 1 && term.Value > 1)
+        && Entries[^1].Term.Epoch == other.Entries[^1].Term.Epoch && other.Entries.DistinctBy(static e => e.Term).Count() <= TermsSent;
 }

@@ -74,7 +74,7 @@ internal sealed class Deployment(VolumeCluster cluster)
     /// <summary>Restarts a member with the deployment's flags, if it has others.</summary>
     public void Update(Host host)
     {
-        string list = cluster.Flags.AutoBootstrap ? VolumeCluster.InitialClusterAt(1, _size) : host.Flags.InitialCluster;
+        string list = cluster.Flags.AutoBootstrap ? cluster.ListOf(_size) : host.Flags.InitialCluster;
         if (host.Flags.InitialCluster != list || host.Process?.Parts.Options.ForceNewCluster == true)
             host.Restart();
 
@@ -136,6 +136,21 @@ internal sealed class Deployment(VolumeCluster cluster)
         };
         host.Wipe();
         cluster.RunUntil(() => host.Process?.Serving is not null, Repairs.ProofTime);
+    }
+
+    /// <summary>Follows the advice for a copy, except that it keeps its archive and its credentials.</summary>
+    public void MakeOwnCluster(Host copy, bool updatesUrl)
+    {
+        Array.ForEach(Hosts, static host => host.HoldDown());
+        copy.Flags = copy.Flags with { ForceNewCluster = true };
+        copy.Start();
+        copy.Flags = copy.Flags with { ForceNewCluster = false };
+        cluster.RunUntil(() => copy.Process?.Serving is not null, Repairs.ProofTime);
+        copy.Advice = "";
+        if (updatesUrl)
+            Call(copy, serving => serving.Api.Changes.UpdateAsync(serving.MemberId, [copy.Url], CancellationToken.None));
+
+        Array.ForEach([.. Hosts.Except([copy])], cluster.Flags.AutoBootstrap ? static host => host.Wipe() : host => AddAgain(host, copy));
     }
 
     /// <summary>Runs <c>recover --yes</c> on a machine of its own.</summary>

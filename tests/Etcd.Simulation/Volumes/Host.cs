@@ -1,5 +1,6 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle;
+using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
 using Etcd.TestKit.Disk;
 
@@ -155,9 +156,16 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
         (Disk, Facts, Advice) = (disk, facts, "");
     }
 
+    /// <summary>Reports a rule that its member has broken.</summary>
+    public void Fail(string rule, string what, Exception? cause = null)
+    {
+        if (!Facts.IsStray)
+            cluster.Fail(new SimulationFailure(rule, $"{name} {what}", cause));
+    }
+
     public void Say(string what)
     {
         if (cluster.Trace.IsOn)
-            cluster.Trace.Say(name, what);
+            cluster.Trace.Say(cluster.IsSecond ? "second " + name : name, what);
     }
 }

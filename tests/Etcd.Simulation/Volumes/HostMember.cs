@@ -28,6 +28,7 @@ internal sealed class HostMember : IMemberHost, ICompletions
             settings with
             {
                 Wal = process.Parts.Wal,
+                Rules = process.Parts.Rules,
                 Node = settings.Node with { PendingRequestSlots = 64, RememberedWrites = 1 },
                 Watches = settings.Watches with { RingEventsMax = 4 },
                 Raft = id => settings.Raft(id) with { Random = cluster.Random.Next },

@@ -113,7 +113,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
     private void Send(Message message, string url)
     {
         CommittedLog log = Host.Facts.Log;
-        if (!History.NeedsRequest(message.Type) && MemberAt(url) is { } to && to.Peers.LinkTo(self.Self) is { } link && link.Source == process)
+        if (MemberAt(url) is { } to && to.Peers.LinkTo(self.Self) is { } link && link.Source == process)
         {
             if (!Host.IsIsolated && !to.Process.Host.IsIsolated)
                 to.Peers.Stream(link, message, log);
@@ -128,7 +128,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         });
     }
 
-    private HostMember? MemberAt(string url) => cluster.Hosts.Find(host => host.Url == url)?.Process?.Running is { IsRunning: true } member ? member : null;
+    private HostMember? MemberAt(string url) => cluster.HostAt(url)?.Process?.Running is { IsRunning: true } member ? member : null;
 
     /// <summary>A stream keeps its order, and stays open until it has delivered all that its process has sent.</summary>
     private void Stream(Link link, Message message, CommittedLog log)
@@ -229,13 +229,12 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         if (!self.Incarnations.Admits(request.Incarnations))
             return (Status.Refused, response);
 
-        Observe(request);
         string? terms = null;
         if (cluster.Mutation.ComparesTerms && !History.AdmitsRequest(request.Terms!, out terms))
             return (Status.Refused, response with { Terms = terms });
 
         if (_removed.Contains(from))
-            return (Status.Removed, response);
+            return (Status.Removed, response with { Terms = terms });
 
         request.Sender.Checker.OnAdmitted();
         _remotes[from] = request.Identity.Urls[0];
@@ -250,25 +249,21 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         if (!self.Incarnations!.Admits(response.Incarnations))
             return Status.Refused;
 
-        if (response.Terms is not null)
-        {
-            Observe(response);
-            if (!History.AdmitsResponse(response.Terms))
-                return Status.Refused;
-        }
+        if (response.Terms is not null && !History.AdmitsResponse(response.Terms))
+            return Status.Refused;
+
+        if (status == Status.Accepted)
+            self.Incarnations.Learn(response.Incarnations);
 
         if (status == Status.Removed)
         {
-            process.Checker.OnRemoved(process.Member.Applied);
-            if (History.BelievesRemoval(response.Incarnations))
+            process.Checker.OnRemoved(process.Member.Applied, response.Log);
+            if (History.BelievesRemoval(response.Incarnations, response.Terms))
                 onRemoved();
         }
 
         return status;
     }
-
-    private void Observe(Greeting greeting) => process.Checker.OnGreeting(
-        greeting.Identity.Self, greeting.Log, process.Member.Cluster.Current.Voters(), process.Member.Applied);
 
     private void OnDialed(Link link, Status status, HostMember? other)
     {

@@ -34,11 +34,13 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
             Rules = cluster.Mutation.Decide,
             NewName = () => $"{cluster.Random.NextBits():x}",
             RunBeside = static work => work(),
-            OpenArchive = _ => new SimArchive(cluster.Archive, this),
-            Wal = new WalOptions { SegmentBytes = 8 * 1024, BufferBytes = 16 * 1024 },
+            OpenArchive = _ => new SimArchive(cluster, this),
+            Wal = Wal,
         };
         Status = new ProcessStatus(Parts);
     }
+
+    public static WalOptions Wal { get; } = new() { SegmentBytes = 8 * 1024, BufferBytes = 16 * 1024 };
 
     public Host Host { get; }
 
@@ -48,6 +50,8 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
 
     /// <summary>The member that has the ports; null if none has.</summary>
     public HostMember? Running { get; private set; }
+
+    public bool IsOfSecond => _cluster.IsSecond;
 
     public bool IsAlive => Host.Process == this;
 
@@ -156,12 +160,22 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
         string line = string.Join("; ", ((IEnumerable<KeyValuePair<string, object?>>)state!).Reverse().Select(
             static field => field.Value is IEnumerable<string> list ? string.Join(", ", list) : field.Value));
         Host.Say("logs " + line);
-        if (eventId.Name is nameof(LifecycleLog.Withdrawn) or nameof(Server.Membership.MembershipLog.WaitsToFoundOrJoin))
+        if (eventId.Name is nameof(LifecycleLog.Withdrawn) or nameof(LifecycleLog.Rival) or nameof(Server.Membership.MembershipLog.WaitsToFoundOrJoin))
             Host.Advice = line;
-        else if (eventId.Name is nameof(LifecycleLog.SetAside) or nameof(LifecycleLog.RemovedSetAside))
-            _cluster.Count(VolumePath.SetAside);
+        else if (eventId.Name is nameof(LifecycleLog.SetAside))
+            OnSetAside();
         else if (exception is not null)
             Judge(exception);
+    }
+
+    private void OnSetAside()
+    {
+        _cluster.Count(VolumePath.SetAside);
+        VolumeFacts facts = Host.Facts;
+        bool isRedundant = !facts.IsRestored && _cluster.Hosts.Any(
+            other => !other.Facts.IsStray && other.Facts.Log.Last >= facts.Log.Last && !other.Facts.Log.Contradicts(facts.Log));
+        if (facts.IsStray && !isRedundant)
+            _cluster.Fail(new SimulationFailure("replaced", $"{Host.Name} has replaced data that no other member has, and that nobody gave up"));
     }
 
     private void LookAfterStep()
@@ -178,10 +192,10 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
             _cluster.Count(Status.Order!.IsAutomatic ? VolumePath.Restored : Status.Order.Timeline is null ? VolumePath.RecoveredFromMember : VolumePath.RecoveredFromArchive);
 
         if ((IsWithdrawn && !Host.Facts.IsCondemned) || (_state == MemberState.Recovering && !_cluster.HasMistake))
-            _cluster.Fail(new SimulationFailure("innocent", $"{Host.Name} is {_state} without reason"));
+            Host.Fail("innocent", $"is {_state} without reason");
 
         if (_state == MemberState.Waiting && Host.Facts is { Member.IsNone: false, IsCondemned: false })
-            _cluster.Fail(new SimulationFailure(Host.Unreadable is null ? "innocent" : "unreadable", $"{Host.Name} takes itself for empty"));
+            Host.Fail(Host.Unreadable is null ? "innocent" : "unreadable", "takes itself for empty");
     }
 
     /// <summary>The process is about to exit with an error.</summary>
@@ -193,7 +207,7 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
             case ClusterStartException when failure.Message.Contains(Advice.ForCopy, StringComparison.Ordinal):
                 _cluster.Count(VolumePath.CopyRefused);
                 if (!Host.Facts.IsCopy)
-                    _cluster.Fail(new SimulationFailure("innocent", $"{Host.Name} takes itself for a copy: {failure.Message}"));
+                    Host.Fail("innocent", $"takes itself for a copy: {failure.Message}");
 
                 break;
             case ClusterStartException when !Flags.AutoBootstrap && !Parts.HasData:
@@ -206,7 +220,7 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
                 _cluster.Count(VolumePath.HashesDiffered);
                 break;
             default:
-                _cluster.Fail(new SimulationFailure("member failed", $"{Host.Name}: {failure.Message}", failure));
+                Host.Fail("member failed", $"fails: {failure.Message}", failure);
                 break;
         }
     }

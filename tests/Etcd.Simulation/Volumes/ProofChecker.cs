@@ -11,9 +11,6 @@ namespace Etcd.Simulation.Volumes;
 /// </summary>
 internal sealed class ProofChecker(VolumeCluster cluster, Host host)
 {
-    // Peers whose terms show another history.
-    private readonly HashSet<MemberId> _provablyDifferent = [];
-
     private readonly Dictionary<LogIndex, CommittedLog> _snapshots = [];
     private CommittedLog _leaderLog = CommittedLog.Empty;
     private LogIndex _recovered;
@@ -36,6 +33,8 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
                 Log = recovered.IsNew || log.Applied == default ? CommittedLog.Empty : new([], log.Applied.Value, member),
                 // An image from just after the join has the ID, but no entries.
                 IsRolledBack = Facts.IsRolledBack && Facts.Member == member,
+                IsStray = Facts.IsStray && !recovered.IsNew,
+                IsRestored = Facts.IsRestored && Facts.Member.IsNone,
             };
         }
 
@@ -75,26 +74,8 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
             Fail("no mixing", "installs a snapshot of another history");
 
         Facts = Facts with { Log = ready.CommittedEntries.Aggregate(log, static (l, e) => l.With(e)) };
-        if (!cluster.HasMistake && cluster.Hosts.Find(other => other.Facts.Log.Contradicts(Facts.Log)) is { } different)
+        if (!cluster.HasMistake && cluster.Hosts.Find(other => !other.Facts.IsStray && other.Facts.Log.Contradicts(Facts.Log)) is { } different)
             Fail("one history", $"has committed other entries than {different.Name}, and the operator has made no mistake");
-    }
-
-    /// <summary>A peer's request or response arrives, which it sent when it had committed <paramref name="theirs"/>.</summary>
-    public void OnGreeting(MemberId peer, CommittedLog theirs, IReadOnlyList<MemberId> voters, LogIndex applied)
-    {
-        if (!Facts.Log.Contradicts(theirs))
-        {
-            _provablyDifferent.Remove(peer);
-            return;
-        }
-
-        if (voters.Contains(peer) && Facts.Log.ProvablyContradicts(theirs))
-        {
-            _provablyDifferent.Add(peer);
-            // Until the log is replayed, the voters may be outdated.
-            if (applied >= _recovered && 2 * voters.Count(voter => !_provablyDifferent.Contains(voter)) <= voters.Count)
-                Prove($"{string.Join(' ', voters.Where(_provablyDifferent.Contains))} have shown it other committed entries");
-        }
     }
 
     /// <summary>A message is about to be delivered, which was sent when its sender had committed <paramref name="theirs"/>.</summary>
@@ -162,9 +143,9 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
     }
 
     /// <summary>A peer says that the member was removed. Until the log is replayed, that may be a peer that a forced start has removed.</summary>
-    public void OnRemoved(LogIndex applied)
+    public void OnRemoved(LogIndex applied, CommittedLog theirs)
     {
-        if (applied >= _recovered)
+        if (applied >= _recovered && Facts.Log.IsProvablyContinuedBy(theirs))
             Prove("a peer has told it that it was removed");
     }
 
@@ -208,5 +189,5 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
 
     private void Prove(string text) => _proof ??= text;
 
-    private void Fail(string rule, string what) => cluster.Fail(new SimulationFailure(rule, $"{host.Name} {what}"));
+    private void Fail(string rule, string what) => host.Fail(rule, what);
 }

@@ -1,4 +1,5 @@
 using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
@@ -12,7 +13,7 @@ namespace Etcd.Simulation.Volumes;
 /// </summary>
 internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
 {
-    /// <summary>The bound in docs/lifecycle.md, with a restart and an election before it.</summary>
+    /// <summary>The bound in docs/reference/lifecycle.md, with a restart and an election before it.</summary>
     public const long ProofTime = 15 * Scheduler.Second;
 
     private const int RoundsMax = 8;
@@ -28,8 +29,10 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
             cluster.Trace.Say("operator", cluster.Describe());
             Host[] ready = deployment.Ready();
             if (ready.FirstOrDefault(one => ready.Any(other => Knows(one, other) && one.Facts.Log.Contradicts(other.Facts.Log))) is { } split)
-                throw new SimulationFailure("split", $"{split.Name} and a peer with another history both acknowledge writes: {cluster.Describe()}");
+                RequireAlert(split, ready);
 
+            // The operator keeps the side with the most members.
+            ready = [.. ready.OrderBy(static host => host.Facts.IsStray).ThenByDescending(one => ready.Count(other => !one.Facts.Log.Contradicts(other.Facts.Log)))];
             if (round == RoundsMax || (ready.Length == 0 && !cluster.HasMistake))
                 throw new SimulationFailure("advice", $"has not led to a healthy cluster: {cluster.Describe()}");
 
@@ -44,6 +47,14 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
 
     private static bool Says(string text, string words) => text.Contains(words, StringComparison.Ordinal);
 
+    private void RequireAlert(Host split, Host[] ready)
+    {
+        if (!cluster.MayHaveRivals || !ready.Any(static host => host.Process?.Serving?.Rivals.Count > 0))
+            throw new SimulationFailure("split", $"{split.Name} and a peer with another history both acknowledge writes: {cluster.Describe()}");
+
+        cluster.Count(VolumePath.RivalsAlerted);
+    }
+
     /// <summary>Without --auto-bootstrap, the list means nothing to a member with data.</summary>
     private bool Knows(Host one, Host other) => cluster.Flags.AutoBootstrap || one.Process!.Serving!.Members.Any(m => m.PeerUrls[0] == other.Url);
 
@@ -53,12 +64,12 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
         deployment.Remove(serving, member => Hosts.All(host => host.Url != member.PeerUrls[0]));
         if (cluster.Flags.AutoBootstrap)
         {
-            foreach (Host host in others.Where(host => host.Process?.Serving is { } member ? member.ClusterId != id
-                : host.Process is { IsWithdrawn: true } && Says(host.Advice, "restart this one with an empty data directory")))
-            {
-                host.Wipe();
-            }
-
+            Host[] wrong = Array.FindAll(others, host => (host.Process?.Serving?.ClusterId ?? id) != id
+                || serving.Process.Serving.Rivals.Contains(host.Url)
+                || host.Process?.Running?.Member.Rivals.Contains(serving.Url) == true
+                || Says(host.Advice, host.Process is { IsWithdrawn: true } ? "restart this member with an empty data directory" : Advice.ForCopy));
+            Array.ForEach(wrong, static host => host.HoldDown());
+            Array.ForEach(wrong, static host => host.Wipe());
             return;
         }
 
@@ -69,18 +80,21 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
 
     private void Recover()
     {
-        var options = new RecoverOptions { WithoutArchive = Hosts.Any(static host => Says(host.Advice, "to accept their loss")) && cluster.Random.Chance(0.5) };
+        var options = new RecoverOptions();
+        if (Hosts.FirstOrDefault(static host => host.Process is { IsWithdrawn: true } && Says(host.Advice, "recover --keep")) is { } kept && cluster.Random.Chance(0.3))
+            options = options with { Keep = kept.Name };
+
         for (int attempt = 0; attempt < RoundsMax && deployment.Recover(options) is { Length: > 0 } error; attempt++)
         {
             if (Says(error, "then add --gone "))
                 options = options with { Gone = error.Split(' ')[^1].Split(',') };
-            else if (Says(error, "To discard it, stop it") || Says(error, "Stop those of the wrong one"))
-                Hosts.First(host => error.StartsWith(host.Name, StringComparison.Ordinal)).HoldDown();
+            else if (Says(error, "the histories differ"))
+                options = Choose(options, cluster.Random.Pick(error.Split('\n')[1..]).Trim().Split(':')[0]);
             else if (Says(error, "stop all but one"))
                 Array.ForEach([.. Hosts.Where(host => Says(error, host.Name)).Skip(1)], static host => host.HoldDown());
             else if (Says(error, "Choose one:"))
                 options = options with { Timeline = error.Split("--timeline ")[^1].Split(')')[0] };
-            else if (Says(error, "delete their volumes") || Says(error, "delete all volumes"))
+            else if (Says(error, "delete all volumes"))
                 Array.ForEach(Hosts, static host => host.Wipe());
             else if (Says(error, "Start at least one"))
                 Hosts[0].Wipe();
@@ -92,6 +106,9 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
 
         Array.ForEach(Hosts, static host => host.Start());
     }
+
+    private static RecoverOptions Choose(RecoverOptions options, string flag) =>
+        flag.Split(' ') is ["--keep", var name] ? options with { Keep = name, Timeline = "" } : options with { KeepsArchive = true };
 
     private void Force()
     {
@@ -108,7 +125,7 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
         }
 
         // No data is left.
-        Hosts[0].Flags = Hosts[0].Flags with { InitialCluster = VolumeCluster.InitialClusterAt(1, 1), InitialClusterState = InitialClusterState.New };
+        Hosts[0].Flags = Hosts[0].Flags with { InitialCluster = cluster.ListOf(1), InitialClusterState = InitialClusterState.New };
         Hosts[0].Wipe();
     }
 }

@@ -12,19 +12,23 @@ namespace Etcd.Simulation.Volumes;
 /// </summary>
 internal sealed class VolumeCluster
 {
+    // The machines of a second deployment, if it has other addresses than the first.
+    private const int SecondAddress = 51;
+
+    private readonly VolumeCluster _first;
+    private readonly int _address = 1;
     private SimulationFailure? _failure;
 
     public VolumeCluster(SimRandom random, TextWriter? trace, VolumeMutation mutation, int? members = null)
     {
-        Random = random;
-        Mutation = mutation;
+        (_first, Scheduler, Archive, Random, Mutation) = (this, new(), [], random, mutation);
         Trace = new Trace(Scheduler, trace);
-        FirstSize = members ?? random.Pick([1, 1, 3, 3, 3, 5]);
-        bool isAuto = random.Chance(0.75), archives = members is null && random.Chance(0.5);
+        FirstSize = members ?? random.Pick<int>(mutation is BystanderMutation ? [1, 3, 3, 3, 3, 5] : [1, 1, 3, 3, 3, 5]);
+        bool isAuto = random.Chance(0.75), archives = members is null && random.Chance(mutation is BystanderMutation ? 0.75 : 0.5);
         Flags = new ServerOptions
         {
             DataDir = Host.DataDirectory,
-            InitialCluster = InitialClusterAt(1, FirstSize),
+            InitialCluster = ListOf(FirstSize),
             AutoBootstrap = isAuto,
             Archive = new(archives ? "/archive" : "", ""),
             AutoRestore = isAuto && archives && random.Chance(0.5),
@@ -34,11 +38,25 @@ internal sealed class VolumeCluster
             SnapshotCatchUpEntries = random.Pick([2, 10, 5000]),
             MaxWals = 1,
         };
-        for (int i = 1; i <= 5; i++)
-            Hosts.Add(new Host(this, $"v{i}", UrlAt(i), Flags with { Name = $"v{i}", InitialAdvertisePeerUrls = [EtcdUrl.Parse(UrlAt(i))] }));
+        AddHosts();
     }
 
-    public Scheduler Scheduler { get; } = new();
+    /// <summary>A second deployment with the first one's flags. No rule applies to it.</summary>
+    /// <param name="first">The first deployment.</param>
+    /// <param name="sharesNetwork">Whether it has other addresses in the same network. If not, it has the same addresses in another one.</param>
+    /// <param name="sharesArchive">Whether it keeps the value of --archive.</param>
+    public VolumeCluster(VolumeCluster first, bool sharesNetwork, bool sharesArchive)
+    {
+        (_first, Scheduler, Archive, Random, Mutation) = (first, first.Scheduler, first.Archive, first.Random, first.Mutation);
+        (Trace, FirstSize, HasMistake) = (first.Trace, first.FirstSize, true);
+        if (sharesNetwork)
+            (_address, Neighbor, first.Neighbor) = (SecondAddress, first, this);
+
+        Flags = first.Flags with { InitialCluster = ListOf(FirstSize), Archive = sharesArchive || first.Flags.Archive.Name.Length == 0 ? first.Flags.Archive : new("/second", "") };
+        AddHosts();
+    }
+
+    public Scheduler Scheduler { get; }
 
     public SimRandom Random { get; }
 
@@ -56,13 +74,29 @@ internal sealed class VolumeCluster
 
     public int FirstSize { get; }
 
-    public Dictionary<string, byte[]> Archive { get; } = [];
+    public Dictionary<string, byte[]> Archive { get; }
+
+    public bool ReachesArchive { get; set; } = true;
+
+    /// <summary>Called with the name of each object that its machines write.</summary>
+    public Action<string>? OnArchived { get; set; }
+
+    public bool IsSecond => _first != this;
+
+    /// <summary>The other deployment in its network; null for none.</summary>
+    public VolumeCluster? Neighbor { get; private set; }
+
+    /// <summary>The first rule that was broken.</summary>
+    public SimulationFailure? Failure => _first._failure;
 
     /// <summary>The members that the operator has removed.</summary>
     public HashSet<MemberId> Removed { get; } = [];
 
     /// <summary>Whether the operator has lost, rolled back or overruled data.</summary>
     public bool HasMistake { get; set; }
+
+    /// <summary>Whether it may have two histories of which neither is the other's successor.</summary>
+    public bool MayHaveRivals { get; set; }
 
     /// <summary>Whether nothing crashes, and no request is late.</summary>
     public bool IsCalm { get; set; }
@@ -73,7 +107,12 @@ internal sealed class VolumeCluster
     public static string InitialClusterAt(int firstAddress, int size) =>
         string.Join(',', Enumerable.Range(0, size).Select(i => $"v{i + 1}={UrlAt(firstAddress + i)}"));
 
-    public void Count(VolumePath path) => Counts = Counts.With(path);
+    /// <summary>The value of --initial-cluster for its first machines.</summary>
+    public string ListOf(int size) => InitialClusterAt(_address, size);
+
+    public Host? HostAt(string url) => Hosts.Concat(Neighbor?.Hosts ?? []).FirstOrDefault(host => host.Url == url);
+
+    public void Count(VolumePath path) => _first.Counts = _first.Counts.With(path);
 
     /// <summary>Ends the run after this event. A member would catch an exception, and take it for its own failure.</summary>
     public void Fail(SimulationFailure failure) => _failure ??= failure;
@@ -115,18 +154,18 @@ internal sealed class VolumeCluster
     public void RunFor(long ticks)
     {
         long until = Scheduler.Now + ticks;
-        while (_failure is null && Scheduler.RunNext(until))
+        while (Failure is null && Scheduler.RunNext(until))
         {
         }
 
-        if (_failure is not null)
-            throw _failure;
+        if (Failure is not null)
+            throw Failure;
     }
 
     /// <summary>Carries a request or a response to the machine at a URL. Each has its own connection, so some come late and out of order.</summary>
     public void Carry(Host from, string url, Action lost, Action<Host> arrived)
     {
-        if (Hosts.Find(host => host.Url == url) is not { } to || from.IsIsolated || to.IsIsolated)
+        if (HostAt(url) is not { } to || from.IsIsolated || to.IsIsolated)
         {
             Scheduler.After(200 * Scheduler.Millisecond, lost);
             return;
@@ -136,4 +175,7 @@ internal sealed class VolumeCluster
     }
 
     public long Latency() => Random.LogUniform(50 * Scheduler.Microsecond, 10 * Scheduler.Millisecond);
+
+    private void AddHosts() => Hosts.AddRange(Enumerable.Range(0, 5).Select(i => new Host(
+        this, $"v{i + 1}", UrlAt(_address + i), Flags with { Name = $"v{i + 1}", InitialAdvertisePeerUrls = [EtcdUrl.Parse(UrlAt(_address + i))] })));
 }

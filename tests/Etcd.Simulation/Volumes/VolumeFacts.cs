@@ -14,6 +14,12 @@ internal sealed record VolumeFacts
 
     public bool IsCopy { get; init; }
 
+    /// <summary>Whether it comes from a second deployment. Its member may do anything, except harm the others.</summary>
+    public bool IsStray { get; init; }
+
+    /// <summary>Whether an operator has restored a snapshot to it.</summary>
+    public bool IsRestored { get; init; }
+
     /// <summary>Whether a process has withdrawn from it with good reason.</summary>
     public bool IsCondemned { get; init; }
 

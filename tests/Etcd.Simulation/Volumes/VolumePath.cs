@@ -14,6 +14,9 @@ internal enum VolumePath
     Removed,
     BehindArchive,
 
+    /// <summary>Two histories served side by side, and alerted.</summary>
+    RivalsAlerted,
+
     /// <summary>A member set its data aside, to join with a new ID.</summary>
     SetAside,
     Forced,
@@ -32,4 +35,10 @@ internal enum VolumePath
 
     /// <summary>A member with an unreadable directory refused to start.</summary>
     StartDenied,
+
+    // Only beside a second deployment.
+    StrayMounted,
+
+    /// <summary>The second deployment continued the first one's archive while that was wholly down. That ends the run.</summary>
+    Superseded,
 }

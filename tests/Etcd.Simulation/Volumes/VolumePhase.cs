@@ -21,27 +21,29 @@ internal sealed class VolumePhase(VolumeCluster cluster)
     private readonly Deployment _deployment = new(cluster);
     private readonly List<Dictionary<Host, (SimDisk Disk, VolumeFacts Facts)>> _backups = [];
 
+    private int _mistakes;
+
+    public Deployment Deployment => _deployment;
+
+    /// <summary>Every image that the operator has taken.</summary>
+    public IEnumerable<KeyValuePair<Host, (SimDisk Disk, VolumeFacts Facts)>> Images => _backups.SelectMany(static backup => backup);
+
     private Host[] Hosts => _deployment.Hosts;
+
+    private Action[] Routine => [Grow, Shrink, Restart, RestartBehindSlowLink, WipeOne, Elect, MakeUnreadable, Copy];
+
+    private Action[] Mistakes => [Wipe, RollBack, RollBack, RollBackAll, RollBackGrowth, Force, Recover, Recover];
 
     /// <exception cref="SimulationFailure">A rule was violated.</exception>
     public void Run()
     {
-        Action[] routine = [Grow, Shrink, Restart, RestartBehindSlowLink, WipeOne, Elect, MakeUnreadable, Copy];
-        Action[] mistakes = [Wipe, RollBack, RollBack, RollBackAll, RollBackGrowth, Force, Recover, Recover];
-        Action[] actions = _random.Chance(0.2) ? routine : [.. routine, Grow, Grow, .. mistakes, .. mistakes];
+        Action[] actions = _random.Chance(0.2) ? Routine : [.. Routine, Grow, Grow, .. Mistakes, .. Mistakes];
         try
         {
             _deployment.Found();
             for (int left = _random.Next(2, 7); left > 0; left--)
             {
-                if (_backups.Count == 0 || _random.Chance(0.5))
-                    BackUp();
-
-                Churn(upToMs: 2000);
-                Action action = _random.Pick(actions);
-                cluster.Trace.Say("operator", action.Method.Name);
-                action();
-                Churn(upToMs: 5000);
+                Take(_random.Pick(actions));
                 if (left == 1 || _random.Chance(0.25))
                     new Repairs(cluster, _deployment).Run();
             }
@@ -54,11 +56,31 @@ internal sealed class VolumePhase(VolumeCluster cluster)
         }
     }
 
-    private void BackUp() => _backups.Add(Hosts.ToDictionary(static host => host, host =>
+    /// <summary>Takes any one action.</summary>
+    public void Act() => Take(_random.Pick<Action>([.. Routine, .. Mistakes, Force, Recover]));
+
+    /// <summary>Takes an image of each volume.</summary>
+    public void BackUp() => _backups.Add(Hosts.ToDictionary(static host => host, host =>
     {
         _deployment.Write(Duration(upToMs: 200));
         return host.TakeImage();
     }));
+
+    private void Take(Action action)
+    {
+        if (_backups.Count == 0 || _random.Chance(0.5))
+            BackUp();
+
+        Churn(upToMs: 2000);
+        cluster.Trace.Say("operator", action.Method.Name);
+
+        // A single recovery or forced start of a sound cluster leaves no doubt as to which history is the later one.
+        if (Mistakes.Contains(action))
+            cluster.MayHaveRivals |= _mistakes++ > 0 || (action != Force && action != Recover);
+
+        action();
+        Churn(upToMs: 5000);
+    }
 
     private void Grow()
     {
@@ -103,7 +125,9 @@ internal sealed class VolumePhase(VolumeCluster cluster)
             return;
 
         Host host = _random.Pick(Hosts);
-        cluster.HasMistake |= host.Flags.InitialCluster == VolumeCluster.InitialClusterAt(1, 1);
+        if (host.Flags.InitialCluster == cluster.ListOf(1))
+            cluster.HasMistake = cluster.MayHaveRivals = true;
+
         host.Wipe();
     }
 
@@ -251,7 +275,7 @@ internal sealed class VolumePhase(VolumeCluster cluster)
     }
 
     /// <summary>Writes for a while, with crashes, short partitions and leadership transfers. They give the history several terms.</summary>
-    private void Churn(long upToMs)
+    public void Churn(long upToMs)
     {
         cluster.IsCalm = false;
         long duration = 1 + _random.NextInt64(upToMs * Scheduler.Millisecond);

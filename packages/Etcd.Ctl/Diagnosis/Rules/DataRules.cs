@@ -25,7 +25,7 @@ internal static class DataRules
                 "Copy the data directories first.",
                 member == 0 || facts.Members.Count == 1
                     ? "Restore a backup: docs/troubleshooting.md#corruption"
-                    : "Replace that member: docs/members.md#replace-a-member. But the alarm names whoever differs from the leader. If the finding 'diverged', "
+                    : "Replace that member: docs/cluster.md#replace-a-member. But the alarm names whoever differs from the leader. If the finding 'diverged', "
                         + "or 'etcdctl endpoint hashkv --cluster', shows that the leader is the odd one out, replace the leader instead.",
                 new Step("Then disarm the alarm:", "etcdctl alarm disarm"));
         }
@@ -43,8 +43,18 @@ internal static class DataRules
             yield return Finding.Warning(
                 "auto-restored",
                 $"The cluster restored itself from its archive at {restored:u}. The last writes before that may be lost, and all leases were revoked.",
-                "Find out why all volumes were empty, and check the applications' last writes: docs/recovery.md",
+                "Find out why all volumes were empty, and check the applications' last writes: docs/recover.md",
                 Ends);
+        }
+
+        if (RecentOrigin(facts, "archive_conflict") is { } parted)
+        {
+            yield return Finding.Error(
+                "archive-conflict",
+                $"At {parted:u}, the archive had writes that the cluster lacks. A copy has written them, or the volumes were rolled back.",
+                new Step("The cluster serves its own data, and backs it up once no other cluster writes there. Compare both sides:", "etcdutl archive list ARCHIVE -w table"),
+                "If a copy shares the archive, stop it or give it its own. Otherwise: docs/recover.md#the-archive-has-other-writes",
+                "This finding ends after 24 hours.");
         }
 
         if (RecentOrigin(facts, "empty_beside_archive") is { } founded)
@@ -78,7 +88,7 @@ internal static class DataRules
             yield break;
 
         var snapshot = new Step("Save a snapshot meanwhile:", "etcdctl snapshot save backup.db");
-        string check = $"The log of {facts.NameOf(leader)} names the cause. Check the archive's location, credentials and permissions: docs/backup.md#s3-permissions";
+        string check = $"The log of {facts.NameOf(leader)} names the cause. For a denied request, see docs/backup.md#s3-permissions";
         if (metrics.Value("etcd_server_archive_lag_seconds") is > ArchiveLagSecondsMax and var lag)
             yield return Finding.Warning("archive-failing", $"The archive lags by {lag:0} s.", check, snapshot);
         else if (metrics.Value("etcd_server_archive_restorable_age_seconds") > RestorableAgeSecondsMax)
@@ -116,9 +126,9 @@ internal static class DataRules
                 $"The members have different data at revision {comparable.Key.Item1}: {string.Join(" against ", sides.Select(static side => string.Join(", ", side)))}.",
                 CopyFirst,
                 2 * sides[0].Length > facts.Voters
-                    ? $"Then replace {string.Join(", ", sides.Skip(1).SelectMany(static side => side))}: docs/members.md#replace-a-member"
+                    ? $"Then replace {string.Join(", ", sides.Skip(1).SelectMany(static side => side))}: docs/cluster.md#replace-a-member"
                     : comparable.Count() < facts.Voters ? "Not all voters were compared. Start the others, and diagnose again before you replace any."
-                    : "No side has a majority, so choose which data to keep: docs/members.md#keep-the-data-of-one-member");
+                    : "No side has a majority, so choose which data to keep: docs/recover.md#two-histories");
         }
     }
 
@@ -139,7 +149,7 @@ internal static class DataRules
             $"After the same log entries, {facts.NameOf(one.Member)} {difference}. They may have been restored from different snapshots.",
             CopyFirst,
             "Then stop all members, and restore all of them from the same snapshot: docs/backup.md#snapshots",
-            "Or, to keep the writes since, choose one member's data: docs/members.md#keep-the-data-of-one-member");
+            "Or, to keep the writes since, choose one member's data: docs/recover.md#two-histories");
 
     private static DateTimeOffset? RecentOrigin(ClusterFacts facts, string kind) => facts.Running
         .SelectMany(static e => e.Last.Metrics?["etcd_server_origin_timestamp_seconds"] ?? [])

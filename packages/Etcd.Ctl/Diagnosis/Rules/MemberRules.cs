@@ -48,7 +48,7 @@ internal static class MemberRules
                 "different-clusters",
                 $"The endpoints belong to different clusters: {string.Join("; ", clusters)}.",
                 "Give each client the endpoints of one cluster only, and diagnose each cluster alone.",
-                "If a member founded its own cluster by mistake, replace it: docs/members.md#replace-a-member");
+                "If a member founded its own cluster by mistake, replace it: docs/cluster.md#replace-a-member");
         }
     }
 
@@ -61,7 +61,7 @@ internal static class MemberRules
                 "no-quorum",
                 "No member that responds has a leader, so writes and linearizable reads fail." + (missing.Length == 0 ? "" : $" Not connected: {string.Join(", ", missing)}."),
                 "Start or reconnect members until a majority runs. Delete no volume.",
-                "If a majority is lost for good, recover the cluster: docs/members.md#recover-from-quorum-loss");
+                "If a majority is lost for good, recover the cluster: docs/recover.md#the-quorum-is-lost");
         }
         else if (facts.HasLeader && facts.Voters > 1 && facts.FailureTolerance() is <= 0 and var tolerance)
         {
@@ -69,13 +69,12 @@ internal static class MemberRules
             yield return Finding.Error(
                 "no-failure-tolerance",
                 $"{healthy} of {facts.Voters} voters are healthy. {(tolerance < 0 ? "That is no majority" : "One more failure stops the cluster")}.",
-                healthy == facts.Voters ? "Add a third voter: docs/members.md" : "Do not restart or upgrade a healthy member. Fix or remove the others first.");
+                healthy == facts.Voters ? "Add a third voter: docs/cluster.md#add-a-member" : "Do not restart or upgrade a healthy member. Fix or remove the others first.");
         }
     }
 
     public static IEnumerable<Finding> OfMembers(ClusterFacts facts) =>
     [
-        .. facts.Endpoints.Where(static e => e.Last.IdleState is not null).Select(e => Idle(facts.NameOf(e), e.Last.IdleState!, facts.HasLeader)),
         .. facts.HasLeader ? Down(facts) : [],
         .. Learners(facts).Select(id => Finding.Warning(
             "learner",
@@ -86,37 +85,6 @@ internal static class MemberRules
             "members-disconnected",
             $"{facts.NameOf(link.One)} and {facts.NameOf(link.Other)} are not connected. If the leader fails, they may be unable to elect another.",
             "Check the network and the peer certificates between them. They log the cause as 'peer became inactive'.")),
-    ];
-
-    private static Finding Idle(string name, string state, bool isServed) => state switch
-    {
-        "removed" => Finding.Warning(
-            "member-removed",
-            $"{name} has the data of a member that was removed.",
-            isServed ? ["To make it a member again, stop it, delete its volume, and start it. Otherwise stop it for good."] : Recovery()),
-        "rolled_back" or "diverged" => Finding.Error(
-            "wrong-history",
-            $"{name} does not serve, because its history differs from the cluster's ({state}).",
-            isServed ? ["Keep its volume, which may have the newest data. Its log says what to do: docs/volumes.md"] :
-            [
-                .. Recovery(),
-                new(
-                    state == "diverged"
-                        ? "To keep this member's data instead, and lose the other history's writes, stop the members that have that history, and run:"
-                        : "That gets later writes back from the archive. To accept their loss instead:",
-                    "etcd recover --without-archive"),
-            ]),
-        _ => Finding.Warning(
-            "member-waiting",
-            $"{name} has not founded or joined a cluster yet ({state}).",
-            ["Its log says what it waits for.", .. isServed || state == "recovering" ? [] : Recovery()]),
-    };
-
-    // An idle member lists no others, so the cluster may well serve at endpoints that were not given.
-    private static Step[] Recovery() =>
-    [
-        "No member that responds serves, so keep all volumes. Start the other members, and diagnose again with all endpoints.",
-        new("If a cluster with --auto-bootstrap has served before and still does not, run this at a member. It only acts with --yes:", "etcd recover"),
     ];
 
     private static IEnumerable<ulong> Learners(ClusterFacts facts) => facts.Members.Count > 0
@@ -148,7 +116,7 @@ internal static class MemberRules
         const string Network = "Check its network and its peer certificate. The other members log the cause as 'peer became inactive'.";
         const string Disk = "Check its disk and its link to the leader. It recovers by itself.";
         return member.Stall is { } cause ? Finding.Error("member-stalled", $"{name} makes no progress ({cause}), and refuses calls.", Disk)
-            : !member.HasLeader ? (facts.HasLeader ? Finding.Error("member-cut-off", $"{name} has no leader, but other members have one.", Network) : null)
+            : !member.HasLeader ? (facts.HasLeader && !member.HasRival ? Finding.Error("member-cut-off", $"{name} has no leader, but other members have one.", Network) : null)
             : facts.Lags(member) ? Finding.Warning("member-lagging", $"{name} lags by {facts.Committed - member.Applied} log entries or more.", Disk)
             : endpoint.CommitFailure is { } failure ? Finding.Error(
                 "writes-failing", $"{name} has a leader, but commits nothing: {failure}", "Check the disks of a majority, and the network from this member to the leader.")

@@ -88,7 +88,7 @@ internal static class ResourceRules
                 yield return Finding.Warning(
                     "slow-disk",
                     $"Most WAL syncs of {name} take over {seconds * 1000:0} ms. They should take under 10 ms.",
-                    "Look for other users of that disk. Give the member a faster one, or move its WAL: docs/members.md#move-the-wal-to-its-own-disk");
+                    "Look for other users of that disk. Give the member a faster one, or move its WAL: docs/cluster.md#move-the-wal-to-its-own-disk");
             }
 
             string[] reasons = [.. Increases(first, last, "etcd_server_refusals_total").Where(static s => s.Value > 0).Select(static s => s["reason"])];

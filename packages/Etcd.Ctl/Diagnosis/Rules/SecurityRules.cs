@@ -31,7 +31,7 @@ internal static class SecurityRules
             yield return Finding.Warning(
                 "peer-port-open",
                 $"Whoever reaches the peer port of {open} can read and change everything.",
-                "Use a join secret or peer certificates: docs/bootstrap.md#protect-the-peer-port");
+                "Use a join secret or peer certificates: docs/cluster.md#protect-the-peer-port");
         }
 
         // Over all addresses, because a job may have another one each time.

@@ -46,8 +46,15 @@ internal sealed class ClusterFacts
 
     public required DateTimeOffset Time { get; init; }
 
+    /// <summary>The leader of those members at the beginning; zero for none, or if unknown.</summary>
+    public required ulong Leader { get; init; }
+
     /// <summary>The highest commit index at the beginning.</summary>
-    public required ulong Committed { get; init; }
+    public ulong Committed => Endpoints.Except(Outsiders).Select(static e => e.First.Committed).DefaultIfEmpty().Max();
+
+    /// <summary>Processes that run beside the serving quorum, with an ID that it does not list or with another history.</summary>
+    public IEnumerable<EndpointFacts> Outsiders => Endpoints.Where(e => Leader != 0 && e.Last.IsRunning
+        && (Members.All(m => m.ID != e.Last.Id) || (e.Last.HasRival && e.First.Status?.Leader != Leader)));
 
     /// <summary>Read from one member after the other, and then from the first again.</summary>
     public List<HistoryBounds> Bounds { get; } = [];
@@ -62,7 +69,7 @@ internal sealed class ClusterFacts
 
     /// <summary>One endpoint for each member that takes part.</summary>
     public IEnumerable<EndpointFacts> Running =>
-        Endpoints.Where(static e => e.Last.IsRunning).OrderBy(static e => e.Last.Status is null).DistinctBy(static e => e.Last.Id);
+        Endpoints.Where(static e => e.Last.IsRunning).Except(Outsiders).OrderBy(static e => e.Last.Status is null).DistinctBy(static e => e.Last.Id);
 
     public bool HasLeader => Running.Any(static e => e.Last.HasLeader);
 
@@ -105,13 +112,14 @@ internal sealed class ClusterFacts
     public int Voters => Members.Count > 0 ? Members.Count(static m => !m.IsLearner) : (int)(Running.Max(static e => e.Last.Metrics?.Value("etcd_cluster_voters")) ?? 0);
 
     public EndpointFacts? Find(Member member) =>
-        Running.FirstOrDefault(e => e.Last.Id == member.ID) ?? Endpoints.FirstOrDefault(e => !e.Last.IsRunning && member.ClientURLs.Any(e.Last.IsAt));
+        Running.FirstOrDefault(e => e.Last.Id == member.ID)
+        ?? Endpoints.FirstOrDefault(e => (!e.Last.IsRunning || Outsiders.Contains(e)) && member.ClientURLs.Any(e.Last.IsAt));
 
     public bool Lags(Observation member) => member.HasLeader && member.Applied < Committed;
 
     /// <summary>Whether a member counts toward the quorum. If it cannot be reached from here, its peers' word counts.</summary>
     public bool IsUp(Member member) => Find(member) is { Last.Responds: true } found
-        ? found is { Last: { IsRunning: true, HasLeader: true, Stall: null }, CommitFailure: null } && !Lags(found.Last)
+        ? found is { Last: { IsRunning: true, HasLeader: true, Stall: null }, CommitFailure: null } && !Lags(found.Last) && !Outsiders.Contains(found)
         : LacksPeersWord || Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));
 
     /// <summary>How many more voters may fail; null if unknown.</summary>
@@ -124,6 +132,6 @@ internal sealed class ClusterFacts
             .Where(s => Observation.IdOf(s["member_id"]) == id).Select(static s => s["member_name"]).FirstOrDefault(static name => name.Length > 0)
         ?? Observation.Hex(id);
 
-    public string NameOf(EndpointFacts endpoint) => endpoint.Last.Id != 0 ? NameOf(endpoint.Last.Id)
+    public string NameOf(EndpointFacts endpoint) => endpoint.Last.Id != 0 && !Outsiders.Contains(endpoint) ? NameOf(endpoint.Last.Id)
         : Members.FirstOrDefault(m => m.ClientURLs.Any(endpoint.Last.IsAt))?.Name ?? endpoint.Last.Endpoint;
 }

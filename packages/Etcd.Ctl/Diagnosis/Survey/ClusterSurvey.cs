@@ -74,8 +74,9 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         return facts;
     }
 
-    private static MemberListResponse? NewestList(IEnumerable<Observation> observations) =>
-        observations.Where(static o => o.Members is not null).MaxBy(static o => o.Applied)?.Members;
+    /// <summary>The member whose list counts: the newest one of the largest group with a leader. Another history may have any log index.</summary>
+    private static Observation? Reference(Observation[] observations) => observations.Where(static o => o.Members is not null)
+        .MaxBy(o => (o.HasLeader, o.HasLeader ? observations.Count(other => other.Status?.Leader == o.Status!.Leader) : 0, o.Members!.Members.Count > 1, o.Applied));
 
     // An election, a short lag or stall, and a new leader's first look at the archive are no findings.
     private async Task<bool> SettleAsync(ClusterFacts facts, Stopwatch elapsed, CancellationToken cancellation)
@@ -99,19 +100,20 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
     {
         Observation[] given = await Task.WhenAll(options.Endpoints.Distinct().Select(e => ObserveAsync(new(e), cancellation)));
         clients.SignedInAt = given.FirstOrDefault(static o => o.Status is not null)?.Endpoint;
-        MemberListResponse? list = NewestList(given);
+        MemberListResponse? list = Reference(given)?.Members;
         Observation[] advertised = await Task.WhenAll(
             from member in list?.Members.AsEnumerable() ?? []
             where !given.Any(o => o.Id == member.ID)
             from url in member.ClientURLs
             where !given.Any(o => o.IsAt(url))
             select ObserveAdvertisedAsync(url, member.ID, cancellation));
+        Observation? reference = Reference([.. given, .. advertised]);
         return new ClusterFacts
         {
             Endpoints = [.. given.Select(static o => new EndpointFacts(o, IsGiven: true)), .. advertised.Select(static o => new EndpointFacts(o, IsGiven: false))],
-            Members = [.. NewestList([.. given, .. advertised])?.Members.AsEnumerable() ?? []],
+            Members = [.. reference?.Members!.Members.AsEnumerable() ?? []],
+            Leader = reference?.Status!.Leader ?? 0,
             Time = DateTimeOffset.UtcNow,
-            Committed = given.Concat(advertised).Max(static o => o.Committed),
         };
     }
 

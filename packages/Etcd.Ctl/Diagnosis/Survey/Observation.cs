@@ -49,6 +49,13 @@ internal sealed record Observation(string Endpoint)
 
     public long Revision => Status?.Header.Revision ?? (long)(Metrics?.Value("etcd_debugging_mvcc_current_revision") ?? 0);
 
+    /// <summary>Null if unknown.</summary>
+    public DateTimeOffset? LastWrite =>
+        Metrics?.Value("etcd_server_last_write_timestamp_seconds") is > 0 and var second ? DateTimeOffset.FromUnixTimeSeconds((long)second) : null;
+
+    /// <summary>Whether it sees a peer with another history.</summary>
+    public bool HasRival => Metrics?.Value("etcd_server_conflicting_peers") > 0;
+
     public long StoreBytes => Status?.DbSize ?? (long)(Metrics?.Value("etcd_mvcc_db_total_size_in_bytes") ?? 0);
 
     /// <summary>Zero or less for none, or if unknown.</summary>

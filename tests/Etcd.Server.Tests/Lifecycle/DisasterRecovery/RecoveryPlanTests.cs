@@ -17,13 +17,11 @@ public sealed class RecoveryPlanTests
     [InlineData(2, 50, 2, 60, 2, 61, "archive")]
     // A deposed leader's long log lacks what a later term has committed.
     [InlineData(2, 50, 2, 60, 3, 55, "archive")]
-    // Members that were cut off before an earlier recovery have gone on electing.
-    [InlineData(9, 50, 9, 60, 3, 1_000_000_055, "archive")]
     public void The_newest_log_wins(ulong term1, ulong index1, ulong term2, ulong index2, ulong archivedTerm, ulong archivedIndex, string source)
     {
         Sighting[] members = [Running(1, term1, index1), Running(2, term2, index2), Empty(3), Silent(4), Silent(5)];
 
-        var plan = RecoveryPlan.Of(members, Archive(archivedTerm, archivedIndex), to: 0, newMember: 9);
+        var plan = Plan(members, Archive(archivedTerm, archivedIndex));
 
         Assert.Equal(source == "archive" ? "m3" : source, plan.First.Name);
         Assert.Equal(source == "archive", plan.Order.Timeline is not null);
@@ -32,23 +30,45 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void A_member_that_another_knows_to_be_removed_is_no_source()
+    public void A_member_of_another_history_is_never_ranked_by_its_log_or_by_the_ids_that_it_has_removed()
     {
-        Sighting recovered = Running(2, term: 3, index: 1_000_000_050, removed: [1]);
+        Sighting stray = Running(2, term: 1_000_001, index: 1_000_000_050, removed: [1]);
+        stray = stray with { Report = stray.Report! with { Terms = "f4241:3b9aca01:3b9aca32:b", Revision = 1_000_000_007, LastWrite = 60 } };
+        Sighting[] members = [Running(1, term: 9, index: 60), stray];
 
-        Assert.Equal("m2", RecoveryPlan.Of([Running(1, term: 9, index: 60), recovered], null, to: 0, newMember: 9).First.Name);
+        Refuses("--keep m2: revision 1000000007, last write at 1970-01-01T00:01:00Z. Loses the writes that only m1 has", () => Plan(members, null));
+        RecoveryPlan plan = Plan(members, null, new() { Keep = "m1" });
+        Assert.Equal(("m1", "the writes that only m2 has"), (plan.First.Name, Assert.Single(plan.Losses)));
+        Refuses("no member \"m3\"", () => Plan(members, null, new() { Keep = "m3" }));
+    }
+
+    [Theory]
+    [InlineData("RolledBack")]
+    [InlineData("Diverged")]
+    [InlineData("Removed")]
+    public void Writes_on_both_sides_of_a_fork_are_counted_and_need_a_choice(string state)
+    {
+        Sighting member = Running(1, 3, 320);
+        member = member with { Report = member.Report! with { Condition = Enum.Parse<MemberState>(state), Revision = 310, LastWrite = 200 } };
+        ArchiveEnd archive = Archive(2, 13) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 10, Second: 100) } };
+
+        Refuses("Loses up to 3 revisions that only the archive has", () => Plan([member], archive));
+        Refuses("Loses up to 300 revisions that only m1 has", () => Plan([member], archive));
+        Assert.Null(Plan([member], archive, new() { Keep = "m1" }).Order.Timeline);
+        Assert.Equal(["up to 3 revisions that only the archive has"], Plan([member], archive, new() { WithoutArchive = true }).Losses);
+        Assert.Equal(["up to 300 revisions that only m1 has"], Plan([member], archive, new() { KeepsArchive = true }).Losses);
     }
 
     [Fact]
-    public void The_archive_wins_over_a_longer_log_that_it_has_refuted()
+    public void The_archive_wins_over_a_longer_log_without_writes_of_its_own()
     {
         Sighting behind = Running(1, 3, 90);
-        behind = behind with { Report = behind.Report! with { Condition = MemberState.RolledBack, IsBehindArchive = true } };
+        behind = behind with { Report = behind.Report! with { Revision = 10, LastWrite = 100 } };
 
-        Assert.NotNull(RecoveryPlan.Of([behind], Archive(2, 60), to: 0, newMember: 9).Order.Timeline);
-        Sighting other = Running(2, 3, 62), follower = other with { Report = other.Report! with { Unapplied = 5 } };
-        Assert.NotNull(RecoveryPlan.Of([behind, follower], Archive(2, 60), to: 0, newMember: 9).Order.Timeline);
-        Assert.Null(RecoveryPlan.Of([behind, other], Archive(2, 60), to: 0, newMember: 9).Order.Timeline);
+        RecoveryPlan plan = Plan([behind], Archive(2, 60) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 8, Second: 100) } });
+
+        Assert.NotNull(plan.Order.Timeline);
+        Assert.Empty(plan.Losses);
     }
 
     [Fact]
@@ -57,18 +77,14 @@ public sealed class RecoveryPlanTests
         Sighting damaged = Running(1, 2, 60);
         damaged = damaged with { Report = damaged.Report! with { Condition = MemberState.Damaged } };
 
-        Assert.Equal("m2", RecoveryPlan.Of([damaged, Running(2, 2, 50)], null, to: 0, newMember: 9).First.Name);
-        Refuses("no member has intact data", () => RecoveryPlan.Of([damaged, Empty(2)], null, to: 0, newMember: 9));
+        Assert.Equal("m2", Plan([damaged, Running(2, 2, 50)], null).First.Name);
+        Refuses("no member has intact data", () => Plan([damaged, Empty(2)], null));
     }
 
     [Fact]
     public void Doubt_is_refused()
     {
-        Sighting foreign = Running(2, 2, 50);
-        foreign = foreign with { Report = foreign.Report! with { Cluster = 8 } };
-
         Refuses("a quorum responds: m1, m2, m3", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Running(2, 2, 5), Running(3, 2, 5)], []));
-        Refuses("different clusters", () => RecoveryPlan.RequireLost([Running(1, 2, 5), foreign], []));
         Refuses("m2: cannot report", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Silent(2) with { IsUnable = true }], ["m2"]));
         Refuses("no member \"m7\"", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Silent(2)], ["m7"]));
         Refuses("no member responds", () => RecoveryPlan.RequireLost([Silent(1)], ["m1"]));
@@ -81,20 +97,12 @@ public sealed class RecoveryPlanTests
         Sighting survivor = Running(1, 2, 5);
         survivor = survivor with { Report = survivor.Report! with { Revision = 3, Unapplied = 1 } };
 
-        Refuses("may have more than revision 3", () => RecoveryPlan.Of([survivor], Archive(2, 9), to: 3, newMember: 9));
-        Assert.Equal(4, RecoveryPlan.Of([survivor], Archive(2, 9), to: 4, newMember: 9).Order.To);
+        Refuses("may have more than revision 3", () => Plan([survivor], Archive(2, 9), new() { To = 3 }));
+        Assert.Equal(4, Plan([survivor], Archive(2, 9), new() { To = 4 }).Order.To);
     }
 
-    [Fact]
-    public void A_diverged_member_is_never_ranked_against_the_other_history()
-    {
-        Sighting diverged = Running(1, 2, 60);
-        diverged = diverged with { Report = diverged.Report! with { Condition = MemberState.Diverged } };
-
-        Refuses("m1 has a different history", () => RecoveryPlan.Of([diverged, Empty(2)], Archive(3, 50), to: 0, newMember: 9));
-        Refuses("m1 has a different history", () => RecoveryPlan.Of([diverged, Running(2, 3, 50)], null, to: 0, newMember: 9));
-        Assert.Equal("m1", RecoveryPlan.Of([diverged, Empty(2)], null, to: 0, newMember: 9).First.Name);
-    }
+    private static RecoveryPlan Plan(Sighting[] members, ArchiveEnd? archive, RecoverOptions? choice = null) =>
+        RecoveryPlan.Of(members, archive, choice ?? new(), newMember: 9);
 
     private static void Refuses(string why, Action plan) => Assert.Contains(why, Assert.Throws<RecoveryException>(plan).Message, StringComparison.Ordinal);
 
@@ -104,12 +112,22 @@ public sealed class RecoveryPlanTests
 
     private static Sighting Running(int id, ulong term, ulong index, ulong[]? removed = null) => Silent(id) with
     {
-        Report = new MemberReport(MemberState.Running) { Member = (ulong)id, Cluster = 7, Term = term, Index = index, Members = Five, Removed = removed },
+        Report = new MemberReport(MemberState.Running)
+        {
+            Member = (ulong)id,
+            Cluster = 7,
+            Term = term,
+            Index = index,
+            Revision = (long)index,
+            Terms = "2:2:4:a",
+            Members = Five,
+            Removed = removed,
+        },
     };
 
     private static ArchiveEnd Archive(ulong term, ulong index)
     {
-        var timeline = new Timeline(new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)), [new StateName(new LogIndex(index), 1, 1, new MemberId(1))], []);
+        var timeline = new Timeline(new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)), [new StateName(new LogIndex(index), (long)index, 1, new MemberId(1))], []);
         return new ArchiveEnd(new Lineage(timeline.Name, [timeline]), timeline, new Term(term));
     }
 }

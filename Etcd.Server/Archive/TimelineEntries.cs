@@ -1,0 +1,33 @@
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Server.Archive;
+
+/// <summary>Reads single entries of a timeline, to compare it with a member's history. Each costs a piece.</summary>
+internal static class TimelineEntries
+{
+    /// <summary>The entries of a piece, up to any corruption; none if it has been deleted.</summary>
+    public static List<Entry> EntriesOf(this Timeline timeline, PieceName piece, IArchiveTarget target) =>
+        target.Read(timeline.Name.Log + piece) is { } content ? LogPiece.Decode(piece, content).Entries : [];
+
+    /// <summary>Null if its log lacks the entry.</summary>
+    public static Entry? EntryAt(this Timeline timeline, LogIndex index, IArchiveTarget target) => timeline.Pieces
+        .Where(piece => piece.First <= index && index <= piece.Last)
+        .SelectMany(piece => timeline.EntriesOf(piece, target))
+        .Where(entry => entry.Index == index)
+        .Select(static entry => (Entry?)entry)
+        .FirstOrDefault();
+
+    /// <summary>Whether a member with these committed terms cannot have the timeline's log up to an index.</summary>
+    public static bool Contradicts(this Timeline timeline, IReadOnlyList<TermSpan> terms, LogIndex index, IArchiveTarget target)
+    {
+        if (timeline.EntryAt(index, target) is not { } entry || terms.LastOrDefault(span => span.First < index) is not { First.Value: > 0 } shared)
+            return false;
+
+        // Both histories may have continued with the same term, at the same index. A redacted entry has no fingerprint.
+        return Differs(entry) || (timeline.EntryAt(shared.First.Next, target) is { } second && (Differs(second)
+            || (second is { Type: EntryType.Normal, Data.IsEmpty: false } && shared.Fingerprint != 0 && shared.Fingerprint != TermSpan.FingerprintOf(second))));
+
+        bool Differs(Entry archived) => terms.Any(span => span.Contradicts(new TermSpan(archived.Term, archived.Index, archived.Index, Fingerprint: 0)));
+    }
+}

@@ -1,0 +1,52 @@
+using Etcd.Server.Archive;
+using Etcd.Server.Commands;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Server.Lifecycle.DisasterRecovery;
+
+/// <summary>Where a member's history and the archive's have parted. Both fields are zero if that is unknown.</summary>
+/// <param name="Revision">A revision that both have. They may share a few more.</param>
+/// <param name="Second">The time of the last request that both have, in Unix time.</param>
+internal sealed record ArchiveFork(long Revision = 0, long Second = 0)
+{
+    /// <summary>Compares a member with the end of a lineage; null if one is the beginning of the other.</summary>
+    /// <param name="member">The member.</param>
+    /// <param name="isOfLineage">Whether it, or a peer with the same history, remembers the lineage.</param>
+    /// <param name="end">The archive's end.</param>
+    /// <param name="target">The archive.</param>
+    /// <exception cref="IOException">The archive cannot be read.</exception>
+    public static ArchiveFork? Find(MemberReport member, bool isOfLineage, ArchiveEnd end, IArchiveTarget target)
+    {
+        (Timeline timeline, List<TermSpan> terms) = (end.Timeline, [.. member.Spans().Where(span => span.Term.Epoch == member.Epoch())]);
+        if (!isOfLineage || member.Epoch() < end.Term.Epoch)
+            return new();
+
+        ulong differs = Math.Min(timeline.LastIndex.Value, terms.LastOrDefault().Last.Value);
+        if (!timeline.Contradicts(terms, new LogIndex(differs), target))
+            return member.IsBehindArchive && terms.Count == 0 ? new() : null;
+
+        ulong shared = timeline.Pieces[0].First.Value - 1;
+        while (differs - shared > 1)
+        {
+            ulong middle = shared + ((differs - shared) / 2);
+            (shared, differs) = timeline.Contradicts(terms, new LogIndex(middle), target) ? (shared, middle) : (middle, differs);
+        }
+
+        return shared < timeline.Pieces[0].First.Value ? new() : After(new LogIndex(shared), timeline, target);
+    }
+
+    /// <summary>Whether the member may have writes that the archive lacks.</summary>
+    public bool IsBefore(MemberReport member) => member.RevisionMax() > Math.Max(1, Revision) && (member.LastWrite == 0 || member.LastWrite > Second);
+
+    private static ArchiveFork After(LogIndex shared, Timeline timeline, IArchiveTarget target)
+    {
+        PieceName before = timeline.Pieces.Where(p => p.Last <= shared).DefaultIfEmpty().MaxBy(static p => p.Last.Value);
+        PieceName piece = timeline.Pieces.First(p => p.Last > shared);
+        List<Entry> entries = timeline.EntriesOf(piece, target);
+        bool isWhole = entries is [.., var last] && last.Index == piece.Last && piece.First <= shared.Next;
+        return new(
+            Math.Max(before.Revision, isWhole ? piece.Revision - entries.Count(e => e.Index > shared && e.MayWrite()) : 0),
+            entries.Where(e => e.Index <= shared).Select(static e => e.Second()).Append(before.Second).Max());
+    }
+}
