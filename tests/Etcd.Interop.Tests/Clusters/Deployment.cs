@@ -67,8 +67,18 @@ internal sealed class Deployment : IAsyncDisposable
         return _running[i] = CapturedProcess.Start(command[0], command[1..], Variables);
     }
 
-    public Task<CommandResult> RecoverAsync(params string[] flags) =>
-        CapturedProcess.RunAsync(ServerProgram.Ours.Executable, ["recover", .. flags, "--", .. FlagsOf(0)], cancellation: Cancel);
+    /// <summary>Starts the <c>recover</c> command. The caller disposes it.</summary>
+    public CapturedProcess LaunchRecover(params string[] flags)
+    {
+        string[] command = [.. Launcher, ServerProgram.Ours.Executable, "recover", .. flags, "--", .. FlagsOf(0)];
+        return CapturedProcess.Start(command[0], command[1..]);
+    }
+
+    public async Task<CommandResult> RecoverAsync(params string[] flags)
+    {
+        await using CapturedProcess command = LaunchRecover(flags);
+        return await command.WaitForExitAsync(Cancel);
+    }
 
     /// <summary>Replaces a stopped member's volume with a snapshot, for a cluster of the first <paramref name="size"/> members.</summary>
     public async Task RestoreSnapshotAsync(int member, string snapshot, int size = 3)
