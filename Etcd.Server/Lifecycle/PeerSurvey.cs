@@ -101,7 +101,7 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
         // A removed member that went on asking would return when the others are restarted with the shorter list.
         return before with
         {
-            Serving = [.. peers.Select(static s => s.Report).OfType<MemberReport>().Where(peer => peer.HasQuorum && peer.Cluster == before.Own.Cluster)],
+            Serving = [.. peers.Select(static s => s.Report).OfType<MemberReport>().Where(static peer => peer.HasQuorum)],
             IsRetired = verdict.Fault != HistoryFault.Removed || before.IsRetired is not null ? before.IsRetired
                 : (await AskAllAsync(verdict.Member)).Max(r => r.Given?.ClusterId == verdict.Cluster ? r.Given.IsRetired : null),
         };

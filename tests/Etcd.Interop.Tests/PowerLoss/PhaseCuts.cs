@@ -115,7 +115,7 @@ internal sealed class PhaseCuts(LoopCluster cluster, Random random)
         await using (CapturedProcess command = cluster.Deployment.LaunchRecover(gone, "--yes"))
             cut = await cluster.CutAsync(plan, Writers.Start, () => Writers.CountOf(survivor) == 0);
 
-        // An interrupted recovery has either happened or changed nothing. In the second case, the operator repeats it (docs/recovery.md).
+        // An interrupted recovery has either happened or changed nothing. In the second case, the operator repeats it (docs/recover.md).
         cluster.KnownIds.Remove(survivor);
         cluster.Launch(survivor);
         if ((await cluster.Deployment.StatusAsync(survivor)).Header.Revision < revision + RecoveryMargin)
