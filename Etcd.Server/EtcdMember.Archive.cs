@@ -20,9 +20,13 @@ internal sealed partial class EtcdMember
     private readonly CancellationTokenSource _archiveAbandoned = new();
 
     private Task? _archiveWait;
+    private long _peersServedUntil;
 
     /// <inheritdoc/>
     public bool AwaitsArchive => _archive is { Checked.IsCompleted: false } && _archiveWait is not { IsCompletedSuccessfully: true };
+
+    /// <summary>Notes until when peers with this history have served, in Unix milliseconds; null while they are first being asked. Any thread.</summary>
+    public void NotePeersServed(long? until) => Volatile.Write(ref _peersServedUntil, until is { } time ? Math.Max(time, _peersServedUntil) : -1);
 
     /// <summary>The check may need a leader, so its time begins once there is one.</summary>
     private async Task WaitForArchiveAsync(ArchiveWriter archive, CancellationToken stopping)
@@ -89,7 +93,9 @@ internal sealed partial class EtcdMember
     private MemberId FounderAt(IEnumerable<string> urls) => ClusterIds.ForMember([.. urls], _options.InitialClusterToken);
 
     /// <summary>While the member refuses clients, its only writes are lease expiries.</summary>
-    private long ServedUntil() => Contacts.Times.Values.Append(AwaitsArchive ? 0 : Store.Times.LastSecond * 1000).Max();
+    private long? ServedUntil() => Volatile.Read(ref _peersServedUntil) is >= 0 and var peers
+        ? Contacts.Times.Values.Append(peers).Append(AwaitsArchive ? 0 : Store.Times.LastSecond * 1000).Max()
+        : null;
 
     /// <summary>Archives the last writes, within a time limit. Nothing is applied any more.</summary>
     private async Task FinishArchiveAsync()

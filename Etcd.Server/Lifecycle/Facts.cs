@@ -1,5 +1,6 @@
 using Etcd.Server.Archive.Writing;
 using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 
@@ -62,6 +63,9 @@ internal sealed record OpenFacts(MemberReport Own, IReadOnlyList<Sighting> Peers
 
     /// <summary>Whether it has founded its cluster, or first started from a restored snapshot, within the last seconds.</summary>
     public bool IsNew { get; init; }
+
+    /// <summary>The peers with its history. A member that was down relies on what they have seen meanwhile.</summary>
+    public IEnumerable<MemberReport> Witnesses() => Peers.Select(static s => s.Report).OfType<MemberReport>().Where(peer => Histories.AreSame(Own, peer));
 }
 
 /// <summary>What is known of the peer URLs in a member's data, if its flags have others.</summary>
@@ -73,8 +77,8 @@ internal sealed record Move(IReadOnlyList<string> From, bool IsOccupied, bool Is
 
 /// <summary>It runs, and its archive has entries that its cluster lacks.</summary>
 /// <param name="Surplus">Those entries.</param>
-/// <param name="ServedUntil">When its cluster is last known to have served, in Unix milliseconds.</param>
-internal sealed record ArchiveFacts(ArchiveSurplus Surplus, long ServedUntil) : Facts;
+/// <param name="ServedUntil">When its cluster is last known to have served, in Unix milliseconds; null until its peers were asked.</param>
+internal sealed record ArchiveFacts(ArchiveSurplus Surplus, long? ServedUntil) : Facts;
 
 /// <summary>It runs, and after its request a peer has reached another process with its ID at its peer URL.</summary>
 internal sealed record SecondProcessFacts(MemberId Peer, MemberId Self) : Facts;

@@ -134,9 +134,6 @@ internal static class LifecycleRules
         MemberReport own = facts.Own;
         IReadOnlyList<string> here = InitialCluster.Advertised(flags);
         Sighting[] peers = [.. facts.Peers.Where(s => s.Report is { } peer && peer.HasMember(peer.Member))];
-
-        // A member that was down relies on what its peers have seen meanwhile.
-        MemberReport[] witnesses = [.. peers.Select(static s => s.Report!).Where(peer => Histories.AreSame(own, peer))];
         List<Sighting> rivals = [];
         foreach (Sighting seen in peers)
         {
@@ -154,7 +151,7 @@ internal static class LifecycleRules
             if (peer.Cluster != own.Cluster)
                 continue;
 
-            if (isOfDeployment && Histories.Succeeds(peer, seen.Urls, own) && witnesses.All(witness => peer.Since >= witness.LastContact(seen.Urls)))
+            if (isOfDeployment && Histories.Succeeds(peer, seen.Urls, own) && facts.Witnesses().All(witness => peer.Since >= witness.LastContact(seen.Urls)))
                 return Withdraw(HistoryFault.Removed, $"{Who(seen)} has continued this cluster without member {own.Member:x}, after a recovery or a forced start");
 
             // A member that has not caught up with its own addition has no history yet, but its ID is unique.
@@ -198,6 +195,7 @@ internal static class LifecycleRules
     /// <summary>A copy that shares the archive leaves the same entries as a lost past. They are proof only if nothing else can have written them.</summary>
     private static Decision JudgeByArchive(ArchiveFacts facts) => facts.Surplus switch
     {
+        _ when facts.ServedUntil is null => new(NextStep.Wait),
         var surplus when facts.ServedUntil > surplus.Time => Resume,
         { IsSuccessor: true } surplus => Withdraw(HistoryFault.Removed, surplus.Evidence),
         { IsWritten: null } => new(NextStep.Wait),

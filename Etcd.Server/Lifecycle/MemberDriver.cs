@@ -164,6 +164,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
 
     private async Task ServeAsync(EtcdMember member, CancellationToken end)
     {
+        member.NotePeersServed(null);
         await ports.ServeAsync(member);
         status.Show(member);
         using var watching = new CancellationTokenSource();

@@ -69,12 +69,12 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
         return new OpenFacts(own, await strangers) { Move = move, IsNew = IsNew(own) };
     }
 
-    /// <summary>Asks nobody while the member has a leader and is connected to all peers: those compare their histories as they connect.</summary>
+    /// <summary>Asks nobody while the member serves and is connected to all peers: those compare their histories as they connect.</summary>
     public async Task<OpenFacts> WhileRunningAsync(EtcdMember member)
     {
         Member[] dialers = status.Dialers;
         Member[] known = [.. member.Members.Where(m => m.Id != member.MemberId), .. parts.Options.AutoBootstrap ? status.Listed : [], .. dialers];
-        ILookup<bool, Member> byConnection = known.DistinctBy(static m => string.Join(',', m.PeerUrls)).ToLookup(peer => !member.Leader.IsNone
+        ILookup<bool, Member> byConnection = known.DistinctBy(static m => string.Join(',', m.PeerUrls)).ToLookup(peer => !member.Leader.IsNone && !member.AwaitsArchive
             && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
         bool isNew = IsNew(member.Stored) && parts.Clock.GetElapsedTime(_began) < NewFor;
         Sighting[] peers = await SightAsync(byConnection[false]);

@@ -27,7 +27,8 @@ internal sealed class PeerWatch(LifecycleParts parts, ProcessStatus status, Etcd
             }
             catch (Exception e)
             {
-                // A malformed report must stop neither the member nor the watch.
+                // A malformed report must stop neither the member, nor the watch, nor the archive's check.
+                member.NotePeersServed(0);
                 if (!end.IsCancellationRequested)
                     LifecycleLog.SurveyFailed(parts.Log, e);
             }
@@ -39,6 +40,7 @@ internal sealed class PeerWatch(LifecycleParts parts, ProcessStatus status, Etcd
     private async Task CompareAsync(PeerSurvey survey)
     {
         OpenFacts facts = await survey.WhileRunningAsync(member);
+        member.NotePeersServed(facts.Witnesses().SelectMany(static peer => peer.Contacts?.Values ?? []).DefaultIfEmpty().Max());
         Decision decision = parts.Decide(facts);
         if (!member.ContinuesAfter(decision))
             return;

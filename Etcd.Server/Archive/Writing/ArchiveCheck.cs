@@ -83,7 +83,9 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         if (!isConfirmed && fits.Contains(null))
             return false;
 
-        var surplus = new ArchiveSurplus($"the archive has committed entries that member {parts.Owner.Member} lacks: {end.Describe()}", (end.LastWrite + 1) * 1000);
+        // Not every entry has a time, but a mark follows it.
+        long second = Math.Max(end.LastWrite, end.Marks.FirstOrDefault(mark => mark.Index == end.LastIndex && mark.Second != 0).Second);
+        var surplus = new ArchiveSurplus($"the archive has committed entries that member {parts.Owner.Member} lacks: {end.Describe()}", (second + 1) * 1000);
         return Watch(_suspicion = new(surplus, IsCandidate));
     }
 
