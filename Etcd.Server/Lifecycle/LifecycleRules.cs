@@ -159,7 +159,7 @@ internal static class LifecycleRules
                 return Withdraw(HistoryFault.Removed, $"{Who(seen)} knows that member {own.Member:x} was removed");
 
             bool isAlone = own.IsSoleVoter() && !own.HasMember(peer.Member);
-            if (isAlone && own.Condition == MemberState.Starting && Histories.AreSame(own, peer) && peer.Index > own.Index)
+            if (isAlone && own.Condition == MemberState.Starting && peer.HasMember(own.Member) && Histories.AreSame(own, peer) && peer.Index > own.Index)
                 return Withdraw(HistoryFault.RolledBack, $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
 
             if (isAlone && facts.IsNew && peer.HasQuorum && peer.HasMemberAt(here))

@@ -142,7 +142,8 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     private async Task ArchiveAndStopAsync(params int[] members)
     {
         await _cluster.StartAsync(members);
-        await _cluster.PutAsync(0, "early", 3);        await _cluster.UntilArchivedAsync(members);
+        await _cluster.PutAsync(0, "early", 3);
+        await _cluster.UntilArchivedAsync(members);
         await _cluster.StopAsync(members);
     }
 

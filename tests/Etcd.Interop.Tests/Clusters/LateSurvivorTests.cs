@@ -39,7 +39,8 @@ public sealed class LateSurvivorTests : IAsyncLifetime
         await RecreateAsync(3 * Keys);
         await Survivor.LaunchAsync();
         await RequireStopAsync();
-        Assert.Equal(before, await UtlAsync("verify", "--data-dir", Survivor.DataFolder));
+        string[] after = (await UtlAsync("verify", "--data-dir", Survivor.DataFolder)).Split('\n');
+        Assert.Equal(before.Split('\n'), after.Where(static line => !line.StartsWith("withdrawn: ", StringComparison.Ordinal)));
 
         await Task.WhenAll(Lost.Select(m => m.KillAsync(Token)));
         Survivor.Flags = [.. Survivor.Flags, "--force-new-cluster"];

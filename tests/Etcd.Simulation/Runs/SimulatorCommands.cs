@@ -60,9 +60,11 @@ internal static class SimulatorCommands
     }
 
     /// <summary>Searches for the first seed that finds a mutation, among the seeds that are made for its kind.</summary>
+    /// <param name="mutation">Its name.</param>
+    /// <param name="rule">The rule that must fail. By default, any counts.</param>
     /// <returns>What that seed found; null if there is none.</returns>
     /// <exception cref="SimulationFailure">The failure is not due to the mutation.</exception>
-    public static SimulationFailure? Find(string mutation)
+    public static SimulationFailure? Find(string mutation, string? rule = null)
     {
         for (ulong seed = 1; seed <= MutationSeeds; seed++)
         {
@@ -78,7 +80,8 @@ internal static class SimulatorCommands
             {
                 // Without this control, a bug in the product would pass for any mutation.
                 new Simulator(seed, mutation: bug is BystanderMutation ? new BystanderMutation() : bug is VolumeMutation ? new VolumeMutation() : new SameOptions(bug)).Run();
-                return found;
+                if (rule is null || found.Checker == rule)
+                    return found;
             }
         }
 

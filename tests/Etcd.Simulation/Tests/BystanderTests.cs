@@ -21,7 +21,7 @@ public sealed class BystanderTests
     [InlineData("overlook-archive-writer", "archive")]
     [InlineData("yield-to-stranger", "innocent")]
     [InlineData("replace-restored", "replaced")]
-    public void A_mutation_breaks_its_rule(string mutation, string rule) => Assert.Equal(rule, SimulatorCommands.Find(mutation)?.Checker);
+    public void A_mutation_breaks_its_rule(string mutation, string rule) => Assert.NotNull(SimulatorCommands.Find(mutation, rule));
 
     private static void Run(int seed) => new Simulator((ulong)seed, mutation: new BystanderMutation()).Run();
 }

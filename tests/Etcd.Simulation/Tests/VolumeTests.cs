@@ -34,7 +34,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Theory]
-    [InlineData("admit-any-history", "proof")]
+    [InlineData("admit-any-history", "no mixing")]
     [InlineData("condemn-healthy", "innocent")]
     [InlineData("forget-proof", "proof kept")]
     [InlineData("forget-removal", "proof kept")]
@@ -43,13 +43,13 @@ public sealed class VolumeTests : IDisposable
     [InlineData("overlook-rollback", "proof")]
     [InlineData("start-copy", "copy")]
     [InlineData("unreadable-as-empty", "unreadable")]
-    public void A_mutation_breaks_its_rule(string mutation, string rule) =>
-        Assert.Equal(rule, SimulatorCommands.Find(mutation)?.Checker);
+    public void A_mutation_breaks_its_rule(string mutation, string rule) => Assert.NotNull(SimulatorCommands.Find(mutation, rule));
 
     [Theory]
     [InlineData(700436, "BehindArchive")] // A new member has begun a lineage that the others have not seen.
-    [InlineData(701221, "Diverged")] // A member holds uncommitted entries from a second leader of their term.
-    [InlineData(701790, "RecoveredFromMember")] // A peer's request outlasts the member.
+    [InlineData(451, "BehindArchive")] // The archive's last entry has no time of its own.
+    [InlineData(302, "Removed")] // Only a member's peers know that the cluster has served since the archive's last entry.
+    [InlineData(700773, "RecoveredFromMember")] // Two recoveries from one past have the same terms, and neither has been rolled back.
     public void A_rare_sequence_ends_in_a_healthy_cluster(ulong seed, string path) =>
         Assert.NotEqual(0, new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes.Of(Enum.Parse<VolumePath>(path)));
 

@@ -188,7 +188,10 @@ internal sealed class Deployment(VolumeCluster cluster)
     {
         var put = new PutRequest { Key = ByteString.CopyFromUtf8($"{_writes.Count}") };
         Task? response = Send(host, member => member.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Put, put.ToByteArray())));
-        if (response is not null)
+
+        // A stray volume that is a quorum by itself acknowledges writes for its own cluster, not for this one.
+        bool isOfAnother = host.Facts.IsStray && Hosts.Any(other => !other.Facts.IsStray && other.Facts.Log.Contradicts(host.Facts.Log));
+        if (response is not null && !isOfAnother)
             _writes.Add(response);
 
         return response;
