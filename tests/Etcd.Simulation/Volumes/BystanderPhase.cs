@@ -16,6 +16,9 @@ namespace Etcd.Simulation.Volumes;
 /// </summary>
 internal sealed class BystanderPhase
 {
+    /// <summary>After this time, a member's record that it has served survives a power failure.</summary>
+    private const long ContactsDurable = 12 * Scheduler.Second;
+
     private readonly SimRandom _random;
     private readonly VolumeCluster _first;
     private readonly VolumeCluster _second;
@@ -186,6 +189,7 @@ internal sealed class BystanderPhase
         _first.ReachesArchive = false;
         FollowAdvice();
         _first.ReachesArchive = true;
+        _healthy.Deployment.Write(ContactsDurable);
     }
 
     /// <summary>The member at that machine has all writes, and has run for a while since the volume was made.</summary>
@@ -199,7 +203,7 @@ internal sealed class BystanderPhase
             return;
 
         _first.Calm();
-        _healthy.Deployment.Write(12 * Scheduler.Second);
+        _healthy.Deployment.Write(ContactsDurable);
         if (!_first.RunUntil(() => _healthy.Deployment.Ready().Intersect(sound).Count() == sound.Length, Repairs.ProofTime))
             throw new SimulationFailure("quorum", $"a member no longer acknowledges writes: {_first.Describe()}");
 
