@@ -6,7 +6,8 @@ namespace Etcd.Server.Snapshots.Transfer;
 
 /// <summary>
 /// Stores snapshots received from other members: first under a temporary name and then, once durable, as
-/// <c>{index in 16 hexadecimal digits}.snap.db</c>, as in etcd. Any thread.
+/// <c>{index in 16 hexadecimal digits}.snap.db</c>, as in etcd. It never creates the folder, which would bring back part of a deleted data
+/// directory. Any thread.
 /// </summary>
 internal sealed class SnapshotFolder(IFileSystem files, string path)
 {
@@ -44,7 +45,6 @@ internal sealed class SnapshotFolder(IFileSystem files, string path)
     /// <summary>Deletes files that a crash left incomplete.</summary>
     private void Prepare()
     {
-        files.CreateDirectoryDurably(path);
         foreach (string left in files.List(path).Where(n => n.StartsWith(UnfinishedPrefix, StringComparison.Ordinal)))
             files.DeleteFile(Path.Combine(path, left));
     }

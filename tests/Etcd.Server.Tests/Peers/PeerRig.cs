@@ -131,7 +131,7 @@ internal sealed class LoopbackRig : IPeerRig
             new PeerTransportOptions
             {
                 Identity = new PeerIdentity(new MemberId(id), cluster, Address(id).Urls, version ?? ClaimedVersion.V37),
-                SnapshotFolder = Path.Combine(_folder.FullName, $"{id}"),
+                SnapshotFolder = _folder.CreateSubdirectory($"{id}").FullName,
                 StreamTimeout = StreamTimeout,
                 ProbeInterval = TimeSpan.FromMilliseconds(50),
                 Tls = PeerTls.ForClient(options),

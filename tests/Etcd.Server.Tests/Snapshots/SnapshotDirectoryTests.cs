@@ -71,6 +71,7 @@ public sealed class SnapshotDirectoryTests
     {
         const long capacity = 96L << 20;
         var disk = new SimDisk { CapacityBytes = capacity };
+        new SnapshotDirectory(disk, Folder).Create();
         byte[] piece = new byte[1 << 20];
         using (SnapshotFolder.Incoming incoming = new SnapshotFolder(disk, Folder).Begin())
         {
