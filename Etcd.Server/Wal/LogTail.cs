@@ -166,6 +166,10 @@ internal sealed class LogTail : IDisposable
     /// <summary>Goes on to the next segment if this one is finished and read to its end.</summary>
     private bool TryOpenNext()
     {
+        // The open file may have the last copy of its entries. No other follows it while it has room.
+        if (!_files.DirectoryExists(_directory) && _offset < _segment.File.Length)
+            return false;
+
         List<SegmentName> names = SegmentDirectory.Names(_files, _directory);
         int next = names.FindIndex(name => name.Sequence > _segment.Name.Sequence);
         if (next < 0)
