@@ -17,6 +17,12 @@ internal interface IDataFile : IDisposable
     /// <summary>Whether a sync has failed.</summary>
     bool IsPoisoned { get; }
 
+    /// <summary>
+    /// Whether a path still leads to this locked file. False only with proof: the system reports no file there, or another one. Never fails.
+    /// Any thread.
+    /// </summary>
+    bool IsAt(string path) => true;
+
     /// <summary>Reads until <paramref name="buffer"/> is full or the file ends. Returns the number of bytes read.</summary>
     int ReadAt(Span<byte> buffer, long offset);
 

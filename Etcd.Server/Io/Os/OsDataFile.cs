@@ -11,6 +11,9 @@ internal sealed class OsDataFile : IDataFile
     private SyncGuard _guard;
     private LockKind? _unixLock;
 
+    // Null unless the file's handle and its path gave the same ID when it was locked. Some file systems make IDs up.
+    private FileId? _id;
+
     private OsDataFile(SafeFileHandle handle, string path, FileStream? stream = null)
     {
         _stream = stream;
@@ -41,6 +44,7 @@ internal sealed class OsDataFile : IDataFile
             file = Open(path, mode, locks);
             Unix.Lock(file._handle, path, locks);
             file._unixLock = locks;
+            file._id = FileId.Of(file._handle) is { } id && id == FileId.Of(System.IO.Path.GetFullPath(path)) ? id : null;
             return file;
         }
         catch (FileSystemException e)
@@ -50,6 +54,27 @@ internal sealed class OsDataFile : IDataFile
                 throw;
 
             return null;
+        }
+    }
+
+    public bool IsAt(string path)
+    {
+        if (_id is not null && _id == FileId.Of(path))
+            return true;
+
+        try
+        {
+            // Resolve the path as the runtime does. The attributes are -1 for a missing file, and throw for any other error.
+            var there = new FileInfo(path);
+            if ((int)there.Attributes == -1)
+                return false;
+
+            return _id is null || FileId.Of(there.FullName) is not { } found || FileId.Of(_handle) is not { } own || found == own;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // A relative path is not found once the working directory is deleted.
+            return e is not FileNotFoundException;
         }
     }
 

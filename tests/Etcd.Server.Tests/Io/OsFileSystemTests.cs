@@ -63,6 +63,42 @@ public abstract partial class OsFileSystemContract : FileSystemContract, IDispos
     }
 
     [Fact]
+    public void A_locked_file_is_not_at_its_path_once_it_is_renamed_or_deleted()
+    {
+        using IDataFile file = Files.OpenLocked(At("a"), FileOpenMode.CreateNew);
+        Files.Rename(At("a"), At("b"));
+        Assert.Equal((false, true), (file.IsAt(At("a")), file.IsAt(At("b"))));
+
+        Files.DeleteFile(At("b"));
+        Assert.Equal((false, false), (file.IsAt(At("b")), file.IsAt(At("missing/b"))));
+    }
+
+    [Fact]
+    public void A_locked_file_is_told_from_its_copy_but_not_from_its_other_paths()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "only Linux compares inodes");
+        Directory.CreateDirectory(At("deep/real"));
+        Directory.CreateSymbolicLink(At("link"), At("deep/real"));
+        using IDataFile file = Files.OpenLocked(At("link/a"), FileOpenMode.CreateNew);
+        Create("copy", 0);
+        // The kernel follows the link before "..", and finds this one. The runtime does not.
+        Directory.CreateDirectory(At("deep/link"));
+        Create("deep/link/a", 0);
+
+        Assert.False(file.IsAt(At("copy")));
+        Assert.All([At("link/a"), At("deep/real/a"), At("link/../link/a"), Path.GetRelativePath(".", At("link/a"))], path => Assert.True(file.IsAt(path)));
+    }
+
+    [Fact]
+    public void A_failed_lookup_does_not_prove_that_a_locked_file_is_gone()
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux(), "needs ELOOP");
+        using IDataFile file = Files.OpenLocked(At("a"), FileOpenMode.CreateNew);
+        File.CreateSymbolicLink(At("loop"), At("loop"));
+        Assert.True(file.IsAt(At("loop/a")));
+    }
+
+    [Fact]
     public void The_free_space_is_that_of_the_disk()
     {
         Assert.InRange(Files.FreeBytes(Root), 1, long.MaxValue - 1);

@@ -20,6 +20,8 @@ internal sealed class SimDataFile(SimDisk disk, SimInode inode, string path, boo
 
     public bool IsPoisoned => _guard.IsPoisoned;
 
+    public bool IsAt(string path) => disk.MayBeAt(path, inode);
+
     public int ReadAt(Span<byte> buffer, long offset)
     {
         CheckUsable();

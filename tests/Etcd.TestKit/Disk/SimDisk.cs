@@ -159,6 +159,8 @@ internal sealed class SimDisk : IFileSystem
 
     internal void Closed(SimDataFile file) => _handles.Remove(file);
 
+    internal bool MayBeAt(string path, SimInode inode) => IsInUnreadable(path) || Find(path) == inode;
+
     public bool FileExists(string path) => Find(path) is SimInode;
 
     public bool DirectoryExists(string path) => Find(path) is SimDirectory;
