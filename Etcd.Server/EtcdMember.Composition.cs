@@ -60,6 +60,7 @@ internal sealed partial class EtcdMember
             _options.ForceNewCluster && !bootstrap.IsForceRefused,
             settings.Memory);
         _recovered = recovered;
+        _directory = new DirectoryGuard(recovered.Wal, recovered.Store, file => MemberLog.DirectoryMissing(_log, file));
         _starts = bootstrap.Starts ?? new StartRecords(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
         if (recovered.IsNew || _starts.PendingMember == recovered.Id)
             _starts.NoteSince(_clock);
@@ -118,6 +119,7 @@ internal sealed partial class EtcdMember
             AppliedTerm = recovered.Log.Snapshot?.Term ?? default,
             Damage = damage,
             Log = new WalLogStore(recovered.Wal),
+            IsDirectoryInPlace = _directory.IsInPlace,
             Snapshots = new SnapshotStore(recovered.Snapshots),
             Machine = _machine,
             Revision = () => Revision,

@@ -467,6 +467,16 @@ internal sealed partial class EtcdMember
 
     private TimeSpan RunStore()
     {
+        // A checkpoint would fail in a deleted directory, and corrupt a copy. A failure stops the member only once a restart would find its data.
+        if (!_directory.IsInPlace())
+            return _options.SafeTimeout;
+
+        if (_storeFailure is { } failure)
+        {
+            _node.Fail(failure);
+            return Timeout.InfiniteTimeSpan;
+        }
+
         try
         {
             return Store.RunDiskOnce() ? TimeSpan.Zero : _upkeep.Scrub.RunOnce();
@@ -474,8 +484,8 @@ internal sealed partial class EtcdMember
         catch (Exception e)
         {
             // The state on the disk is unknown now.
-            _node.Fail(e);
-            return Timeout.InfiniteTimeSpan;
+            _storeFailure = e;
+            return RunStore();
         }
     }
 

@@ -5,6 +5,7 @@ using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Membership;
+using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
@@ -52,6 +53,7 @@ internal sealed partial class EtcdMember
             return new MemberReport(MemberState.Starting);
 
         string? damage = _node.IsDamaged ? "its store waits for a repair"
+            : Outage == Outage.DataDirectory ? Outage.DataDirectory.Cause
             : _machine.Alarms.Contains(new RaisedAlarm(MemberId, AlarmKind.Corrupt)) ? "it has a CORRUPT alarm"
             : null;
         ClusterState.Snapshot cluster = _cluster.Current;

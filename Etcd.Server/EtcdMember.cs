@@ -63,6 +63,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly ILogger _log;
     private readonly TimeProvider _clock;
     private readonly RecoveredMember _recovered;
+    private readonly DirectoryGuard _directory;
     private readonly ClusterState _cluster;
     private readonly StateMachine _machine;
     private readonly IPeerConnections _peers;
@@ -99,6 +100,7 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
     private readonly CancellationTokenSource _stopping = new();
     private Task _monitoring = Task.CompletedTask;
     private Task _followingIssuers = Task.CompletedTask;
+    private Exception? _storeFailure;
     private int _ticksToAdvance;
     private uint _ticks;
     private int _peersReached;

@@ -63,6 +63,10 @@ internal static partial class MemberLog
     [LoggerMessage(1140, LogLevel.Warning, "member cannot serve; refusing writes and linearizable reads")]
     public static partial void CannotServe(ILogger log, string localMemberId, string cause);
 
+    [LoggerMessage(1143, LogLevel.Error, "the data directory was deleted, moved or replaced; if it was moved, move it back. "
+        + "Otherwise this process may have the last copy of the data: run 'etcdctl snapshot save' before you stop it")]
+    public static partial void DirectoryMissing(ILogger log, string missingFile);
+
     [LoggerMessage(1141, LogLevel.Information, "member is serving again")]
     public static partial void ServesAgain(ILogger log, string localMemberId, string unavailableFor);
 }

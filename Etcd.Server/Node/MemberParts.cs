@@ -23,6 +23,9 @@ internal sealed record MemberParts
     /// <summary>Makes entries durable.</summary>
     public required ILogStore Log { get; init; }
 
+    /// <summary>Returns false while a restart would not find the member's files. May block.</summary>
+    public Func<bool> IsDirectoryInPlace { get; init; } = static () => true;
+
     /// <summary>Keeps received snapshots.</summary>
     public required ISnapshotStore Snapshots { get; init; }
 

@@ -11,9 +11,10 @@ internal sealed record Outage(string Name, string Cause, EtcdError Refusal)
     public static readonly Outage Disk = new("disk", "a write to the WAL is not completing", EtcdErrors.MemberStalled);
     public static readonly Outage Apply = new("apply", "committed entries are not being applied", EtcdErrors.MemberStalled);
     public static readonly Outage Behind = new("behind", "waiting for a snapshot or entries from the leader", EtcdErrors.MemberStalled);
+    public static readonly Outage DataDirectory = new("data_directory", "the data directory was deleted, moved or replaced", EtcdErrors.MemberStalled);
     public static readonly Outage NoLeader = new("no_leader", "no leader is reachable", EtcdErrors.NoLeader);
 
-    public static IReadOnlyList<Outage> All { get; } = [Disk, Apply, Behind, NoLeader];
+    public static IReadOnlyList<Outage> All { get; } = [Disk, Apply, Behind, DataDirectory, NoLeader];
 
     /// <summary>Whether the member's state stands still although the cluster may move on.</summary>
     public bool IsStall => Refusal == EtcdErrors.MemberStalled;

@@ -21,6 +21,9 @@ internal sealed partial class WriteAheadLog : IDisposable
     private readonly ReadOnlyMemory<byte> _metadata;
     private readonly List<Segment> _segments;
     private readonly RecordWriter _writer;
+
+    // The tail, except while a cut has not given that its name yet.
+    private volatile Segment _named;
     private HardState _state;
     private LogIndex _lastIndex;
     private Term _lastTerm;
@@ -37,6 +40,7 @@ internal sealed partial class WriteAheadLog : IDisposable
         _options = options;
         _metadata = metadata;
         _segments = segments;
+        _named = segments[^1];
         _writer = writer;
         Pipeline = new SegmentPipeline(files, directory, options);
     }
@@ -51,6 +55,9 @@ internal sealed partial class WriteAheadLog : IDisposable
 
     /// <summary>Number of bytes written to files since the log was opened.</summary>
     public long BytesWritten => _writer.BytesWritten;
+
+    /// <summary>The path of the last segment if a restart would not find that file there; usually null. Any thread.</summary>
+    public string? MissingFile => _named is var tail && tail.File.IsAt(tail.Path) ? null : tail.Path;
 
     private Segment Tail => _segments[^1];
 
@@ -104,7 +111,8 @@ internal sealed partial class WriteAheadLog : IDisposable
         try
         {
             Flush();
-            bool full = _writer.Offset >= _options.SegmentBytes;
+            // A cut would fail in a deleted directory, and corrupt a copy that has taken its place.
+            bool full = _writer.Offset >= _options.SegmentBytes && MissingFile is null;
             if (full)
                 Cut();
 
@@ -261,6 +269,7 @@ internal sealed partial class WriteAheadLog : IDisposable
             next.File.FullSync();
 
         _files.Rename(next.Path, path);
+        _named = Tail;
         if (ReallySyncs)
             _files.SyncDirectory(Directory);
 

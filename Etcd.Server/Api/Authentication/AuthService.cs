@@ -1,7 +1,9 @@
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
+using Etcd.Server.Node;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -17,6 +19,16 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
     /// <summary>Signs a user in: checks the password and returns a token.</summary>
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
+        // Root must be able to save the last copy of the data. A lone member knows the current passwords, and no other needs its tokens.
+        if (api.Status.Outage == Outage.DataDirectory && api.Status.Members.Count == 1 && !api.Auth.IsExternal(request.Password))
+        {
+            (ulong revision, string prefix) = await signIns.CheckAsync(request, context);
+            string token = api.Auth.Tokens.Assign(request.Name, prefix, api.Status.Applied) ?? api.Auth.Tokens.Sign(request.Name, revision);
+            return revision == api.Auth.Current.Revision
+                ? new() { Header = ResponseHeader.Message(api.Status, api.Status.Revision), Token = token }
+                : throw EtcdErrors.AuthOldRevision.ToException();
+        }
+
         // Otherwise a password that was changed on another member might still work here.
         await api.Reads.LinearizeAsync(context.CancellationToken);
         if (api.Auth.IsEnabled && api.Auth.IsExternal(request.Password))

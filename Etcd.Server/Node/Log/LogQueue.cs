@@ -16,6 +16,7 @@ internal sealed class LogQueue(IMemberEvents events)
     private AppendJob? _postponed;
     private int _underWay;
     private int _thread;
+    private int _isCheckDue;
     private long _purgeBefore;
     private long _proven;
     private LogIndex _provenAtTick;
@@ -35,6 +36,13 @@ internal sealed class LogQueue(IMemberEvents events)
     {
         get => new((ulong)Volatile.Read(ref _proven));
         set => Volatile.Write(ref _proven, (long)value.Value);
+    }
+
+    /// <summary>Whether no write completes because the data directory is not in place. Written by the log thread.</summary>
+    public bool IsSuspended
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <summary>An empty job to fill and <see cref="Add"/>. Owner only.</summary>
@@ -75,6 +83,16 @@ internal sealed class LogQueue(IMemberEvents events)
 
         _provenAtTick = proven;
     }
+
+    /// <summary>Has the data directory checked, even if there is nothing to write.</summary>
+    public void RequestCheck()
+    {
+        Volatile.Write(ref _isCheckDue, 1);
+        Wake();
+    }
+
+    /// <summary>Returns true once after <see cref="RequestCheck"/>. Log thread only.</summary>
+    public bool TakeCheck() => Interlocked.Exchange(ref _isCheckDue, 0) != 0;
 
     /// <summary>Has the file of a received snapshot deleted.</summary>
     public void Discard(string file)

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using Etcd.Server.Io;
 using Etcd.Server.Node.Owner;
 using Etcd.Server.Node.Requests;
@@ -22,6 +23,7 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
     private readonly LogQueue _queue = shared.Log;
     private readonly List<AppendJob> _group = [];
     private LogIndex _provenTold;
+    private IOException? _failure;
 
     /// <summary>Runs the owner, writes and syncs the queued jobs as one group, and runs the owner again with the result.</summary>
     /// <returns>Whether there was anything to do.</returns>
@@ -34,11 +36,23 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
         {
             _queue.Enter();
             bool any = owner.RunOnce();
+            if (_queue.TakeCheck() ? !CheckDirectory() : _queue.IsSuspended)
+                return any;
+
+            if (_failure is not null)
+                ExceptionDispatchInfo.Throw(_failure);
+
             if (WriteGroup() || any || Tidy())
                 return true;
 
             TellProven();
             return shared.End.Reason is null && _log.PrepareAhead();
+        }
+        catch (IOException e) when (!CheckDirectory())
+        {
+            // The failure stops the member only once a restart would find its data.
+            _failure = e;
+            return false;
         }
         catch (Exception e)
         {
@@ -55,12 +69,14 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
     /// <inheritdoc cref="MemberNode.EndLog"/>
     public LogIndex End()
     {
-        if (shared.End.Failed.IsFaulted)
+        if (shared.End.Failed.IsFaulted || _failure is not null)
             return default;
 
         TellProven();
         return _provenTold;
     }
+
+    private bool CheckDirectory() => !(_queue.IsSuspended = !shared.Parts.IsDirectoryInPlace());
 
     /// <summary>Reports the last entry that is committed and durable, if it has changed.</summary>
     private void TellProven()
@@ -95,7 +111,12 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
 
         long written = shared.Traces.Now;
         if (mustSync)
+        {
             _log.Sync();
+            // After the sync, so that no copy that has replaced the directory lacks an acknowledged write. The group waits for its return.
+            if (!CheckDirectory())
+                return true;
+        }
 
         long synced = shared.Traces.Now;
         foreach (AppendJob job in _group)

@@ -55,7 +55,7 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
             return null;
 
         Outage? outage = shared.Status.Outage;
-        if (outage == Outage.Disk && pace.IsOutpaced)
+        if (outage == Outage.DataDirectory || (outage == Outage.Disk && pace.IsOutpaced))
             return outage.Cause;
 
         // An entry that is expensive everywhere stalls the others too. They decline the transfer, once they have had time to notice.

@@ -41,7 +41,7 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
         bool isBehind = _raft.Committed < reads.HighestIndex || _parts.Peers.IsReceivingSnapshotFrom(_raft.Leader);
         // A damaged member has a refusal of its own, and must be able to raise its alarm.
         bool isWhole = !shared.Progress.IsDamaged;
-        _ticksWithoutWrite = shared.Log.IsWriting ? _ticksWithoutWrite + 1 : 0;
+        _ticksWithoutWrite = shared.Log is { IsWriting: true, IsSuspended: false } ? _ticksWithoutWrite + 1 : 0;
         // An idle log gets the benefit of the doubt: a member that refuses calls may see no further write.
         if (!shared.Log.IsWriting && shared.Status.Outage == Outage.Disk)
             _ticksOfLastWrite = Math.Min(_ticksOfLastWrite, _parts.Options.StallTicks);
@@ -77,7 +77,8 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
     {
         int unit = _parts.Options.StallTicks;
         int limit = unit * (shared.Status.ReadsAreLocal ? PatienceOfSoleVoter : Patience);
-        return _ticksWithoutApply > limit ? Outage.Apply
+        return shared.Log.IsSuspended ? Outage.DataDirectory
+            : _ticksWithoutApply > limit ? Outage.Apply
             : IsDiskStalled(unit, limit) ? Outage.Disk
             : _ticksWithoutLeader > limit ? Outage.NoLeader
             : _ticksBehind > limit ? Outage.Behind

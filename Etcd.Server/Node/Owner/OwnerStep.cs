@@ -130,9 +130,8 @@ internal sealed class OwnerStep
             {
                 _fastElections.OnRefused(message);
             }
-            else if (message.Type != MessageType.TimeoutNow || _shared.Status.Outage is not { IsStall: true })
+            else if (!Declines(message.Type))
             {
-                // A stalled member declines the leadership: it would only hand it on.
                 _raft.Step(message);
             }
 
@@ -141,6 +140,15 @@ internal sealed class OwnerStep
 
         return any;
     }
+
+    private bool Declines(MessageType type) => type switch
+    {
+        // A stalled member would only hand the leadership on.
+        MessageType.TimeoutNow => _shared.Status.Outage is { IsStall: true },
+        // Entries and their responses would pile up until an operator acts. The leader sends them again.
+        MessageType.App => _shared.Log.IsSuspended,
+        _ => false,
+    };
 
     private bool TakeTicks()
     {
@@ -161,6 +169,9 @@ internal sealed class OwnerStep
 
             if (++_ticksEver % _shared.Parts.Options.SweepTicks == 0)
                 _timeouts.Sweep();
+
+            if (_ticksEver % _shared.Parts.Options.StallTicks == 0)
+                _shared.Log.RequestCheck();
         }
 
         return ticks > 0;

@@ -57,6 +57,9 @@ internal sealed class StoreFolder : IDisposable
     /// </summary>
     public bool WasRepaired => _damage.WasRepaired;
 
+    /// <summary>The path of the lock file if a restart would not find that file there; usually null. Any thread.</summary>
+    public string? MissingFile => _lock is { } file && !file.IsAt(file.Path) ? file.Path : null;
+
     internal Manifest? Current => _manifests.Current;
 
     internal IEnumerable<string> ManifestPaths => _manifests.Paths;
