@@ -45,7 +45,7 @@ tests:
               summary: a is stalled (disk)
               description: >-
                 The member refuses writes and linearizable reads. Check its disk if the cause is disk or apply, and its link to the leader
-                if the cause is behind.
+                if the cause is behind. If the cause is data_directory, run etcdctl diagnose before you restart it.
 
   - name: leader changes
     interval: 1m

@@ -123,7 +123,7 @@ groups:
           summary: "{{ $labels.instance }} is stalled ({{ $labels.cause }})"
           description: >-
             The member refuses writes and linearizable reads. Check its disk if the cause is disk or apply, and its link to the leader
-            if the cause is behind.
+            if the cause is behind. If the cause is data_directory, run etcdctl diagnose before you restart it.
 
       # Only with --auto-bootstrap; otherwise the process exits. A rolled-back member usually replaces itself within seconds.
       - alert: EtcdWrongHistory

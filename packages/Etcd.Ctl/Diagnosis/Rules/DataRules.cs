@@ -84,7 +84,8 @@ internal static class DataRules
                 "Restart those members with the same --archive as the others, one at a time.");
         }
 
-        if (facts.Running.FirstOrDefault(static e => e.Last.IsLeader) is not { Last.Metrics: { } metrics } leader)
+        // A leader without its data directory has its own finding, and the archive is not at fault.
+        if (facts.Running.FirstOrDefault(static e => e.Last is { IsLeader: true, HasLostDirectory: false }) is not { Last.Metrics: { } metrics } leader)
             yield break;
 
         var snapshot = new Step("Save a snapshot meanwhile:", "etcdctl snapshot save backup.db");

@@ -110,12 +110,29 @@ internal static class MemberRules
                select new Finding("member-down", !member.IsLearner, $"{facts.NameOf(member.ID)} {why}.", ["Start it, or check its network.", .. shrink, remove]);
     }
 
+    private static Finding OfLostDirectory(ClusterFacts facts, Observation member, string name)
+    {
+        Step[] rescue = facts.Running.Any(static e => e.Last is { IsLeader: true, Stall: null })
+            ? ["Otherwise stop it, delete what is left of its data, and replace it: docs/cluster.md#replace-a-member"]
+            : [
+                new(
+                    $"Otherwise keep it running: it may have the last copy of the data. Save that, with {member.Endpoint} as the only endpoint:",
+                    "etcdctl snapshot save rescued.db"),
+                "Then restore that snapshot, unless other members still have their data: docs/troubleshooting.md#a-deleted-data-directory",
+            ];
+        return Finding.Error(
+            "data-directory-lost",
+            $"The data directory of {name} was deleted, moved or replaced while it ran, so it refuses calls. Its log names the missing file.",
+            ["If the directory was moved, move it back. The member then serves again by itself.", .. rescue]);
+    }
+
     private static Finding? OfRunning(ClusterFacts facts, EndpointFacts endpoint)
     {
         (Observation member, string name) = (endpoint.Last, facts.NameOf(endpoint));
         const string Network = "Check its network and its peer certificate. The other members log the cause as 'peer became inactive'.";
         const string Disk = "Check its disk and its link to the leader. It recovers by itself.";
-        return member.Stall is { } cause ? Finding.Error("member-stalled", $"{name} makes no progress ({cause}), and refuses calls.", Disk)
+        return member.HasLostDirectory ? OfLostDirectory(facts, member, name)
+            : member.Stall is { } cause ? Finding.Error("member-stalled", $"{name} makes no progress ({cause}), and refuses calls.", Disk)
             : !member.HasLeader ? (facts.HasLeader && !member.HasRival ? Finding.Error("member-cut-off", $"{name} has no leader, but other members have one.", Network) : null)
             : facts.Lags(member) ? Finding.Warning("member-lagging", $"{name} lags by {facts.Committed - member.Applied} log entries or more.", Disk)
             : endpoint.CommitFailure is { } failure ? Finding.Error(

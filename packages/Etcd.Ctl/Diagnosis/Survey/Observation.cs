@@ -40,8 +40,10 @@ internal sealed record Observation(string Endpoint)
 
     public bool IsLearner => Status?.IsLearner ?? Metrics?.Value("etcd_server_is_learner") > 0;
 
-    /// <summary>Why it refuses calls although it may have a leader: disk, apply or behind.</summary>
+    /// <summary>Why it refuses calls although it may have a leader: disk, apply, behind or data_directory.</summary>
     public string? Stall => Metrics?.Active("etcd_server_unavailable", "cause").FirstOrDefault(static cause => cause != "no_leader");
+
+    public bool HasLostDirectory => Stall == "data_directory";
 
     public ulong Committed => Status?.RaftIndex ?? (ulong)(Metrics?.Value("etcd_server_proposals_committed_total") ?? 0);
 
