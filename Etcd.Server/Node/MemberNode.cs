@@ -227,6 +227,9 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public Task TransferLeadershipAsync(MemberId target, TimeSpan timeout) => _questions.TransferLeadershipAsync(target, timeout);
 
     /// <inheritdoc/>
+    public bool TakesSnapshots => _shared.Parts.IsDirectoryInPlace();
+
+    /// <inheritdoc/>
     public void Deliver(in Message message) => _peers.Deliver(message);
 
     /// <inheritdoc/>

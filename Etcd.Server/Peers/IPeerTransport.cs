@@ -40,6 +40,9 @@ internal sealed record PeerAddress(MemberId Member, IReadOnlyList<string> Urls);
 /// <summary>Receives what the other members send; the node implements it. Any thread; never blocks.</summary>
 internal interface IPeerInbox
 {
+    /// <summary>False while the data directory is not in place. A snapshot would then go to a directory that may be discarded.</summary>
+    bool TakesSnapshots => true;
+
     /// <summary>
     /// Delivers a message whose cluster and version were checked. The node owns the entries' bytes from now on. Dropped if the queue is full.
     /// </summary>

@@ -90,6 +90,9 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
 
     private async Task<(string File, long Bytes)> SaveAsync(HttpContext http, Message message, ReceiveBuffer buffer)
     {
+        if (!context.Inbox.TakesSnapshots)
+            throw new FileSystemException(FileSystemError.NotFound, "open", context.Options.SnapshotFolder, "the data directory is not in place");
+
         long began = context.Clock.GetTimestamp();
         // Go members do not send the length.
         using SnapshotFolder.Incoming incoming = folder.Begin(http.Request.ContentLength ?? 0);

@@ -80,12 +80,37 @@ public sealed class LostDirectoryTests
 
         await cluster.UntilAsync("advice to replace it", static r => r.Codes.Contains(Code) && r.Advice(Code).Contains("replace it", StringComparison.Ordinal));
         Assert.Equal(0, await lost.MetricAsync("etcd_server_is_leader"));
+        cluster.Endpoints = [.. cluster.Members.Where(m => m != lost).Select(static m => m.Url)];
         for (int i = 0; i < 40; i++)
             await cluster.RunAsync("put", "k", $"{i}");
 
         await cluster.UntilAsync(Code, "no-failure-tolerance");
         Assert.False(Directory.Exists(lost.Volume));
         await lost.LaunchAsync();
+        await cluster.UntilHealthyAsync();
+    }
+
+    [Fact]
+    public async Task A_follower_stores_no_snapshot_in_the_directory_that_has_replaced_its_own()
+    {
+        await using var cluster = new DiagnosedCluster(3, "--snapshot-count=10", "--snapshot-catchup-entries=10");
+        await cluster.StartAsync();
+        (string member, string moved) = (Path.Combine(cluster[0].Volume, "member"), Path.Combine(cluster[0].Volume, "moved"));
+        Directory.Move(member, moved);
+        Directory.CreateDirectory(Path.Combine(member, "snap"));
+        await cluster[0].Process.WaitForLineAsync("the data directory was deleted, moved or replaced; ", Cancel);
+
+        // A new leader waits for the follower's response before it sends more, and soon has only a snapshot for it.
+        await cluster[1].LaunchAsync();
+        await cluster[2].LaunchAsync();
+        cluster.Ask(1);
+        for (int i = 0; i < 40; i++)
+            await cluster.RunAsync("put", "k", $"{i}");
+
+        await cluster[0].Process.WaitForLineAsync("the data directory is not in place", Cancel);
+        Directory.Delete(member, recursive: true);
+        Directory.Move(moved, member);
+
         await cluster.UntilHealthyAsync();
     }
 
