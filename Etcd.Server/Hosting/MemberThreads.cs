@@ -17,11 +17,13 @@ namespace Etcd.Server.Hosting;
 internal sealed class MemberThreads : IMemberHost
 {
     private static readonly MemberStep[] Steps = Enum.GetValues<MemberStep>();
+    private static readonly TimeSpan DirectoryCheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Func<PeerIdentity, Action, IPeerConnections> _connect;
     private readonly WorkerThread[] _threads;
     private EtcdMember? _member;
     private IAsyncDisposable? _ticker;
+    private TimeSpan _sinceDirectoryCheck;
 
     /// <summary>Nothing runs before <see cref="Start"/>.</summary>
     public MemberThreads(IFileSystem files, TimeProvider clock, ILogger log, Func<PeerIdentity, Action, IPeerConnections> connect)
@@ -169,5 +171,10 @@ internal sealed class MemberThreads : IMemberHost
             return;
 
         member.Tick();
+        if ((_sinceDirectoryCheck += member.TickInterval) >= DirectoryCheckInterval)
+        {
+            _sinceDirectoryCheck = TimeSpan.Zero;
+            member.Node.CheckDirectory();
+        }
     }
 }

@@ -121,6 +121,9 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _keeper.Tick();
     }
 
+    /// <inheritdoc cref="LogQueue.RequestCheck"/>
+    public void CheckDirectory() => _shared.Log.RequestCheck();
+
     /// <inheritdoc cref="RaftOwner.RunOnce"/>
     public bool RunOnce() => _owner.RunOnce();
 

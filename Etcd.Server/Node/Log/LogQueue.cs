@@ -84,7 +84,7 @@ internal sealed class LogQueue(IMemberEvents events)
         _provenAtTick = proven;
     }
 
-    /// <summary>Has the data directory checked, even if there is nothing to write.</summary>
+    /// <summary>Has the data directory checked, even if there is nothing to write. Only this ends <see cref="IsSuspended"/>.</summary>
     public void RequestCheck()
     {
         Volatile.Write(ref _isCheckDue, 1);

@@ -169,9 +169,6 @@ internal sealed class OwnerStep
 
             if (++_ticksEver % _shared.Parts.Options.SweepTicks == 0)
                 _timeouts.Sweep();
-
-            if (_ticksEver % _shared.Parts.Options.StallTicks == 0)
-                _shared.Log.RequestCheck();
         }
 
         return ticks > 0;

@@ -37,7 +37,7 @@ public sealed class LostDirectoryTests
 
         Make(mistake, member.Disk, directory);
         Task unnoticed = member.Put("unnoticed");
-        cluster.Tick(100);
+        Tick(cluster, 100);
 
         Assert.Equal(EtcdErrors.Timeout, ErrorOf(unnoticed));
         Assert.Equal(EtcdErrors.MemberStalled, ErrorOf(member.Put("refused")));
@@ -55,7 +55,7 @@ public sealed class LostDirectoryTests
         TestMember lost = cluster.Elect();
 
         Make(mistake, lost.Disk, directory);
-        cluster.Tick(12);
+        Tick(cluster, 12);
 
         Assert.Equal(Outage.DataDirectory, lost.Node.Outage);
         Assert.NotEqual(lost, cluster.Leader);
@@ -73,7 +73,7 @@ public sealed class LostDirectoryTests
 
         Make(mistake, followers[0].Disk, directory);
         Task put = leader.Put("k");
-        cluster.Tick(100);
+        Tick(cluster, 100);
 
         Assert.Equal(EtcdErrors.Timeout, ErrorOf(put));
         Assert.Null(leader.Get("k"));
@@ -91,14 +91,14 @@ public sealed class LostDirectoryTests
 
         // It fills the segment, so the log would begin the next one.
         _ = member.Put("large", new string('x', (int)TestMember.Wal.SegmentBytes));
-        cluster.Tick(100);
+        Tick(cluster, 100);
         if (members > 1)
             Write(cluster, cluster.Leader!, 5);
 
         member.Disk.DeleteTree("/member");
         member.Disk.Rename("/moved", "/member");
         member.Disk.SyncDirectory("/");
-        cluster.Tick(12);
+        Tick(cluster, 12);
 
         Write(cluster, member, 40);
         member.Crash();
@@ -139,7 +139,7 @@ public sealed class LostDirectoryTests
             if (syncs < fatal)
                 return;
 
-            cluster.Tick(12);
+            Tick(cluster, 12);
             Assert.Equal((Outage.DataDirectory, false), (member.Node.Outage, member.Node.Failed.IsCompleted));
             Task<ISnapshotContent> export = member.Node.ExportAsync();
             cluster.Run();
@@ -154,7 +154,7 @@ public sealed class LostDirectoryTests
         TestCluster cluster = WithLinuxRules(new TestCluster(1));
         TestMember member = cluster.Elect();
         member.Disk.Unreadable = "/member";
-        cluster.Tick(30);
+        Tick(cluster, 30);
 
         Write(cluster, member, 3);
         Assert.Equal(0, member.Told(Message));
@@ -175,8 +175,20 @@ public sealed class LostDirectoryTests
             Restart(member, syncing: null);
 
         cluster.Elect();
-        cluster.Tick(20);
+        Tick(cluster, 20);
         return cluster;
+    }
+
+    /// <summary>Also asks for the check of each second, as a real host does.</summary>
+    private static void Tick(TestCluster cluster, int ticks)
+    {
+        for (int i = 0; i < ticks; i++)
+        {
+            foreach (TestMember member in cluster.Running.Where(_ => i % 10 == 9))
+                member.Node.CheckDirectory();
+
+            cluster.Tick();
+        }
     }
 
     private static void Restart(TestMember member, Action<string>? syncing)

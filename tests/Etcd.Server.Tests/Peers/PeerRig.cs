@@ -127,11 +127,13 @@ internal sealed class LoopbackRig : IPeerRig
         var inbox = new RecordingInbox();
         ServerOptions options = Flags(new ServerOptions { ListenPeerUrls = [EtcdUrl.Parse(Address(id).Urls[0])] });
         var removed = new StrongBox();
+        string snapshots = Path.Combine(_folder.FullName, $"{id}");
+        Files.CreateDirectoryDurably(snapshots);
         var transport = new PeerTransport(
             new PeerTransportOptions
             {
                 Identity = new PeerIdentity(new MemberId(id), cluster, Address(id).Urls, version ?? ClaimedVersion.V37),
-                SnapshotFolder = _folder.CreateSubdirectory($"{id}").FullName,
+                SnapshotFolder = snapshots,
                 StreamTimeout = StreamTimeout,
                 ProbeInterval = TimeSpan.FromMilliseconds(50),
                 Tls = PeerTls.ForClient(options),
