@@ -48,6 +48,17 @@ internal static class LogLossCheck
         }
     }
 
+    /// <summary>Checks the snapshot that the log continues from, unless the member has a state that is at least as new.</summary>
+    /// <param name="snapshots">The snapshots' folder.</param>
+    /// <param name="recorded">The snapshots that the log has a record of.</param>
+    /// <param name="state">The index of that state; zero if there is none.</param>
+    public static void RefuseCorrupt(SnapshotDirectory snapshots, IEnumerable<(LogIndex Index, Term Term)> recorded, LogIndex state)
+    {
+        (LogIndex index, Term term) = recorded.OrderBy(static mark => mark.Index.Value).LastOrDefault();
+        if (index > state && snapshots.FindCorruption(index, term) is { } corruption)
+            throw new IOException($"{corruption}. If the cluster has other members, replace this one. Otherwise restore a backup");
+    }
+
     /// <summary>Checks a log that was read.</summary>
     /// <param name="folders">The member's folders.</param>
     /// <param name="log">The log's contents.</param>

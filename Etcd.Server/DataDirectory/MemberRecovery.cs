@@ -154,7 +154,7 @@ internal static class MemberRecovery
         }
 
         EtcdState? etcd = database.IsEtcds ? FindEtcds(files, folders, database, store, snapshots) : null;
-        Snapshot? snapshot = NewestSnapshot(files, folders.Wal, snapshots);
+        Snapshot? snapshot = NewestSnapshot(files, folders.Wal, snapshots, etcd?.Mark.Index ?? store.Mark?.Index ?? default);
         if (snapshot?.Index > etcd?.Mark.Index)
         {
             // A newer snapshot arrived, but etcd ended before it could install it.
@@ -253,13 +253,14 @@ internal static class MemberRecovery
     /// The newest snapshot that has a record in the log and is committed. One without a record was still being received when the member
     /// ended: continue without it, and the leader will send it again.
     /// </summary>
-    private static Snapshot? NewestSnapshot(IFileSystem files, string wal, SnapshotDirectory snapshots)
+    private static Snapshot? NewestSnapshot(IFileSystem files, string wal, SnapshotDirectory snapshots, LogIndex state)
     {
         // Do not read the whole log for its records if there are no snapshots.
         if (!snapshots.HasAny())
             return null;
 
         HashSet<(LogIndex, Term)> recorded = [.. WriteAheadLog.ValidSnapshots(files, wal).Select(m => (m.Index, m.Term))];
+        LogLossCheck.RefuseCorrupt(snapshots, recorded, state);
         return snapshots.LoadNewest(s => recorded.Contains((s.Index, s.Term)));
     }
 

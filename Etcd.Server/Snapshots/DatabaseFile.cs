@@ -12,6 +12,9 @@ internal sealed class DatabaseFile : IDisposable
     // What is left of it in a data folder is deleted by the next start, of this server and of etcd (db.tmp).
     private const string PartExtension = ".tmp";
 
+    // Every page size is a multiple of this.
+    private const int SectorBytes = 512;
+
     private readonly IFileSystem _files;
     private readonly string _path;
     private readonly IDataFile _part;
@@ -47,6 +50,19 @@ internal sealed class DatabaseFile : IDisposable
 
         file.Dispose();
         throw new FileSystemException(FileSystemError.AlreadyExists, "open", path, "file exists");
+    }
+
+    /// <summary>Whether a database is followed by a SHA-256 that does not match it. Those of etcd and of older releases have none.</summary>
+    public static bool HasWrongHash(IFileSystem files, string path)
+    {
+        using IDataFile file = files.Open(path, FileOpenMode.Read);
+        if (file.Length % SectorBytes != SHA256.HashSizeInBytes)
+            return false;
+
+        byte[] expected = new byte[SHA256.HashSizeInBytes];
+        file.ReadAt(expected, file.Length - expected.Length);
+        using var content = new BufferedStream(new PrefixStream(file, file.Length - expected.Length), 256 * 1024);
+        return !SHA256.HashData(content).AsSpan().SequenceEqual(expected);
     }
 
     /// <summary>Creates or replaces a file.</summary>

@@ -114,6 +114,17 @@ internal sealed class SnapshotDirectory(IFileSystem files, string directory)
     public IEnumerable<string> FindDamaged() =>
         files.DirectoryExists(Directory) ? Names(SnapshotExtension).Where(name => Load(name) is null).Select(PathOf) : [];
 
+    /// <summary>Checks both files of a snapshot, if it has both. Reads all of the database.</summary>
+    /// <returns>A description that names the corrupt file; null if there is none.</returns>
+    public string? FindCorruption(LogIndex index, Term term)
+    {
+        (string snapshot, string database) = (PathOf(NameOf(index, term)), DatabasePath(index));
+        return !files.FileExists(snapshot) || !files.FileExists(database) ? null
+            : Find(index, term) is null ? $"{snapshot} is corrupt: its checksum does not match"
+            : DatabaseFile.HasWrongHash(files, database) ? $"{database} is corrupt: it does not match its SHA-256"
+            : null;
+    }
+
     /// <summary>Reads the .snap file of a snapshot; null if it is missing or damaged.</summary>
     /// <param name="index">The snapshot's index.</param>
     /// <param name="term">The term of the snapshot's last entry.</param>

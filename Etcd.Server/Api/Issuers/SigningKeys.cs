@@ -1,6 +1,7 @@
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Text;
+using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Disk;
 using Microsoft.Extensions.Logging;
@@ -40,12 +41,16 @@ internal sealed class SigningKeys
         _fileName = $"issuer-{Convert.ToHexStringLower(hash, 0, 16)}.jwks";
         try
         {
-            if (Encoding.UTF8.GetString(parts.Folder.Read(_fileName)) is { Length: > 0 } text)
+            string text = Encoding.UTF8.GetString(parts.Folder.Read(_fileName));
+            if (BlankChecksum.IsWrongAtEndOf(text))
+                throw new FormatException("its checksum does not match");
+
+            if (text.Length > 0)
                 (_keys, _text, _saved) = (Parse(text), text, text);
         }
         catch (Exception e) when (e is IOException or FormatException)
         {
-            IssuerLog.KeyFileFailed(parts.Logger, source.Issuer, e.Message);
+            IssuerLog.KeyFileFailed(parts.Logger, source.Issuer, e is IOException ? e.Message : $"{parts.Folder.PathOf(_fileName)} is corrupt: {e.Message}");
         }
     }
 
@@ -111,6 +116,7 @@ internal sealed class SigningKeys
 
     private void Take(string text)
     {
+        text += BlankChecksum.Of(text);
         bool isNew = text != _text;
         if (isNew)
         {

@@ -26,16 +26,23 @@ internal sealed class ArchiveBookmark
     /// <param name="place">The value of --archive.</param>
     /// <param name="isNewLog">Whether the member's log has just been created, so that a lineage in the file is not its own.</param>
     /// <param name="closed">Cancelled before the member gives up its folder.</param>
+    /// <exception cref="IOException">The file is corrupt.</exception>
     public ArchiveBookmark(IFileSystem files, string folder, string place, bool isNewLog, CancellationToken closed)
     {
         _closed = closed;
         _openFolder = () => new FolderTarget(files, folder, "new");
         _place = Path.TrimEndingDirectorySeparator(place);
         using FolderTarget member = _openFolder();
-        if (member.Read(FileName) is not { } content
-            || Encoding.UTF8.GetString(content).Split('\n', 3) is not [var lineage, var root, var seen])
-        {
+        if (member.Read(FileName) is not { Length: > 0 } bytes)
             return;
+
+        string content = Encoding.UTF8.GetString(bytes);
+        if (content.Split('\n', 3) is not [var lineage, var root, var seen]
+            || !(Enum.GetNames<ArchiveRoot>().Contains(root) || content == Format(lineage, root.TrimEnd(), seen)))
+        {
+            throw new IOException(
+                $"{Path.Combine(folder, FileName)} is corrupt: its checksum does not match. It holds no keys. Delete the file and start the member "
+                + "again: it then finds its lineage in the archive, or begins a new one");
         }
 
         (_lineage, IsOverruled) = isNewLog ? ("", false) : (lineage.TrimStart(OverruledMark), lineage.StartsWith(OverruledMark));
@@ -70,10 +77,14 @@ internal sealed class ArchiveBookmark
         Save();
     }
 
+    /// <summary>Releases up to 0.3.0 ignore blanks only after the root. They write none there.</summary>
+    private static string Format(string lineage, string root, string place) =>
+        $"{lineage}\n{root}{BlankChecksum.Of($"{lineage}\n{root}\n{place}")}\n{place}";
+
     private void Save()
     {
         _closed.ThrowIfCancellationRequested();
-        string content = $"{(IsOverruled ? OverruledMark : null)}{_lineage}\n{Root}\n{_place}";
+        string content = Format($"{(IsOverruled ? OverruledMark : null)}{_lineage}", $"{Root}", _place);
         if (content == _saved)
             return;
 

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
+using Etcd.Server.Bolt;
 using Etcd.Server.Io;
+using Etcd.Server.Snapshots;
 using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.DataDirectory.TakeOver;
@@ -38,6 +40,23 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
 
     /// <summary>Whether there is a database of etcd's.</summary>
     public bool IsEtcds => files.FileExists(FilePath) && !IsOurs();
+
+    /// <summary>Whether a restore wrote the database, and it no longer matches its SHA-256. etcd leaves that in place when it writes.</summary>
+    public bool IsCorruptSinceRestore()
+    {
+        try
+        {
+            using Stream content = Open();
+            if (new BoltReader(content).Transaction > BoltWriter.Transaction)
+                return false;
+        }
+        catch (InvalidDataException)
+        {
+            // The hash tells whether that is corruption.
+        }
+
+        return DatabaseFile.HasWrongHash(files, FilePath);
+    }
 
     /// <summary>Opens etcd's database for reading.</summary>
     public Stream Open() => new DataFileStream(files.Open(FilePath, FileOpenMode.Read));
@@ -86,9 +105,10 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
     private bool IsOurs()
     {
         using IDataFile file = files.Open(FilePath, FileOpenMode.Read);
-        byte[] expected = Encoding.ASCII.GetBytes(FirstLine);
-        byte[] found = new byte[expected.Length];
-        return file.ReadAt(found, 0) == found.Length && found.AsSpan().SequenceEqual(expected);
+        byte[] found = new byte[GuardBytes];
+        string text = Encoding.ASCII.GetString(found, 0, file.ReadAt(found, 0));
+        // A flipped bit spoils only one of the two.
+        return text.StartsWith(FirstLine, StringComparison.Ordinal) || (file.Length == GuardBytes && text.Contains("Its state is in ../store", StringComparison.Ordinal));
     }
 
     /// <summary>The folder may switch between etcd and this server repeatedly; never replace an earlier database.</summary>

@@ -134,6 +134,9 @@ internal sealed class EtcdState
     /// <exception cref="TakeOverException">The database cannot be read.</exception>
     public static StateImport? ReadDatabase(EtcdDatabaseFile database)
     {
+        if (database.IsCorruptSinceRestore())
+            throw new TakeOverException($"{database.FilePath} is corrupt: it does not match its SHA-256", "Restore the snapshot again");
+
         try
         {
             using Stream content = database.Open();

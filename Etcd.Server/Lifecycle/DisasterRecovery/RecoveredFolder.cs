@@ -66,7 +66,7 @@ internal sealed class RecoveredFolder(LifecycleParts parts)
             snapshots.Create();
             snapshots.Save(position);
             var database = new BoltWriter(state.Buckets(self, removed, position, start.Revision));
-            DatabaseFile.Write(parts.Files, snapshots.DatabasePath(position.Index), database.Pieces(), withHash: false);
+            DatabaseFile.Write(parts.Files, snapshots.DatabasePath(position.Index), database.Pieces(), withHash: true);
         }
 
         parts.Files.DeleteFile(Source);

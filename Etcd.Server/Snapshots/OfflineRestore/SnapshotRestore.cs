@@ -67,7 +67,7 @@ internal static class SnapshotRestore
             snapshots.Create();
             snapshots.Save(position);
             string database = options.ForEtcd ? Path.Combine(snapDir, "db") : snapshots.DatabasePath(position.Index);
-            DatabaseFile.Write(files, database, writer.Pieces(), withHash: false);
+            DatabaseFile.Write(files, database, writer.Pieces(), withHash: true);
             WriteLog(files, newLog, bootstrap, members, position, walOptions ?? new WalOptions());
             files.Rename(newLog, walDir);
             logMade = walDir;

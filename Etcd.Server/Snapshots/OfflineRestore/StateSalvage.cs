@@ -98,6 +98,9 @@ internal static class StateSalvage
 
         if (snapshot is not null)
         {
+            if (snapshots.FindCorruption(snapshot.Index, snapshot.Term) is { } corruption)
+                tell($"{corruption}, so any key or value up to index {snapshot.Index} may be wrong");
+
             using Stream content = snapshots.OpenDatabase(snapshot.Index);
             return Install(content, snapshot.Index, snapshot.Term);
         }

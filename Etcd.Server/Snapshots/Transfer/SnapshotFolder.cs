@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 
@@ -52,6 +53,7 @@ internal sealed class SnapshotFolder(IFileSystem files, string path)
     /// <summary>A file that is being received. It is deleted if disposed before <see cref="Finish"/>. One thread at a time.</summary>
     internal sealed class Incoming(SnapshotFolder folder, string unfinished, IDataFile file, DiskSpaceCheck space) : IDisposable
     {
+        private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         private bool _finished;
 
         public long Length { get; private set; }
@@ -61,19 +63,21 @@ internal sealed class SnapshotFolder(IFileSystem files, string path)
         {
             space.Check(Length);
             file.WriteAt(bytes, Length);
+            _hash.AppendData(bytes);
             Length += bytes.Length;
         }
 
         /// <summary>Makes the content so far durable. May run concurrently with <see cref="Write"/>.</summary>
         public void Sync() => file.DataSync();
 
-        /// <summary>Makes the file durable under its final name and returns its path. Blocks on the disk.</summary>
+        /// <summary>Appends the SHA-256, makes the file durable under its final name, and returns its path. Blocks on the disk.</summary>
         /// <param name="index">The last entry included.</param>
         /// <param name="syncs">Receives the duration of the sync.</param>
         /// <param name="clock">The clock.</param>
         public string Finish(LogIndex index, DurationHistogram syncs, TimeProvider clock)
         {
             file.SetLength(Length);
+            file.WriteAt(_hash.GetHashAndReset(), Length);
             long began = clock.GetTimestamp();
             file.FullSync();
             syncs.Observe(clock.GetElapsedTime(began));
@@ -88,6 +92,7 @@ internal sealed class SnapshotFolder(IFileSystem files, string path)
         /// <inheritdoc/>
         public void Dispose()
         {
+            _hash.Dispose();
             if (!_finished)
             {
                 file.Dispose();

@@ -116,7 +116,7 @@ internal sealed class MemberState : IDatabase
     private void LoadEtcds(DataFolder folder)
     {
         var snapshots = new SnapshotDirectory(folder.Files, folder.Folders.Snapshots);
-        Snapshot? received = FindReceived(folder, snapshots);
+        Snapshot? received = FindReceived(folder, snapshots, state: default);
         EtcdState? found = null;
         try
         {
@@ -144,7 +144,7 @@ internal sealed class MemberState : IDatabase
         var store = StoreFolder.Open(folder.Files, folder.Folders.Store);
         _storeOwner = store.Owner;
         var snapshots = new SnapshotDirectory(folder.Files, folder.Folders.Snapshots);
-        if (FindReceived(folder, snapshots) is { } snapshot && !(store.Mark?.Index >= snapshot.Index))
+        if (FindReceived(folder, snapshots, store.Mark?.Index ?? default) is { } snapshot && !(store.Mark?.Index >= snapshot.Index))
         {
             Install(snapshots, snapshot);
         }
@@ -163,12 +163,13 @@ internal sealed class MemberState : IDatabase
     }
 
     /// <summary>A received snapshot counts once the log has a record of it.</summary>
-    private static Snapshot? FindReceived(DataFolder folder, SnapshotDirectory snapshots)
+    private static Snapshot? FindReceived(DataFolder folder, SnapshotDirectory snapshots, LogIndex state)
     {
         if (!snapshots.HasAny() || !WriteAheadLog.Exists(folder.Files, folder.Folders.Wal))
             return null;
 
         HashSet<(LogIndex, Term)> recorded = [.. WriteAheadLog.ValidSnapshots(folder.Files, folder.Folders.Wal).Select(m => (m.Index, m.Term))];
+        LogLossCheck.RefuseCorrupt(snapshots, recorded, state);
         return snapshots.FindNewest(s => recorded.Contains((s.Index, s.Term)));
     }
 

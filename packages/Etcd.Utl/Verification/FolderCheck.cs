@@ -1,5 +1,8 @@
 using System.Globalization;
+using System.Text;
 using Etcd.CommandLine.Output;
+using Etcd.Server.Archive.Writing;
+using Etcd.Server.Io;
 using Etcd.Server.Snapshots;
 using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Server.Storage.Damage;
@@ -35,6 +38,7 @@ internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, A
 
         CheckState();
         CheckStartRecords();
+        CheckBookmarkAndKeys();
         output(_damages == 0 ? "no corruption found" : string.Create(CultureInfo.InvariantCulture, $"{_damages} corrupt"));
         return _damages;
     }
@@ -90,6 +94,25 @@ internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, A
         {
             if (new Server.Lifecycle.StartRecords(folder.Files, folder.Folders.Member, syncs: false).Verdict is { } verdict)
                 output($"withdrawn: {verdict.Evidence}");
+        }
+        catch (IOException e)
+        {
+            Report(e.Message);
+        }
+    }
+
+    private void CheckBookmarkAndKeys()
+    {
+        var files = new FolderFiles(folder.Files, folder.Folders.Member, syncs: false);
+        foreach (string name in folder.Files.List(files.FolderPath).Where(static name => name.EndsWith(".jwks", StringComparison.Ordinal)))
+        {
+            if (BlankChecksum.IsWrongAtEndOf(Encoding.UTF8.GetString(files.Read(name))))
+                Report($"{files.PathOf(name)}: its checksum does not match. The member fetches the keys again");
+        }
+
+        try
+        {
+            _ = new ArchiveBookmark(folder.Files, files.FolderPath, place: "", isNewLog: false, CancellationToken.None);
         }
         catch (IOException e)
         {

@@ -344,7 +344,11 @@ internal sealed class PatternContent(long length) : ISnapshotContent
                 return false;
         }
 
-        return from.Length == length;
+        // The HTTP transport appends the SHA-256.
+        byte[] rest = new byte[from.Length - length];
+        from.ReadExactly(rest);
+        using var content = new PrefixStream(Server.Io.Os.OsFileSystem.Instance.Open(file, FileOpenMode.Read), length, ownsFile: true);
+        return rest.Length == 0 || rest.AsSpan().SequenceEqual(System.Security.Cryptography.SHA256.HashData(content));
     }
 
     public void WriteTo(Stream target)
