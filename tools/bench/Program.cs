@@ -37,6 +37,7 @@ var root = new RootCommand("Benchmarks for the server and the SDK.")
     LoadCommand.Create(),
     SdkCommand.Create(),
     SettingsCommand.Create(),
+    SharesCommand.Create(),
     TokensCommand.Create(),
 };
 root.SetAction(typed => new HelpAction().Invoke(typed));

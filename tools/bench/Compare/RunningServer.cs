@@ -23,7 +23,8 @@ internal sealed class RunningServer : IDisposable
     private readonly ServerMember[] _members;
     private readonly DelayProxy[] _distances;
 
-    private RunningServer(Side side, int members, string workFolder, string label, TimeSpan roundTrip, IReadOnlyList<string> flags)
+    private RunningServer(
+        Side side, int members, string workFolder, string label, TimeSpan roundTrip, IReadOnlyList<string> flags, Func<string, IMemberHost>? hostOf)
     {
         Side = side;
         int[] ports = FreePorts(2 * members);
@@ -32,8 +33,9 @@ internal sealed class RunningServer : IDisposable
         int[] advertised = _distances.Length > 0 ? [.. _distances.Select(distance => distance.Port)] : peers;
         string[] names = [.. Enumerable.Range(0, members).Select(i => $"bench{i}")];
         string initial = string.Join(',', names.Select((name, i) => $"{name}=http://127.0.0.1:{advertised[i]}"));
+        string[] folders = [.. names.Select((_, i) => Path.Combine(workFolder, members == 1 ? label : $"{label}-{i}"))];
         _members = [.. names.Select((name, i) => new ServerMember(
-            side.Executable, Path.Combine(workFolder, members == 1 ? label : $"{label}-{i}"), name, ports[i], peers[i], advertised[i], initial, flags))];
+            side.Executable, folders[i], name, ports[i], peers[i], advertised[i], initial, flags, hostOf?.Invoke(folders[i])))];
     }
 
     public Side Side { get; }
@@ -50,11 +52,13 @@ internal sealed class RunningServer : IDisposable
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <param name="roundTrip">How long a message to another member and its answer take on their way; not at all by default.</param>
     /// <param name="flags">Further flags of the server.</param>
+    /// <param name="hostOf">Returns the environment for the member with a data directory; a plain child process by default.</param>
     /// <exception cref="LoadFailedException">The server did not become healthy. The message contains the end of its log.</exception>
     public static RunningServer StartHealthy(
-        Side side, int members, string workFolder, string label, CancellationToken cancellationToken, TimeSpan roundTrip = default, IReadOnlyList<string>? flags = null)
+        Side side, int members, string workFolder, string label, CancellationToken cancellationToken, TimeSpan roundTrip = default,
+        IReadOnlyList<string>? flags = null, Func<string, IMemberHost>? hostOf = null)
     {
-        var server = new RunningServer(side, members, workFolder, label, roundTrip, flags ?? []);
+        var server = new RunningServer(side, members, workFolder, label, roundTrip, flags ?? [], hostOf);
         try
         {
             server.WaitForLeader(cancellationToken);

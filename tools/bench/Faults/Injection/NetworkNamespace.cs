@@ -32,8 +32,8 @@ internal sealed partial class NetworkNamespace : IDisposable
 
     public void Dispose() => _handle.Dispose();
 
-    // The namespace is an attribute of a thread, so a pool thread must never change it.
-    private static T OnNewThread<T>(Func<T> function)
+    /// <summary>A namespace and a seccomp filter are attributes of a thread, so a pool thread must never change them.</summary>
+    public static T OnNewThread<T>(Func<T> function)
     {
         // The task only carries the result or the exception.
         var task = new Task<T>(function);
