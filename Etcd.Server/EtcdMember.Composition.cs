@@ -50,7 +50,7 @@ internal sealed partial class EtcdMember
         _clock = host.Clock;
         _slow = new SlowRequestLog(_log, _clock, _options.WarningApplyDuration);
         Admission = new AdmissionControl(settings.Memory, _clock, _log, _options.UserLimits) { LeaseExists = lease => Leases!.Exists(lease) };
-        var wal = new WalMetrics(_clock, _slow.Synced) { OnSynced = Admission.Syncs.Note };
+        var wal = new WalMetrics(_clock, _slow.Synced);
         string[] peerUrls = [.. _options.InitialAdvertisePeerUrls.Select(static u => u.Text)];
         RecoveredMember recovered = MemberRecovery.Open(
             host.Files,

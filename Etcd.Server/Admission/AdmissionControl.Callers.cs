@@ -32,8 +32,6 @@ internal sealed partial class AdmissionControl
     /// <summary>What the writes in progress will add, as far as <see cref="CountWriting"/> was told.</summary>
     public (long Store, long Index) Writing => (Volatile.Read(ref _writingBytes), Volatile.Read(ref _indexingBytes));
 
-    public SyncLatency Syncs { get; } = new();
-
     public ClusterWriters Writers { get; } = new();
 
     public ExposedClients Exposed { get; }

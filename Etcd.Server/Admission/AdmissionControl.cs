@@ -38,7 +38,7 @@ internal sealed partial class AdmissionControl
         _clock = clock;
         Exposed = new ExposedClients(clock);
         _callers = new Callers(limits ?? new Dictionary<string, UserLimits>());
-        _turns = new Turns(clock, Syncs, Writers);
+        _turns = new Turns(clock, Writers);
         _ratesAt = Now;
         Budget = budget;
         Refusals = new Refusals(clock, log);

@@ -57,18 +57,18 @@ internal sealed class CallerTurns
     /// <summary>Running and waiting calls together.</summary>
     public long PeakDemand { get; set; }
 
-    public int Timed { get; set; }
+    public LatencyMean Reads { get; set; }
 
-    public int Slow { get; set; }
+    public LatencyMean Writes { get; set; }
 }
 
 /// <summary>
-/// Shares a member's time among its callers. Each may run calls up to the same cost at once, the <see cref="Share"/>; further ones wait in its own
-/// queue. Nobody can predict the right share, so it follows the latency of light callers, as TCP's window follows losses: it halves while their
-/// calls are slow, and grows otherwise. A lone caller has no limit. Guarded by the lock of <see cref="AdmissionControl"/>.
+/// Shares a member's time among its callers. Each may run calls up to the same cost at once; further ones wait in its own queue. The
+/// <see cref="ShareController"/> sets that share by the latency of light callers. A lone caller has no limit. Guarded by the lock of
+/// <see cref="AdmissionControl"/>.
 /// <para>Waiting comes before refusing, because a client that retries at once would spend the member's time on refusals.</para>
 /// </summary>
-internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriters writers)
+internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
 {
     /// <summary>Costs count bytes. Serving a call takes about as long as handling this many.</summary>
     public const int CallCost = 4 * 1024;
@@ -86,10 +86,9 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriter
     /// <summary>On a saturated member, a call that has waited this long is refused.</summary>
     public static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(3);
 
-    /// <summary>How long a caller counts as active after its last call, and the member as saturated after the last slow one.</summary>
+    /// <summary>How long a caller counts as active after its last call.</summary>
     public static readonly TimeSpan Memory = TimeSpan.FromSeconds(5);
 
-    private const long Unlimited = long.MaxValue;
     private const int SmallCost = 4 * CallCost;
 
     // So many small calls run whatever else their caller does: its locks must not wait for its own long list.
@@ -98,37 +97,17 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriter
     // A caller is light if the heaviest asks for this many times as much.
     private const int LightFactor = 4;
 
-    // Beside even one other writer, a write in a cluster waits for up to three syncs. The fourth is a margin.
-    private const int SyncsPerWriteMax = 4;
-
-    private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(1);
-    private static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(1);
-
+    private readonly ShareController _controller = new(clock);
     private readonly HashSet<string> _localUsers = new(StringComparer.Ordinal);
 
-    // The average latency of a small write on the idle member, which depends on its disks and network.
-    private TimeSpan _unloaded = Jitter;
-
-    // What the member is slower than that whatever its load, as on a failing disk.
-    private TimeSpan _excess;
-    private TimeSpan _sync;
     private long _runningCost;
-    private long? _slowAt;
-    private long? _slowAtFloorSince;
     private long? _remoteWriterAt;
 
     // Of all callers, since the last tick.
-    private (int Timed, int Slow) _writes;
+    private LatencyMean _writes;
 
-    public long Share { get; private set; } = Unlimited;
-
-    /// <summary>Whether a light caller has recently been slow beside a heavy one.</summary>
-    public bool IsSaturated { get; private set; }
-
-    private TimeSpan SlowFrom => TimeSpan.FromTicks(Math.Max(2 * (_unloaded + _excess).Ticks, SyncsPerWriteMax * _sync.Ticks)) + Jitter;
-
-    // A member that holds a flood back looks idle, while its writes still queue behind those of other members. That is not its usual latency.
-    private bool IsDraining => IsSaturated && (_slowAtFloorSince is not { } since || clock.GetElapsedTime(since) < DrainTime);
+    /// <inheritdoc cref="ShareController.IsHolding"/>
+    public bool IsSaturated => _controller.IsHolding;
 
     /// <summary>Starts a call of <see cref="TurnKind.Relief"/> beside its caller's share, if there is room.</summary>
     public static bool TryRelieve(Reservation call, CallerTurns caller)
@@ -178,7 +157,7 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriter
 
             // A long response takes as long as its client likes.
             if (call.Turn.Since is { } began && call[Use.Response] + call[Use.Unsent] <= ShareMin && !call.PinsFiles)
-                Time(call.Turn, caller, clock.GetElapsedTime(began));
+                Time(call.Turn, caller, clock.GetElapsedTime(began) + ShareController.Jitter);
         }
 
         call.Turn = default;
@@ -189,22 +168,23 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriter
     public void Tick(List<Caller> callers)
     {
         long now = clock.GetTimestamp();
-        _sync = syncs.Usual;
-        Load load = Measure(callers, now);
-        bool isSlow = load.Active > 1 && load.Slow > 0 && load.Slow * 4 >= load.Timed;
-        _slowAt = isSlow ? now : _slowAt;
-        IsSaturated = load.Active > 1 && IsRecent(_slowAt, now);
-        LearnAtFloor(load, isSlow, now);
-        Share = load.Active > 1 ? NextShare(load, isSlow) : Unlimited;
+        (int active, CallerLoad load) = Measure(callers, now);
+        if (active > 1)
+            _controller.Tick(load);
+        else
+            _controller.Lift();
+
+        // The wait during a trial does not count.
+        bool refuses = _controller.HelpedFor >= WaitMax;
         foreach (Caller each in callers)
         {
             CallerTurns caller = each.Turns;
             StartWaiting(caller);
-            while (IsSaturated && caller.Waiting.First?.Value.Call is { } oldest && clock.GetElapsedTime(oldest.Turn.Since!.Value, now) >= WaitMax)
+            while (refuses && caller.Waiting.First?.Value.Call is { } oldest && clock.GetElapsedTime(oldest.Turn.Since!.Value, now) >= WaitMax)
                 End(oldest, caller);
 
             (caller.PeakRunningCost, caller.PeakDemand) = (caller.RunningCost, caller.RunningCost + caller.WaitingCost);
-            (caller.Timed, caller.Slow) = (0, 0);
+            (caller.Reads, caller.Writes) = (default, default);
         }
     }
 
@@ -217,14 +197,14 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriter
         return started;
     }
 
-    private bool Fits(CallerTurns caller, long cost) => caller.RunningCost == 0 || cost <= Share - caller.RunningCost;
+    private bool Fits(CallerTurns caller, long cost) => caller.RunningCost == 0 || cost <= _controller.Share - caller.RunningCost;
 
     private bool IsRecent(long? at, long now) => at is { } then && clock.GetElapsedTime(then, now) < Memory;
 
     private void Start(ref Turn turn, CallerTurns caller)
     {
         turn.IsUnloaded = turn.Kind == TurnKind.Write && _runningCost < ShareMin;
-        turn.Since = (turn.Cost <= SmallCost || turn.Kind == TurnKind.Write) && (turn.IsUnloaded || Share != Unlimited)
+        turn.Since = (turn.Cost <= SmallCost || turn.Kind == TurnKind.Write) && (turn.IsUnloaded || _controller.Share != ShareController.Unlimited)
             ? clock.GetTimestamp()
             : null;
         _runningCost += turn.Cost;
@@ -247,41 +227,29 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriter
     {
         // A very large write takes longer on an idle member too.
         if (turn.Kind == TurnKind.Write)
-            _writes = (_writes.Timed + 1, _writes.Slow + (took > SlowFrom * (1 + (turn.Cost / ShareMin)) ? 1 : 0));
+            _writes += LatencyMean.Of(took / (1 + (turn.Cost / ShareMin)));
         if (turn.Cost > SmallCost)
             return;
 
-        caller.Timed++;
-        caller.Slow += took > SlowFrom ? 1 : 0;
-        if (turn.Kind == TurnKind.Write && took < SlowFrom / 4)
-            _excess -= _excess / 64;
+        if (turn.Kind == TurnKind.Write)
+            caller.Writes += LatencyMean.Of(took);
+        else
+            caller.Reads += LatencyMean.Of(took);
 
-        // An election must not pass for the usual latency. Nor must the first call of a burst, which waits for the rest.
-        if (turn.IsUnloaded && _runningCost < 2 * ShareMin && !IsDraining)
-            _unloaded += TimeSpan.FromTicks((Math.Min(took.Ticks, 2 * SlowFrom.Ticks) - _unloaded.Ticks) / 16);
+        // The first call of a burst waits for the rest.
+        if (turn.IsUnloaded && _runningCost < 2 * ShareMin)
+            _controller.NoteUnloaded(took);
     }
 
-    // A member that is never idle, or serves only reads, has no usual latency to learn from. If calls stay slow although the heavy callers run
-    // next to nothing, they are not the cause, and must not be held back for good.
-    private void LearnAtFloor(in Load load, bool isSlow, long now)
+    private (int Active, CallerLoad Load) Measure(List<Caller> callers, long now)
     {
-        if (load.Active > 1 && load.Timed == 0)
-            return;
-
-        _slowAtFloorSince = isSlow && load.Running <= 2 * ShareMin ? _slowAtFloorSince ?? now : null;
-        if (_slowAtFloorSince is not null && !IsRecent(_slowAtFloorSince, now))
-            _excess += SlowFrom / 8;
-    }
-
-    private Load Measure(List<Caller> callers, long now)
-    {
-        Load load = default;
+        (int active, CallerLoad load) = (0, default);
         _localUsers.Clear();
         foreach (Caller each in callers)
         {
             CallerTurns caller = each.Turns;
             caller.ActiveAt = caller.PeakDemand > 0 ? now : caller.ActiveAt;
-            load.Active += IsRecent(caller.ActiveAt, now) ? 1 : 0;
+            active += IsRecent(caller.ActiveAt, now) ? 1 : 0;
             load.Demand = Math.Max(load.Demand, caller.PeakDemand);
             load.Running = Math.Max(load.Running, caller.PeakRunningCost);
             if (each.IsUser && IsRecent(caller.ActiveAt, now))
@@ -290,39 +258,18 @@ internal sealed class Turns(TimeProvider clock, SyncLatency syncs, ClusterWriter
 
         foreach (Caller each in callers)
         {
-            if (load.Demand > ShareMin && each.Turns is { Timed: > 0 } light && light.PeakDemand * LightFactor <= load.Demand)
-                (load.Timed, load.Slow, load.LightDemand) = (load.Timed + light.Timed, load.Slow + light.Slow, Math.Max(load.LightDemand, light.PeakDemand));
+            CallerTurns caller = each.Turns;
+            if (load.Demand > ShareMin && caller.Reads.Count + caller.Writes.Count > 0 && caller.PeakDemand * LightFactor <= load.Demand)
+                load = load.With(new CallerLoad { LightDemand = caller.PeakDemand, Reads = caller.Reads, Writes = caller.Writes });
         }
 
-        return WithRemoteWriters(load, now);
-    }
-
-    // A light user's write through another member has taken about as long as the writes that ran here.
-    private Load WithRemoteWriters(Load load, long now)
-    {
+        // A light user's write through another member has taken about as long as the writes that ran here.
         (long local, long? remote) = writers.Tick(_localUsers);
-        _remoteWriterAt = remote is null ? _remoteWriterAt : now;
-        load.Active += IsRecent(_remoteWriterAt, now) ? 1 : 0;
-        if (load.Timed == 0 && load.Demand > ShareMin && remote * LightFactor <= local)
-            (load.Timed, load.Slow) = _writes;
+        if (load.Writes.Count == 0 && _writes.Count > 0 && load.Demand > ShareMin && remote * LightFactor <= local)
+            load.Writes = LatencyMean.Of(_writes.Value);
 
         _writes = default;
-        return load;
+        _remoteWriterAt = remote is null ? _remoteWriterAt : now;
+        return (active + (IsRecent(_remoteWriterAt, now) ? 1 : 0), load);
     }
-
-    private long NextShare(in Load load, bool isSlow)
-    {
-        if (isSlow)
-            return Math.Max(Math.Min(Share, Math.Max(Math.Min(Share, load.Running) / 2, load.LightDemand)), ShareMin);
-
-        // Without news from a light caller, a saturated member probes carefully.
-        long share = Math.Min(Share, Unlimited / 2);
-        long grown = share + (!IsSaturated ? share : load.Timed > 0 ? share / 8 : share / 32);
-
-        // A share that nobody uses is untested, and would let the next flood in whole.
-        return Math.Min(grown, Math.Max(2 * Math.Max(load.Running, Math.Min(load.Demand, share)), ShareAtFirst));
-    }
-
-    /// <summary>The last tick: the peaks of the heaviest caller, and the calls of the light ones.</summary>
-    private record struct Load(int Active, long Demand, long Running, long LightDemand, int Timed, int Slow);
 }

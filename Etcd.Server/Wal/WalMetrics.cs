@@ -11,10 +11,6 @@ internal sealed class WalMetrics(TimeProvider clock, Action<TimeSpan>? slow = nu
     public static readonly TimeSpan SlowSync = TimeSpan.FromSeconds(1);
 
     private long _writtenBytes;
-    private long _syncedBytes;
-
-    /// <summary>Called by the log's writer with the duration and the bytes of each sync. Must return soon.</summary>
-    public Action<TimeSpan, long>? OnSynced { get; init; }
 
     /// <summary>etcd_disk_wal_fsync_duration_seconds; empty if syncs are turned off.</summary>
     public DurationHistogram Syncs { get; } = new(0.001, 14);
@@ -36,8 +32,6 @@ internal sealed class WalMetrics(TimeProvider clock, Action<TimeSpan>? slow = nu
     internal void Synced(long began)
     {
         TimeSpan took = clock.GetElapsedTime(began, Observe(Syncs, began));
-        OnSynced?.Invoke(took, Math.Max(0, _writtenBytes - _syncedBytes));
-        _syncedBytes = _writtenBytes;
         if (took > SlowSync)
             slow?.Invoke(took);
     }

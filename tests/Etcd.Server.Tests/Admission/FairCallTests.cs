@@ -153,22 +153,28 @@ public sealed class FairCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_heavy_callers_put_waits_and_is_refused_while_a_light_caller_is_slow()
+    public async Task A_heavy_callers_put_waits_and_is_refused_while_that_helps_a_light_caller()
     {
-        await StartAsync();
+        var clock = new FakeTimeProvider();
+        await StartAsync(clock);
         AdmissionControl admission = _host.Member.Admission;
+        CallerTurns noisy = admission.CallerOf("noisy", isUser: true).Turns;
         var slots = new Slots("fake", 10_000);
-        Reservation[] flood = [.. Enumerable.Range(0, 500).Select(_ => Begin("noisy"))];
-        await BesideSlowCallsAsync(() => admission.IsSaturated);
-
-        AsyncUnaryCall<PutResponse> put = Kv.PutAsync(Put("k", 1), _noisy);
-        await BesideSlowCallsAsync(() =>
+        Reservation[] flood = [];
+        for (int i = 0; i < 120; i++)
         {
-            // After a pause in the light calls, the share has grown and a put gets through.
-            if (put.ResponseAsync.IsCompletedSuccessfully)
-                put = Kv.PutAsync(Put("k", 1), _noisy);
-            return put.ResponseAsync.IsFaulted;
-        });
+            Array.ForEach(flood, static call => call.Dispose());
+            flood = [.. Enumerable.Range(0, 500).Select(_ => Begin("noisy"))];
+            LightCall(noisy.RunningCost > Turns.ShareMin ? 1000 : admission.IsSaturated ? 100 : 50);
+        }
+
+        Assert.True(admission.IsSaturated);
+        long waits = noisy.Waits;
+        AsyncUnaryCall<PutResponse> put = Kv.PutAsync(Put("k", 1), _noisy);
+        await UntilAsync(() => noisy.Waits > waits, "the put's wait");
+        for (int i = 0; i < 31; i++)
+            LightCall(100);
+
         Assert.Equal(("fair_share", true), await RefusalAsync(EtcdErrors.TooManyRequests, put));
         await Kv.PutAsync(Put("light", 1), _quiet);
 
@@ -182,21 +188,12 @@ public sealed class FairCallTests : IAsyncLifetime
             return call;
         }
 
-        // The light caller's calls last for ten polls each.
-        async Task BesideSlowCallsAsync(Func<bool> condition)
+        void LightCall(int milliseconds)
         {
-            (Reservation light, int polls) = (Begin("quiet"), 0);
-            await UntilAsync(() =>
-            {
-                if (++polls % 10 == 0)
-                {
-                    light.Dispose();
-                    light = Begin("quiet");
-                }
+            using (Begin("quiet"))
+                clock.Advance(TimeSpan.FromMilliseconds(milliseconds));
 
-                return condition();
-            }, "the fair share");
-            light.Dispose();
+            admission.Tick(0);
         }
     }
 
@@ -277,12 +274,14 @@ public sealed class FairCallTests : IAsyncLifetime
 
     private async Task<IEnumerable<CallerStatus>> CallersAsync() => (await new Usage.UsageClient(_host.Channel).CallersAsync(new(), _root)).Callers;
 
-    private async Task StartAsync(params string[] flags)
+    private Task StartAsync(params string[] flags) => StartAsync(TimeProvider.System, flags);
+
+    private async Task StartAsync(TimeProvider clock, params string[] flags)
     {
         ServerOptions given = ServerFlags.Parse(["--bcrypt-cost=4", "--auth-token-ttl=3600", .. flags], new Dictionary<string, string>()).Options;
         // Connections are counted, so it takes a port that no client of an earlier test still dials.
         var url = EtcdUrl.Parse($"http://127.0.0.1:{FreePorts.Take()}");
-        _host = await ApiHost.StartAsync(options => given with { DataDir = options.DataDir, ListenClientUrls = [url], UnsafeNoFsync = true });
+        _host = await ApiHost.StartAsync(options => given with { DataDir = options.DataDir, ListenClientUrls = [url], UnsafeNoFsync = true }, clock);
         var auth = new AuthClient(_host.Channel);
         var anonymous = new CallOptions(cancellationToken: Cancel);
         string[] users = ["root", "noisy", "quiet"];

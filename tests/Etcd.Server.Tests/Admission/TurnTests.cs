@@ -47,15 +47,18 @@ public sealed class TurnTests
         for (int i = 0; i < 200; i++)
             CallOf("light", Latency());
 
+        // The first seconds belong to the trial and its confirmation.
         List<TimeSpan> latencies = [];
-        for (int i = 0; i < 100; i++)
+        for (long began = _clock.GetTimestamp(); _clock.GetElapsedTime(began).TotalSeconds < 38;)
         {
             Flood(1000);
-            latencies.Add(Latency());
-            CallOf("light", latencies[^1]);
+            if (_clock.GetElapsedTime(began).TotalSeconds > 20)
+                latencies.Add(Latency());
+
+            CallOf("light", Latency());
         }
 
-        Assert.All(latencies.Skip(10), latency => Assert.InRange(latency.TotalMilliseconds, 1.4 * unloadedMilliseconds, 3 * unloadedMilliseconds));
+        Assert.All(latencies, latency => Assert.InRange(latency.TotalMilliseconds, 1.4 * unloadedMilliseconds, 3 * unloadedMilliseconds));
         Assert.Equal(0, Caller("light").Turns.Waits);
     }
 
@@ -85,42 +88,31 @@ public sealed class TurnTests
     }
 
     [Theory]
-    [InlineData(60_000, false)]
-    [InlineData(10_000_000, true)]
-    public void Slow_syncs_hold_writers_back_only_if_their_size_is_the_cause(int bytesPerSync, bool isHeldBack)
+    [InlineData("light", 1, 0, 200, true)]
+    [InlineData("light", 1, 0, 1, false)]
+    [InlineData("light", 1, 100, 0, false)]
+    [InlineData("equal", 1000, 0, 200, false)]
+    [InlineData("heavy", 1, 0, 200, false)]
+    public void A_flood_is_held_back_for_a_light_user_of_another_member(
+        string remote, int writes, int diskMilliseconds, int floodMilliseconds, bool isHeldBack)
     {
-        for (int i = 0; i < 20; i++)
+        for (int i = 0; i < 150; i++)
         {
-            _control.Syncs.Note(Tick, bytesPerSync);
-            Flood(200);
-            if (i < 10)
-                Pass(Tick);
-            else
-                CallOf("light", 3.2 * Tick);
-        }
-
-        Assert.Equal((isHeldBack, isHeldBack), (Caller("heavy").Turns.Waits > 0, _control.IsSaturated));
-    }
-
-    [Theory]
-    [InlineData("light", 1, 100, true)]
-    [InlineData("light", 1, 1, false)]
-    [InlineData("equal", 1000, 100, false)]
-    [InlineData("heavy", 1, 100, false)]
-    public void A_flood_is_held_back_for_a_light_user_of_another_member(string remote, int writes, int milliseconds, bool isHeldBack)
-    {
-        for (int i = 0; i < 15; i++)
-        {
-            // Waiting calls end first, or they would run in no time.
-            _flood.FindAll(static call => call.Turn.Waiting is not null).ForEach(static call => call.Dispose());
             Flood(1000);
             foreach (string user in Enumerable.Repeat("heavy", Running).Concat(Enumerable.Repeat(remote, writes)))
                 _control.Writers.Note(user, 0);
 
-            Pass(TimeSpan.FromMilliseconds(milliseconds));
+            _clock.Advance(TimeSpan.FromMilliseconds(diskMilliseconds + (floodMilliseconds * Running / 1000.0)));
+
+            // Waiting calls end first, or they would run in no time.
+            _flood.FindAll(static call => call.Turn.Waiting is not null).ForEach(static call => call.Dispose());
+            Flood(0);
+            Pass(Tick);
         }
 
-        Assert.Equal(isHeldBack ? Turns.ShareMin / Turns.CallCost : 1000, Running);
+        Flood(1000);
+        Assert.Equal(isHeldBack, _control.IsSaturated);
+        Assert.InRange(Running, isHeldBack ? 16 : 1000, isHeldBack ? 32 : 1000);
         Pass(Turns.Memory);
         Assert.Equal(1000, Running);
     }
@@ -294,12 +286,13 @@ public sealed class TurnTests
         _control.Tick(0);
     }
 
+    /// <summary>The light caller is fast only at the minimum share, and after the trial just slow enough to keep it there.</summary>
     private void Saturate()
     {
-        for (int i = 0; i < 10; i++)
+        for (int i = 0; i < 60; i++)
         {
             Flood(1000);
-            CallOf("light", Tick);
+            CallOf("light", Running > Turns.ShareMin / Turns.CallCost ? 10 * Tick : _control.IsSaturated ? Tick : Tick / 2);
         }
 
         Assert.Equal((Turns.ShareMin / Turns.CallCost, true), (Running, _control.IsSaturated));
