@@ -104,7 +104,8 @@ internal sealed partial class EtcdMember
     };
 
     /// <returns>Whether the member has resumed.</returns>
-    private bool Judge(Facts facts) => HasReplayed && _settings.Rules(_options, facts) is var decision && ContinuesAfter(decision) && decision.Step == NextStep.Resume;
+    private bool Judge(Facts facts) =>
+        HasReplayed && _settings.Rules(_options, facts) is var decision && ContinuesAfter(decision) && decision.Step == NextStep.Resume;
 
     private void OnRemovedByPeer()
     {

@@ -54,9 +54,13 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
 
     /// <summary>Its side of a choice between two histories, for an operator.</summary>
     public string Describe() => string.Create(
-        CultureInfo.InvariantCulture, $"revision {LastRevision}, last write at {DateTimeOffset.FromUnixTimeSeconds(LastWrite).UtcDateTime:s}Z (--timeline {Name})");
+        CultureInfo.InvariantCulture,
+        $"revision {LastRevision}, last write at {DateTimeOffset.FromUnixTimeSeconds(LastWrite).UtcDateTime:s}Z (--timeline {Name})");
 
-    /// <summary>Whether it was written at other peer URLs than those of these founders. Without <see cref="TagNames.Founder"/> tags, that is unknown.</summary>
+    /// <summary>
+    /// Whether it was written at other peer URLs than those of these founders.
+    /// Without <see cref="TagNames.Founder"/> tags, that is unknown.
+    /// </summary>
     public bool IsElsewhere(IEnumerable<MemberId> founders) => Tags.Any(TagNames.IsFounder) && !founders.Select(TagNames.Founder).Any(Tags.Contains);
 
     /// <summary>The latest time in its names, ignoring those after a limit, which a wrong clock gave.</summary>

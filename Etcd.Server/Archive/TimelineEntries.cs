@@ -26,7 +26,8 @@ internal static class TimelineEntries
 
         // Both histories may have continued with the same term, at the same index. A redacted entry has no fingerprint.
         return Differs(entry) || (timeline.EntryAt(shared.First.Next, target) is { } second && (Differs(second)
-            || (second is { Type: EntryType.Normal, Data.IsEmpty: false } && shared.Fingerprint != 0 && shared.Fingerprint != TermSpan.FingerprintOf(second))));
+            || (second is { Type: EntryType.Normal, Data.IsEmpty: false } && shared.Fingerprint != 0
+                && shared.Fingerprint != TermSpan.FingerprintOf(second))));
 
         bool Differs(Entry archived) => terms.Any(span => span.Contradicts(new TermSpan(archived.Term, archived.Index, archived.Index, Fingerprint: 0)));
     }

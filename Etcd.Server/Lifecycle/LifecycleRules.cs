@@ -1,7 +1,6 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.History;
-using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle;
@@ -152,7 +151,10 @@ internal static class LifecycleRules
                 continue;
 
             if (isOfDeployment && Histories.Succeeds(peer, seen.Urls, own) && facts.Witnesses().All(witness => peer.Since >= witness.LastContact(seen.Urls)))
-                return Withdraw(HistoryFault.Removed, $"{Who(seen)} has continued this cluster without member {own.Member:x}, after a recovery or a forced start");
+            {
+                return Withdraw(HistoryFault.Removed,
+                    $"{Who(seen)} has continued this cluster without member {own.Member:x}, after a recovery or a forced start");
+            }
 
             // A member that has not caught up with its own addition has no history yet, but its ID is unique.
             if (peer.HasRemoved(own.Member) && (Histories.AreSame(own, peer) || !own.HasMember(own.Member)))
@@ -160,15 +162,22 @@ internal static class LifecycleRules
 
             bool isAlone = own.IsSoleVoter() && !own.HasMember(peer.Member);
             if (isAlone && own.Condition == MemberState.Starting && peer.HasMember(own.Member) && Histories.AreSame(own, peer) && peer.Index > own.Index)
-                return Withdraw(HistoryFault.RolledBack, $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
+            {
+                return Withdraw(HistoryFault.RolledBack,
+                    $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
+            }
 
             if (isAlone && facts.IsNew && peer.HasQuorum && peer.HasMemberAt(here))
-                return Withdraw(HistoryFault.Diverged, $"member {own.Member:x} would be a new cluster of one, but {Who(seen)} serves a cluster that has a member at this URL");
+            {
+                return Withdraw(HistoryFault.Diverged,
+                    $"member {own.Member:x} would be a new cluster of one, but {Who(seen)} serves a cluster that has a member at this URL");
+            }
         }
 
         Sighting[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !Histories.Succeeds(own, here, s.Report))];
         return IsOutnumbered(flags, facts, serving)
-            ? Withdraw(HistoryFault.Diverged, $"another cluster with the same IDs, or another history of this one, serves as {string.Join(" and ", serving.Select(Who))}")
+            ? Withdraw(HistoryFault.Diverged,
+                $"another cluster with the same IDs, or another history of this one, serves as {string.Join(" and ", serving.Select(Who))}")
             : Resume with { Rivals = rivals };
     }
 
@@ -192,7 +201,9 @@ internal static class LifecycleRules
         return listed.Count(urls => counted.Any(s => UrlComparison.Overlap(urls, s.Urls))) > listed.Length / 2;
     }
 
-    /// <summary>A copy that shares the archive leaves the same entries as a lost past. They are proof only if nothing else can have written them.</summary>
+    /// <summary>
+    /// A copy that shares the archive leaves the same entries as a lost past. They are proof only if nothing else can have written them.
+    /// </summary>
     private static Decision JudgeByArchive(ArchiveFacts facts) => facts.Surplus switch
     {
         _ when facts.ServedUntil is null => new(NextStep.Wait),
@@ -206,7 +217,7 @@ internal static class LifecycleRules
     private static Decision RejoinOrStay(ServerOptions flags, WithdrawnFacts facts)
     {
         MemberReport own = facts.Own;
-        InitialCluster list = InitialCluster.Of(flags);
+        var list = InitialCluster.Of(flags);
         bool isRemoved = facts.Verdict.Fault == HistoryFault.Removed;
         if (!flags.AutoBootstrap || (isRemoved && (list.Members.Count == 1 || !list.Members.ContainsKey(flags.Name))))
             return new(NextStep.Withdraw);

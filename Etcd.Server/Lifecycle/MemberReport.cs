@@ -81,7 +81,8 @@ internal sealed record MemberReport(MemberState Condition)
     /// <summary>Its side of a choice between two histories, for an operator.</summary>
     public string DescribeData() => $"revision {(Unapplied > 0 ? $"{RevisionMax()} at most" : Revision)}, {DescribeLastWrite(LastWrite)}";
 
-    public static string DescribeLastWrite(long second) => second > 0 ? $"last write at {ArchivePoint.TimeText(second)}" : "time of the last write unknown";
+    public static string DescribeLastWrite(long second) =>
+        second > 0 ? $"last write at {ArchivePoint.TimeText(second)}" : "time of the last write unknown";
 
     public ReportedMember[] Voters() => [.. (Members ?? []).Where(static m => !m.IsLearner)];
 

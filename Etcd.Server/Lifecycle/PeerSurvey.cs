@@ -74,7 +74,8 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     {
         Member[] dialers = status.Dialers;
         Member[] known = [.. member.Members.Where(m => m.Id != member.MemberId), .. parts.Options.AutoBootstrap ? status.Listed : [], .. dialers];
-        ILookup<bool, Member> byConnection = known.DistinctBy(static m => string.Join(',', m.PeerUrls)).ToLookup(peer => !member.Leader.IsNone && !member.AwaitsArchive
+        ILookup<bool, Member> byConnection = known.DistinctBy(static m => string.Join(',', m.PeerUrls)).ToLookup(peer =>
+            !member.Leader.IsNone && !member.AwaitsArchive
             && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
         bool isNew = IsNew(member.Stored) && parts.Clock.GetElapsedTime(_began) < NewFor;
         Sighting[] peers = await SightAsync(byConnection[false]);
@@ -82,7 +83,8 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
             peers = [.. peers, .. await SightAsync(byConnection[true])];
 
         // A stranger that counts this URL as a member is asked again, however rarely it dials.
-        status.Forget(dialers.Where(dialer => !peers.Any(s => UrlComparison.Overlap(s.Urls, dialer.PeerUrls) && s.Report?.HasMemberAt(Advertised) == true)));
+        status.Forget(
+            dialers.Where(dialer => !peers.Any(s => UrlComparison.Overlap(s.Urls, dialer.PeerUrls) && s.Report?.HasMemberAt(Advertised) == true)));
         MemberReport own = peers.Length == 0 ? new(MemberState.Running) : member.Describe();
         return new OpenFacts(own.Members is null && peers.Length > 0 ? member.Stored : own, peers)
         {
@@ -96,7 +98,8 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     public async Task<WithdrawnFacts> WhileWithdrawnAsync(WithdrawnFacts before, IEnumerable<Member> known)
     {
         Verdict verdict = before.Verdict;
-        Sighting[] peers = await SightAsync(parts.Options.AutoBootstrap ? Others : Others.Concat(known).DistinctBy(static m => string.Join(',', m.PeerUrls)));
+        Sighting[] peers =
+            await SightAsync(parts.Options.AutoBootstrap ? Others : Others.Concat(known).DistinctBy(static m => string.Join(',', m.PeerUrls)));
 
         // A removed member that went on asking would return when the others are restarted with the shorter list.
         return before with

@@ -33,7 +33,8 @@ internal sealed class PeerWatch(LifecycleParts parts, ProcessStatus status, Etcd
                     LifecycleLog.SurveyFailed(parts.Log, e);
             }
 
-            await Task.Delay(Interval, parts.Clock, end).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await Task.Delay(Interval, parts.Clock, end)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
 

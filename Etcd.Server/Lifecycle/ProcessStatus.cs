@@ -126,7 +126,8 @@ internal sealed class ProcessStatus(LifecycleParts parts)
         }
     }
 
-    private sealed record Shown(MemberState State, EtcdMember? Member = null, Verdict? Verdict = null, Func<FirstStartQuestion, FirstStartAnswer>? Answer = null)
+    private sealed record Shown(
+        MemberState State, EtcdMember? Member = null, Verdict? Verdict = null, Func<FirstStartQuestion, FirstStartAnswer>? Answer = null)
     {
         public MemberReport? Data { get; init; }
     }

@@ -192,7 +192,8 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 
     private static string ChecksumLine(string text) => $"{ChecksumPrefix}{CheckedLine.Checksum(text)}\n";
 
-    private static bool HasChecksum(string text) => text.Length > ChecksumLength && text[^ChecksumLength..].StartsWith(ChecksumPrefix, StringComparison.Ordinal);
+    private static bool HasChecksum(string text) =>
+        text.Length > ChecksumLength && text[^ChecksumLength..].StartsWith(ChecksumPrefix, StringComparison.Ordinal);
 
     // A full disk must not stop a start. The next one tries again.
     private static void UnlessDiskIsFull(Action change)

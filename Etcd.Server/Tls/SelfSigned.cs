@@ -74,7 +74,8 @@ internal static class SelfSigned
             using var present = X509Certificate2.CreateFromPemFile(certFile, keyFile);
             return present.NotAfter.ToUniversalTime() > now.UtcDateTime;
         }
-        catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException or FileNotFoundException or DirectoryNotFoundException)
+        catch (Exception e)
+            when (e is CryptographicException or ArgumentException or NotSupportedException or FileNotFoundException or DirectoryNotFoundException)
         {
             // There are none, a crash interrupted their creation, or they are corrupt.
             return false;

@@ -50,7 +50,8 @@ internal sealed class SigningKeys
         }
         catch (Exception e) when (e is IOException or FormatException)
         {
-            IssuerLog.KeyFileFailed(parts.Logger, source.Issuer, e is IOException ? e.Message : $"{parts.Folder.PathOf(_fileName)} is corrupt: {e.Message}");
+            IssuerLog.KeyFileFailed(
+                parts.Logger, source.Issuer, e is IOException ? e.Message : $"{parts.Folder.PathOf(_fileName)} is corrupt: {e.Message}");
         }
     }
 

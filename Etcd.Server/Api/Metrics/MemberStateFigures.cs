@@ -17,7 +17,8 @@ internal static class MemberStateFigures
             state => new Sample(state == (current < MemberState.Starting ? current : MemberState.Waiting) ? 1 : 0, ("state", LabelOf(state)))));
 
     public static Figure LastWrite(Func<long> second) => new(
-        FigureType.Gauge, "etcd_server_last_write_timestamp_seconds", "When the newest revision was written, in Unix time; 0 if unknown.", () => [new(second())]);
+        FigureType.Gauge, "etcd_server_last_write_timestamp_seconds", "When the newest revision was written, in Unix time; 0 if unknown.",
+        () => [new(second())]);
 
     /// <summary>The figures of a process whose member is not running.</summary>
     /// <param name="state">Its state.</param>

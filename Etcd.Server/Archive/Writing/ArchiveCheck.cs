@@ -31,8 +31,11 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
             return null;
 
         DateTimeOffset began = later.Name.Began;
-        bool hasRunOn = lineage.Timelines.Any(t => t.Name.Began < began && t.LastSecond > began.ToUnixTimeSeconds()) || all.Any(l => l.IsFork && l.Id.Began > began);
-        return new($"this cluster was recovered without member {parts.Owner.Member}, and has continued in the archive: {lineage.Newest.Describe()}", began.ToUnixTimeMilliseconds())
+        bool hasRunOn = lineage.Timelines.Any(t => t.Name.Began < began && t.LastSecond > began.ToUnixTimeSeconds())
+            || all.Any(l => l.IsFork && l.Id.Began > began);
+        return new(
+            $"this cluster was recovered without member {parts.Owner.Member}, and has continued in the archive: {lineage.Newest.Describe()}",
+            began.ToUnixTimeMilliseconds())
         {
             IsSuccessor = !hasRunOn && !later.IsElsewhere(parts.Founders()),
             IsWritten = true,
@@ -85,7 +88,8 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
 
         // Not every entry has a time, but a mark follows it.
         long second = Math.Max(end.LastWrite, end.Marks.FirstOrDefault(mark => mark.Index == end.LastIndex && mark.Second != 0).Second);
-        var surplus = new ArchiveSurplus($"the archive has committed entries that member {parts.Owner.Member} lacks: {end.Describe()}", (second + 1) * 1000);
+        var surplus =
+            new ArchiveSurplus($"the archive has committed entries that member {parts.Owner.Member} lacks: {end.Describe()}", (second + 1) * 1000);
         return Watch(_suspicion = new(surplus, IsCandidate));
     }
 
@@ -101,11 +105,13 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         }
 
         _listedAt = parts.Clock.GetTimestamp();
-        return !parts.Node.Failed.IsCompleted && parts.MayServeDespite(suspicion.Surplus with { IsWritten = _watch.IsWritten(_listed!.Where(suspicion.Concerns)) });
+        return !parts.Node.Failed.IsCompleted
+            && parts.MayServeDespite(suspicion.Surplus with { IsWritten = _watch.IsWritten(_listed!.Where(suspicion.Concerns)) });
     }
 
     /// <summary>Whether the member has committed the timeline's first entry.</summary>
-    private bool BeginsWithin(Timeline timeline, TermSpan[] terms) => timeline.Pieces is [var piece, ..] && timeline.EntryAt(piece.First, parts.Target) is { } first
+    private bool BeginsWithin(Timeline timeline, TermSpan[] terms) =>
+        timeline.Pieces is [var piece, ..] && timeline.EntryAt(piece.First, parts.Target) is { } first
         && terms.Any(span => span.Term == first.Term && span.First <= first.Index && first.Index <= span.Last);
 
     /// <returns>Whether the timeline has nothing against the member; null if it is longer than the member's log.</returns>

@@ -108,7 +108,8 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
         byte[] found = new byte[GuardBytes];
         string text = Encoding.ASCII.GetString(found, 0, file.ReadAt(found, 0));
         // A flipped bit spoils only one of the two.
-        return text.StartsWith(FirstLine, StringComparison.Ordinal) || (file.Length == GuardBytes && text.Contains("Its state is in ../store", StringComparison.Ordinal));
+        return text.StartsWith(FirstLine, StringComparison.Ordinal)
+            || (file.Length == GuardBytes && text.Contains("Its state is in ../store", StringComparison.Ordinal));
     }
 
     /// <summary>The folder may switch between etcd and this server repeatedly; never replace an earlier database.</summary>

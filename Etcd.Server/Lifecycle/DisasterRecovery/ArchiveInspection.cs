@@ -31,7 +31,10 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
             await output.WriteLineAsync($"Warning: {unrestorable}.");
 
         if (ours.Length > 1)
-            await output.WriteLineAsync("It also has other histories of this cluster. Until they expire or you delete them, --auto-restore waits for a choice.");
+        {
+            await output.WriteLineAsync(
+                "It also has other histories of this cluster. Until they expire or you delete them, --auto-restore waits for a choice.");
+        }
 
         await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
         await Task.Delay(quiet, parts.Clock);

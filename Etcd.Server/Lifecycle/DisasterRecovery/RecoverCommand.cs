@@ -99,7 +99,10 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && e is not RecoveryException)
         {
             if (!own.ExcludesArchive)
-                throw new RecoveryException($"the archive cannot be read: {e.Message}. It may have the newest data. To recover without it, add --without-archive", e);
+            {
+                throw new RecoveryException(
+                    $"the archive cannot be read: {e.Message}. It may have the newest data. To recover without it, add --without-archive", e);
+            }
 
             await output.WriteLineAsync($"The archive cannot be read, so the cluster will begin another history there: {e.Message}");
             return (null, false);

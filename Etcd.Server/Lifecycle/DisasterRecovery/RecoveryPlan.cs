@@ -39,7 +39,10 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         if (gone.FirstOrDefault(name => members.All(s => s.Name != name)) is { } unknown)
             throw new RecoveryException($"--gone: there is no member \"{unknown}\"");
 
-        Refuse(members.Where(s => gone.Contains(s.Name) && s.Report is { Condition: not MemberState.Waiting }), "--gone: {0} responds with data. Stop it, or do not name it");    }
+        Refuse(
+            members.Where(s => gone.Contains(s.Name) && s.Report is { Condition: not MemberState.Waiting }),
+            "--gone: {0} responds with data. Stop it, or do not name it");
+    }
 
     /// <summary>Refuses while a silent member is not named as gone.</summary>
     /// <exception cref="RecoveryException">One is not.</exception>
@@ -79,7 +82,9 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         };
         if (source is not null)
         {
-            order = archive is null ? order : choice.ExcludesArchive ? archive.AsFloor(order) with { UsesArchive = false, Lineage = order.Lineage } : archive.AsFloor(order);
+            order = archive is null ? order
+                : choice.ExcludesArchive ? archive.AsFloor(order) with { UsesArchive = false, Lineage = order.Lineage }
+                : archive.AsFloor(order);
             return new RecoveryPlan(source, order) { Losses = LossesOf(source, sides) };
         }
 
@@ -92,34 +97,48 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     private static Sighting? Choose(Sighting[] survivors, ArchiveEnd? archive, RecoverySides sides, RecoverOptions choice)
     {
         if (choice.Keep.Length > 0)
-            return survivors.FirstOrDefault(s => s.Name == choice.Keep) ?? throw new RecoveryException($"--keep: no member \"{choice.Keep}\" responds with intact data");
+        {
+            return survivors.FirstOrDefault(s => s.Name == choice.Keep)
+                ?? throw new RecoveryException($"--keep: no member \"{choice.Keep}\" responds with intact data");
+        }
 
         if (archive is null && (choice.To != 0 || choice.KeepsArchive))
             throw new RecoveryException("--to and --keep-archive need an archive of this cluster");
 
         if (archive is null && survivors.Length == 0)
-            throw new RecoveryException("no member has intact data, and there is no archive of this cluster to restore. To start empty, delete all volumes");
+        {
+            throw new RecoveryException(
+                "no member has intact data, and there is no archive of this cluster to restore. To start empty, delete all volumes");
+        }
 
         if (choice.KeepsArchive)
             return null;
 
         if (choice.To != 0 && survivors.FirstOrDefault(s => s.Report!.RevisionMax() > choice.To) is { } later)
-            throw new RecoveryException($"{later.Name} may have more than revision {choice.To}. Recover without --to, or with --without-archive; then go back with \"etcdctl restore\"");
+        {
+            throw new RecoveryException(
+                $"{later.Name} may have more than revision {choice.To}. "
+                + "Recover without --to, or with --without-archive; then go back with \"etcdctl restore\"");
+        }
 
-        if (choice.To == 0 && survivors.FirstOrDefault(s => !sides.MembersBeyond(s).Any() && (archive is null || sides.ArchiveBeyond(s) is null)) is { } complete)
+        bool LosesNothing(Sighting s) => !sides.MembersBeyond(s).Any() && (archive is null || sides.ArchiveBeyond(s) is null);
+        if (choice.To == 0 && survivors.FirstOrDefault(LosesNothing) is { } complete)
             return complete;
 
         if (archive is not null && !sides.MembersBeyondArchive().Any())
             return null;
 
-        IEnumerable<string> choices = survivors.Select(s => $"--keep {s.Name}: {s.Report!.DescribeData()}. Loses {string.Join(", and ", LossesOf(s, sides))}");
+        IEnumerable<string> choices =
+            survivors.Select(s => $"--keep {s.Name}: {s.Report!.DescribeData()}. Loses {string.Join(", and ", LossesOf(s, sides))}");
         if (archive is not null)
             choices = choices.Append($"--keep-archive: {archive.Timeline.Describe()}. Loses {string.Join(", and ", sides.MembersBeyondArchive())}");
 
-        throw new RecoveryException($"the histories differ, and each has writes that another lacks. Choose one:{string.Concat(choices.Select(static c => $"\n  {c}"))}");
+        throw new RecoveryException(
+            $"the histories differ, and each has writes that another lacks. Choose one:{string.Concat(choices.Select(static c => $"\n  {c}"))}");
     }
 
-    private static string[] LossesOf(Sighting source, RecoverySides sides) => [.. sides.MembersBeyond(source).Append(sides.ArchiveBeyond(source)).OfType<string>()];
+    private static string[] LossesOf(Sighting source, RecoverySides sides) =>
+        [.. sides.MembersBeyond(source).Append(sides.ArchiveBeyond(source)).OfType<string>()];
 
     private static void Refuse(IEnumerable<Sighting> members, string message)
     {

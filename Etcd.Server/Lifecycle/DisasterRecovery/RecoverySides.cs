@@ -38,7 +38,8 @@ internal sealed class RecoverySides(IReadOnlyList<Sighting> survivors, ArchiveEn
     private string? BeyondArchive(Sighting member)
     {
         MemberReport report = member.Report!;
-        return archive!.Forks.TryGetValue(member.Name, out ArchiveFork? fork) ? (fork.IsBefore(report) ? Count(report.RevisionMax(), fork.Revision, member.Name) : null)
+        return archive!.Forks.TryGetValue(member.Name, out ArchiveFork? fork)
+            ? (fork.IsBefore(report) ? Count(report.RevisionMax(), fork.Revision, member.Name) : null)
             : IsNewer(archive, report) || report.Index == archive.Timeline.LastIndex.Value ? null
             : Count(report.RevisionMax(), archive.Timeline.LastRevision, member.Name);
     }

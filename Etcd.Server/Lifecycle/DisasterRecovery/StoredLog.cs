@@ -38,7 +38,8 @@ internal static class StoredLog
         using var store = StoreFolder.Open(files, folders.Store);
         var snapshots = new SnapshotDirectory(files, folders.Snapshots);
         CheckpointMark checkpoint = store.Mark ?? default;
-        CheckpointMark start = snapshots.FindNewest() is { } snapshot && snapshot.Index > checkpoint.Index ? new(snapshot.Index, snapshot.Term) : checkpoint;
+        CheckpointMark start =
+            snapshots.FindNewest() is { } snapshot && snapshot.Index > checkpoint.Index ? new(snapshot.Index, snapshot.Term) : checkpoint;
 
         // A running member has reported its revision, and the index at which it had it.
         bool isRunning = report.Index > 0;
@@ -52,7 +53,8 @@ internal static class StoredLog
         {
             Snapshot? state = start.Index == default ? null : new Snapshot(start.Index, start.Term, ConfState.Empty, default);
             HardState commit = log.HardState with { Commit = new(Math.Max(log.HardState.Commit.Value, LogEnd.Read(files, folders.Store).Value)) };
-            CommittedTerms terms = new TermsFile(files, folders.Member, syncs: false).Load(new RecoveredLog(commit, state, log.Entries, start.Index, ConfState.Empty));
+            CommittedTerms terms =
+                new TermsFile(files, folders.Member, syncs: false).Load(new RecoveredLog(commit, state, log.Entries, start.Index, ConfState.Empty));
             report = report with
             {
                 Revision = start == checkpoint ? Math.Max(1, store.Revision) : RevisionOf(snapshots, start.Index),

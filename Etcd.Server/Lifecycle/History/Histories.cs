@@ -1,5 +1,4 @@
 using Etcd.Server.Lifecycle.Bootstrap;
-using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle.History;

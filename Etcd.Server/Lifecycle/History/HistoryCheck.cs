@@ -121,7 +121,8 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     /// <summary>A value of <see cref="PeerHeaders.Terms"/>.</summary>
     private sealed record Greeting(MemberId Peer, List<TermSpan> Terms, bool HasRefused)
     {
-        public static Greeting? Parse(string header) => header.Split(';') is [var id, var text, .. var rest] && PeerIdentity.TryParseId(id, out MemberId peer)
+        public static Greeting? Parse(string header) =>
+            header.Split(';') is [var id, var text, .. var rest] && PeerIdentity.TryParseId(id, out MemberId peer)
             ? new(peer, TermsFile.Parse(text), HasRefused: rest is [Refused, ..])
             : null;
     }

@@ -108,7 +108,9 @@ internal sealed class Incarnations : IIncarnations
         return known == Unnamed ? claim.Member == peer : claim.Name != known;
     }
 
-    /// <summary>After --force-new-cluster, a removed ID may live on in another cluster. Having heard of it does not make a peer part of that one.</summary>
+    /// <summary>
+    /// After --force-new-cluster, a removed ID may live on in another cluster. Having heard of it does not make a peer part of that one.
+    /// </summary>
     private List<Claim> ClaimsOf(string header) =>
         [.. (Parse(header) ?? []).Where((claim, i) => i == 0 || !_cluster.Current.Removed.Contains(claim.Member))];
 

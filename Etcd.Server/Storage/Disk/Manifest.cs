@@ -102,7 +102,10 @@ internal sealed record Manifest
 
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(bytes[8..]);
         if (version != StoreFormat.Version)
-            throw new StoreException(StoreError.UnknownVersion, $"store: format version {version} is not known; a newer release wrote the file, or it is corrupt", path);
+        {
+            throw new StoreException(
+                StoreError.UnknownVersion, $"store: format version {version} is not known; a newer release wrote the file, or it is corrupt", path);
+        }
 
         ReadOnlySpan<byte> body = bytes[StoreFormat.ManifestHeadBytes..];
         if ((ulong)body.Length != BinaryPrimitives.ReadUInt64LittleEndian(bytes[16..])

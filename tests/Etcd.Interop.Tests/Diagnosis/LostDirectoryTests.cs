@@ -28,7 +28,8 @@ public sealed class LostDirectoryTests
         await cluster[0].Process.WaitForLineAsync("the data directory was deleted, moved or replaced; ", Cancel);
         Assert.Equal(1, await cluster[0].MetricAsync("etcd_server_unavailable{cause=\"data_directory\"}"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK), (await GetAsync("/readyz"), await GetAsync("/livez")));
-        Assert.Contains("authentication failed", (await cluster.TryAsync("5s", "--user=root:wrong", "endpoint", "status")).Stderr, StringComparison.Ordinal);
+        Assert.Contains(
+            "authentication failed", (await cluster.TryAsync("5s", "--user=root:wrong", "endpoint", "status")).Stderr, StringComparison.Ordinal);
 
         string rescued = outside.File("rescued.db");
         await cluster.RunAsync([.. Assert.Single(report.Commands(Code)).Split(' ')[1..^1], rescued]);
@@ -78,7 +79,8 @@ public sealed class LostDirectoryTests
 
         Directory.Delete(lost.Volume, recursive: true);
 
-        await cluster.UntilAsync("advice to replace it", static r => r.Codes.Contains(Code) && r.Advice(Code).Contains("replace it", StringComparison.Ordinal));
+        await cluster.UntilAsync(
+            "advice to replace it", static r => r.Codes.Contains(Code) && r.Advice(Code).Contains("replace it", StringComparison.Ordinal));
         Assert.Equal(0, await lost.MetricAsync("etcd_server_is_leader"));
         cluster.Endpoints = [.. cluster.Members.Where(m => m != lost).Select(static m => m.Url)];
         for (int i = 0; i < 40; i++)

@@ -75,7 +75,8 @@ public sealed class RollingUpgradeTests(Release020 release020, Release030 releas
         await cluster.KillAsync(Deployment.All);
         cluster.RestoreVolumes(1);
         cluster.Flags = [];
-        await Task.WhenAll(Deployment.All.Select(i => cluster.Launch(i)).Where(static (_, i) => i != 1).Select(static p => p.WaitForExitAsync(Cancel)).ToArray());
+        await Task.WhenAll(
+            Deployment.All.Select(i => cluster.Launch(i)).Where(static (_, i) => i != 1).Select(static p => p.WaitForExitAsync(Cancel)).ToArray());
         await cluster.KillAsync(Deployment.All);
         Array.Fill(cluster.Programs, ServerProgram.Ours);
 
@@ -83,7 +84,8 @@ public sealed class RollingUpgradeTests(Release020 release020, Release030 releas
         {
             cluster.Flags = ["--auto-bootstrap"];
             Array.ForEach(Deployment.All, i => cluster.Launch(i));
-            await Task.WhenAll(cluster.UntilStateAsync(0, "removed"), cluster.UntilStateAsync(2, "removed"), cluster.UntilMetricAsync(1, "etcd_server_has_leader 0"));
+            await Task.WhenAll(
+                cluster.UntilStateAsync(0, "removed"), cluster.UntilStateAsync(2, "removed"), cluster.UntilMetricAsync(1, "etcd_server_has_leader 0"));
             Assert.Contains("the histories differ", (await cluster.RecoverAsync("--yes")).Output, StringComparison.Ordinal);
             await cluster.RequireRecoveryAsync("--keep=m0");
             await cluster.UntilReadyAsync(Deployment.All);

@@ -47,7 +47,8 @@ public sealed partial class AlertTests
         }
 
         host.Member.Api.Metrics.Origin = static () => (StartRecords.ArchiveConflict, 1);
-        string pages = new MetricsPage(host.Member.Api).Write() + string.Concat(Enum.GetValues<MemberState>().Select(static state => MetricsPage.WriteIdle(state)));
+        string pages = new MetricsPage(host.Member.Api).Write() + string.Concat(
+            Enum.GetValues<MemberState>().Select(static state => MetricsPage.WriteIdle(state)));
         string[] selected =
         [
             .. from match in Selector().Matches(Rules)

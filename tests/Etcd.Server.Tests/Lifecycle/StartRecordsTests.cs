@@ -28,7 +28,8 @@ public sealed class StartRecordsTests
 
             Exception? failure = Record.Exception(() => Assert.Equal("1=a1,2=b2", IncarnationsIn(flipped)));
 
-            Assert.True(failure is null || (failure is IOException && failure.Message.Contains("STARTS is corrupt", StringComparison.Ordinal)), $"bit {bit}: {failure}");
+            Assert.True(failure is null
+                || (failure is IOException && failure.Message.Contains("STARTS is corrupt", StringComparison.Ordinal)), $"bit {bit}: {failure}");
         }
     }
 
@@ -38,7 +39,8 @@ public sealed class StartRecordsTests
         // Those releases keep unknown lines, and sort all of them.
         IEnumerable<string> lines = Encoding.ASCII.GetString(_saved).Split('\n', StringSplitOptions.RemoveEmptyEntries).Append("incarnation-3 c3");
 
-        Assert.Equal("1=a1,2=b2,3=c3", IncarnationsIn(Encoding.ASCII.GetBytes(string.Concat(lines.Order(StringComparer.Ordinal).Select(static line => line + "\n")))));
+        Assert.Equal("1=a1,2=b2,3=c3", IncarnationsIn(
+            Encoding.ASCII.GetBytes(string.Concat(lines.Order(StringComparer.Ordinal).Select(static line => line + "\n")))));
     }
 
     private static string IncarnationsIn(byte[] content)

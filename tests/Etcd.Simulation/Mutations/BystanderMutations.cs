@@ -11,7 +11,10 @@ internal class BystanderMutation : VolumeMutation
     protected static Decision Removed { get; } = new(NextStep.Withdraw, "a peer has its ID as removed") { Fault = HistoryFault.Removed };
 }
 
-/// <summary><c>recover</c> overlooks the archive's writer: the second deployment sees nothing that the first writes after a process's first look.</summary>
+/// <summary>
+/// <c>recover</c> overlooks the archive's writer: the second deployment sees nothing that the first writes after a process's
+/// first look.
+/// </summary>
 internal sealed class OverlookArchiveWriter : BystanderMutation
 {
     private readonly Dictionary<string, (HostProcess Writer, long At)> _written = [];
@@ -31,7 +34,9 @@ internal sealed class OverlookArchiveWriter : BystanderMutation
 internal sealed class YieldToDrill : BystanderMutation
 {
     public override Decision Decide(ServerOptions flags, Facts facts) =>
-        facts is ArchiveFacts archive && archive.Surplus.Evidence.Contains("was recovered", StringComparison.Ordinal) ? Removed : base.Decide(flags, facts);
+        facts is ArchiveFacts archive && archive.Surplus.Evidence.Contains("was recovered", StringComparison.Ordinal)
+            ? Removed
+            : base.Decide(flags, facts);
 }
 
 /// <summary>A member withdraws before any peer with a later epoch that has removed its ID, also one of an earlier installation.</summary>
@@ -48,7 +53,9 @@ internal sealed class IgnoreContacts : BystanderMutation
 {
     public override Decision Decide(ServerOptions flags, Facts facts) => base.Decide(
         flags,
-        facts is OpenFacts open ? open with { Peers = [.. open.Peers.Select(static s => s with { Report = s.Report is { } r ? r with { Since = long.MaxValue } : null })] } : facts);
+        facts is OpenFacts open
+            ? open with { Peers = [.. open.Peers.Select(static s => s with { Report = s.Report is { } r ? r with { Since = long.MaxValue } : null })] }
+            : facts);
 }
 
 /// <summary>A restored member is replaced because the cluster at its peers' URLs has once removed its ID.</summary>

@@ -23,7 +23,8 @@ public sealed class VolumeTests : IDisposable
     [Fact]
     public void Seeds_reach_every_fault_and_the_usual_outcomes()
     {
-        HashSet<VolumePath> missing = [.. Enum.GetValues<VolumePath>().Except([VolumePath.HashesDiffered, VolumePath.StrayMounted, VolumePath.Superseded])];
+        HashSet<VolumePath> missing =
+            [.. Enum.GetValues<VolumePath>().Except([VolumePath.HashesDiffered, VolumePath.StrayMounted, VolumePath.Superseded])];
         for (ulong seed = 1; seed <= 200 && missing.Count > 0; seed++)
         {
             PathCounts<VolumePath> counts = new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes;

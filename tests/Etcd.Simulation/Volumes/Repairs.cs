@@ -32,7 +32,8 @@ internal sealed class Repairs(VolumeCluster cluster, Deployment deployment)
                 RequireAlert(split, ready);
 
             // The operator keeps the side with the most members.
-            ready = [.. ready.OrderBy(static host => host.Facts.IsStray).ThenByDescending(one => ready.Count(other => !one.Facts.Log.Contradicts(other.Facts.Log)))];
+            ready = [.. ready.OrderBy(static host => host.Facts.IsStray)
+                .ThenByDescending(one => ready.Count(other => !one.Facts.Log.Contradicts(other.Facts.Log)))];
             if (round == RoundsMax || (ready.Length == 0 && !cluster.HasMistake))
                 throw new SimulationFailure("advice", $"has not led to a healthy cluster: {cluster.Describe()}");
 

@@ -36,7 +36,8 @@ internal sealed class SharedArchiveChecker
     {
         string last = Path.GetFileName(name);
         bool continues = (_timelines.Contains(TimelineOf(name)) && PieceName.TryParse(last, out _))
-            || _timelines.Any(timeline => name.StartsWith(Path.GetDirectoryName(timeline) + "/", StringComparison.Ordinal) && last == $"lineage-{Path.GetFileName(timeline)}");
+            || _timelines.Any(timeline =>
+                name.StartsWith(Path.GetDirectoryName(timeline) + "/", StringComparison.Ordinal) && last == $"lineage-{Path.GetFileName(timeline)}");
 
         // Without --auto-bootstrap, a lone member's data keeps its address wherever it starts.
         bool hasSameAddresses = _second.Neighbor is null || (!_first.Flags.AutoBootstrap && _first.FirstSize == 1);

@@ -8,7 +8,9 @@ internal sealed class SimArchive(VolumeCluster cluster, HostProcess process) : I
     private readonly string _root = process.Parts.Options.Archive.Name + "/";
 
     private Dictionary<string, byte[]> Objects =>
-        process.Host.IsIsolated || process.Host.Disk.HasCrashed || !cluster.ReachesArchive ? throw new IOException("the archive does not respond") : cluster.Archive;
+        process.Host.IsIsolated || process.Host.Disk.HasCrashed || !cluster.ReachesArchive
+            ? throw new IOException("the archive does not respond")
+            : cluster.Archive;
 
     public IReadOnlyList<string> List(string folder)
     {

@@ -52,7 +52,11 @@ internal sealed class VolumeCluster
         if (sharesNetwork)
             (_address, Neighbor, first.Neighbor) = (SecondAddress, first, this);
 
-        Flags = first.Flags with { InitialCluster = ListOf(FirstSize), Archive = sharesArchive || first.Flags.Archive.Name.Length == 0 ? first.Flags.Archive : new("/second", "") };
+        Flags = first.Flags with
+        {
+            InitialCluster = ListOf(FirstSize),
+            Archive = sharesArchive || first.Flags.Archive.Name.Length == 0 ? first.Flags.Archive : new("/second", ""),
+        };
         AddHosts();
     }
 

@@ -79,7 +79,8 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
         foreach ((string path, byte[] content, long length) in scene.Image.Files.Where(static f => f.Length > 0))
         {
             // Most of a large file is padding. One sample stands for all of it.
-            long[] used = [.. Enumerable.Range(0, content.Length).Where(i => content[i] != 0).Select(static i => (long)i), Math.Min(content.Length, length - 1)];
+            long[] used =
+                [.. Enumerable.Range(0, content.Length).Where(i => content[i] != 0).Select(static i => (long)i), Math.Min(content.Length, length - 1)];
             long[] offsets = length <= smallBytes ? [.. Enumerable.Range(0, (int)length).Select(static i => (long)i)] : random.GetItems(used, samples);
             List<Outcome> outcomes = [];
             foreach (long offset in offsets.Distinct())
@@ -205,7 +206,8 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
             await SeeAsync(async () => (await member.Kv.RangeAsync(all, call)).Kvs);
             await SeeAsync(async () => (await new Maintenance.MaintenanceClient(member.Channel).HashKVAsync(new(), call)).Hash);
             await SeeAsync(async () => (await new Lease.LeaseClient(member.Channel).LeaseLeasesAsync(new(), call)).Leases);
-            await SeeAsync(async () => string.Join(',', (await new Cluster.ClusterClient(member.Channel).MemberListAsync(new(), call)).Members.Select(Describe)));
+            await SeeAsync(async () =>
+                string.Join(',', (await new Cluster.ClusterClient(member.Channel).MemberListAsync(new(), call)).Members.Select(Describe)));
         }
 
         return [.. seen];
@@ -229,7 +231,8 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("after") };
         long revision = (await scene.Subject.Kv.PutAsync(put, scene.Headers, cancellationToken: Cancel)).Header.Revision;
         await scene.UntilArchivedAsync(revision);
-        string[] tags = [.. Directory.GetDirectories(scene.Site.Archive).SelectMany(Directory.GetFiles).Select(static path => Path.GetFileName(path)).Distinct()];
+        string[] tags =
+            [.. Directory.GetDirectories(scene.Site.Archive).SelectMany(Directory.GetFiles).Select(static path => Path.GetFileName(path)).Distinct()];
         int Count(string prefix) => tags.Count(tag => tag.StartsWith(prefix, StringComparison.Ordinal));
         return $"revision {revision}, {Count("lineage-")} lineages, {Count("fork")} forks, {Count("conflict-")} conflicts";
     }
@@ -237,12 +240,14 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     private static bool IsFailure(string seen) => seen.StartsWith(Failed, StringComparison.Ordinal);
 
     private static void RequireNoVerdict(Scene scene) => Assert.All(scene.Members, member => Assert.True(
-        member.State is not (MemberState.RolledBack or MemberState.Diverged or MemberState.Removed or MemberState.Waiting) && member.Member?.Rivals is null or []
+        member.State is not (MemberState.RolledBack or MemberState.Diverged or MemberState.Removed or MemberState.Waiting)
+            && member.Member?.Rivals is null or []
             && (member == scene.Subject || !member.Process.IsCompleted),
         $"{member.Options.Name} is {member.State}:\n{string.Join('\n', member.Lines)}"));
 
     private static void RequireNamed(string file, string text) => Assert.True(
-        text.Split('\n').Any(line => Regex.IsMatch(line, Regex.Escape(file) + @"(?![.\w])") && Corruption().IsMatch(line)), $"{file} is not called corrupt in:\n{text}");
+        text.Split('\n').Any(line => Regex.IsMatch(line, Regex.Escape(file) + @"(?![.\w])") && Corruption().IsMatch(line)),
+            $"{file} is not called corrupt in:\n{text}");
 
     [GeneratedRegex("corrupt|damage|in file '.*' at position")]
     private static partial Regex Corruption();

@@ -80,7 +80,8 @@ internal sealed class Scene(Origin origin, FakeIssuer issuer) : IAsyncDisposable
     public void Reset() => _images.ForEach(static image => image.Restore());
 
     public async Task UntilArchivedAsync(long revision) => await UntilAsync(
-        async () => (await Utl.RunAsync("archive", "list", Site.Archive, "-w", "json")).Stdout.Contains($"\"lastRevision\":{revision},", StringComparison.Ordinal),
+        async () => (await Utl.RunAsync("archive", "list", Site.Archive, "-w", "json")).Stdout.Contains(
+            $"\"lastRevision\":{revision},", StringComparison.Ordinal),
         $"revision {revision} in the archive",
         () => string.Join('\n', Site.Members.SelectMany(static m => m.Lines)));
 
@@ -98,7 +99,8 @@ internal sealed class Scene(Origin origin, FakeIssuer issuer) : IAsyncDisposable
 
         await new Lease.LeaseClient(Subject.Channel).LeaseGrantAsync(new() { ID = 7, TTL = 86_400 }, Headers, cancellationToken: Cancel);
         await WriteAsync(Subject, "first");
-        await UntilAsync(() => Site.Members.All(static m => File.Exists(Path.Combine(m.DataDir, "member", "CONTACTS")) && m.Member!.ArchiveWriter!.Lineage is not null));
+        await UntilAsync(() =>
+            Site.Members.All(static m => File.Exists(Path.Combine(m.DataDir, "member", "CONTACTS")) && m.Member!.ArchiveWriter!.Lineage is not null));
         DiskImage? crashed = await ContinueAsync();
         await Site.StopAsync();
         issuer.Fault = FakeIssuer.Down;
@@ -181,7 +183,8 @@ internal sealed class Scene(Origin origin, FakeIssuer issuer) : IAsyncDisposable
     private void BeginWalFile()
     {
         string directory = Subject.Options.EffectiveWalDir;
-        using WriteAheadLog log = WriteAheadLog.OpenForAppend(OsFileSystem.Instance, directory, WalSnapshotMark.Beginning, new() { SegmentBytes = 1024 }).Log;
+        using WriteAheadLog log =
+            WriteAheadLog.OpenForAppend(OsFileSystem.Instance, directory, WalSnapshotMark.Beginning, new() { SegmentBytes = 1024 }).Log;
         Assert.True(log.Sync().NewSegment);
     }
 

@@ -77,7 +77,8 @@ internal sealed class SiteMember : ILogger
     public SiteMember(string url, string[] flags)
     {
         _url = url;
-        ServerOptions options = ServerFlags.Parse([$"--listen-client-urls={url}", $"--advertise-client-urls={url}", .. flags], new Dictionary<string, string>()).Options;
+        ServerOptions options =
+            ServerFlags.Parse([$"--listen-client-urls={url}", $"--advertise-client-urls={url}", .. flags], new Dictionary<string, string>()).Options;
         Options = options with { ArchivePace = options.ArchivePace with { Interval = TimeSpan.FromMilliseconds(50) } };
     }
 
@@ -151,7 +152,8 @@ internal sealed class SiteMember : ILogger
 
     void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
-        string line = $"{string.Join("; ", ((IEnumerable<KeyValuePair<string, object?>>)state!).Reverse().Select(static f => f.Value))} {exception?.Message}";
+        string line =
+            $"{string.Join("; ", ((IEnumerable<KeyValuePair<string, object?>>)state!).Reverse().Select(static f => f.Value))} {exception?.Message}";
         _lines.Enqueue(line);
         Logging?.Invoke(line);
     }

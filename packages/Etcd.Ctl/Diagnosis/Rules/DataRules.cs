@@ -52,7 +52,8 @@ internal static class DataRules
             yield return Finding.Error(
                 "archive-conflict",
                 $"At {parted:u}, the archive had writes that the cluster lacks. A copy has written them, or the volumes were rolled back.",
-                new Step("The cluster serves its own data, and backs it up once no other cluster writes there. Compare both sides:", "etcdutl archive list ARCHIVE -w table"),
+                new Step("The cluster serves its own data, and backs it up once no other cluster writes there. Compare both sides:",
+                    "etcdutl archive list ARCHIVE -w table"),
                 "If a copy shares the archive, stop it or give it its own. Otherwise: docs/recover.md#the-archive-has-other-writes",
                 "This finding ends after 24 hours.");
         }

@@ -24,7 +24,8 @@ internal static class HistoryRules
         return state switch
         {
             "removed" => Finding.Warning("member-removed", $"{name} has the data of a member that was removed.", steps),
-            "rolled_back" or "diverged" => Finding.Error("wrong-history", $"{name} does not serve, because its history differs from the cluster's ({state}).", steps),
+            "rolled_back" or "diverged" =>
+                Finding.Error("wrong-history", $"{name} does not serve, because its history differs from the cluster's ({state}).", steps),
             _ => Finding.Warning(
                 "member-waiting",
                 $"{name} has not founded or joined a cluster yet ({state}).",
@@ -54,12 +55,14 @@ internal static class HistoryRules
     private static Step[] Recovery() =>
     [
         "No member that responds serves, so keep all volumes. Start the other members, and diagnose again with all endpoints.",
-        new("If a cluster with --auto-bootstrap has served before and still does not, run this at a member. It only shows what each choice loses:", "etcd recover"),
+        new("If a cluster with --auto-bootstrap has served before and still does not, run this at a member. It only shows what each choice loses:",
+            "etcd recover"),
     ];
 
     private static Step ServingSide(ClusterFacts facts) =>
         Side("The serving cluster", facts.Running.Select(static e => e.Last).Where(static o => o.HasLeader).MaxBy(static o => o.Revision));
 
     private static Step Side(string name, Observation? seen) => seen is not { Revision: > 0 } ? $"{name} does not report its revision."
-        : $"{name} has revision {seen.Revision}{(seen.LastWrite is { } time ? $", last written at {time.ToString("u", CultureInfo.InvariantCulture)}" : "")}.";
+        : seen.LastWrite is { } time ? $"{name} has revision {seen.Revision}, last written at {time.ToString("u", CultureInfo.InvariantCulture)}."
+        : $"{name} has revision {seen.Revision}.";
 }

@@ -133,7 +133,8 @@ internal static class MemberRules
         const string Disk = "Check its disk and its link to the leader. It recovers by itself.";
         return member.HasLostDirectory ? OfLostDirectory(facts, member, name)
             : member.Stall is { } cause ? Finding.Error("member-stalled", $"{name} makes no progress ({cause}), and refuses calls.", Disk)
-            : !member.HasLeader ? (facts.HasLeader && !member.HasRival ? Finding.Error("member-cut-off", $"{name} has no leader, but other members have one.", Network) : null)
+            : !member.HasLeader
+                ? (facts.HasLeader && !member.HasRival ? Finding.Error("member-cut-off", $"{name} has no leader, but other members have one.", Network) : null)
             : facts.Lags(member) ? Finding.Warning("member-lagging", $"{name} lags by {facts.Committed - member.Applied} log entries or more.", Disk)
             : endpoint.CommitFailure is { } failure ? Finding.Error(
                 "writes-failing", $"{name} has a leader, but commits nothing: {failure}", "Check the disks of a majority, and the network from this member to the leader.")

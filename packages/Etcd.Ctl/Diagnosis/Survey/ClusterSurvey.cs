@@ -76,7 +76,11 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
 
     /// <summary>The member whose list counts: the newest one of the largest group with a leader. Another history may have any log index.</summary>
     private static Observation? Reference(Observation[] observations) => observations.Where(static o => o.Members is not null)
-        .MaxBy(o => (o.HasLeader, o.HasLeader ? observations.Count(other => other.Status?.Leader == o.Status!.Leader) : 0, o.Members!.Members.Count > 1, o.Applied));
+        .MaxBy(o => (
+            o.HasLeader,
+            o.HasLeader ? observations.Count(other => other.Status?.Leader == o.Status!.Leader) : 0,
+            o.Members!.Members.Count > 1,
+            o.Applied));
 
     // An election, a short lag or stall, and a new leader's first look at the archive are no findings.
     private async Task<bool> SettleAsync(ClusterFacts facts, Stopwatch elapsed, CancellationToken cancellation)

@@ -127,7 +127,8 @@ public sealed class RecoveryPlanTests
 
     private static ArchiveEnd Archive(ulong term, ulong index)
     {
-        var timeline = new Timeline(new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)), [new StateName(new LogIndex(index), (long)index, 1, new MemberId(1))], []);
+        var timeline = new Timeline(
+            new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)), [new StateName(new LogIndex(index), (long)index, 1, new MemberId(1))], []);
         return new ArchiveEnd(new Lineage(timeline.Name, [timeline]), timeline, new Term(term));
     }
 }
