@@ -221,6 +221,7 @@ internal sealed partial class EtcdMember
         {
             Self = recovered.Id,
             AdmitsNewMembers = _options.AutoBootstrap,
+            AwaitsArchive = () => AwaitsArchive,
         };
         _restores = new Restores(new RestoreParts
         {

@@ -465,6 +465,9 @@ internal sealed partial class EtcdMember
         }
     }
 
+    /// <inheritdoc cref="DirectoryGuard.IsInPlace"/>
+    internal bool IsDirectoryInPlace() => _directory.IsInPlace();
+
     private TimeSpan RunStore()
     {
         // A checkpoint would fail in a deleted directory, and corrupt a copy. A failure stops the member only once a restart would find its data.

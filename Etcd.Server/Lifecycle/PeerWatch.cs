@@ -54,7 +54,8 @@ internal sealed class PeerWatch(LifecycleParts parts, ProcessStatus status, Etcd
 
     private async Task NoteContactsAsync(bool syncs)
     {
-        if (member.Leader.IsNone || member.AwaitsArchive)
+        // A note in a copy that has replaced the directory would make its older data look current.
+        if (member.Leader.IsNone || member.AwaitsArchive || !member.IsDirectoryInPlace())
             return;
 
         IReadOnlyList<Member> members = member.Members;

@@ -33,6 +33,9 @@ internal sealed class MemberReplacement(
     /// <summary>Whether peers that never were members may join (--auto-bootstrap).</summary>
     public required bool AdmitsNewMembers { get; init; }
 
+    /// <summary>Whether this member is still looking in the archive for writes that it lacks.</summary>
+    public required Func<bool> AwaitsArchive { get; init; }
+
     private bool IsInTouch => !node.Leader.IsNone && cluster.Current.Find(Self) is { IsLearner: false };
 
     /// <summary>Answers a member without data, and remembers it if it is about to take part.</summary>
@@ -56,6 +59,10 @@ internal sealed class MemberReplacement(
         // The caller may be a slower founder, which the election needs.
         if (node.Leader.IsNone && request.Member.IsNone)
             throw new ReplacementException(EtcdErrors.NoLeader.Text, isFinal: false);
+
+        // The new member would have no lineage to compare, so it would serve data that may have been rolled back.
+        if (AwaitsArchive())
+            throw new ReplacementException("the cluster is still comparing its data with the archive", isFinal: false);
 
         try
         {

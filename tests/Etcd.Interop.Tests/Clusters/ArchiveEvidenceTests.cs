@@ -55,6 +55,18 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         await _cluster.RequireWithdrawalAsync("removed", 1);
     }
 
+    [Fact]
+    public async Task An_empty_member_does_not_join_and_serve_for_a_majority_that_was_rolled_back()
+    {
+        await RollBackAsync(Deployment.All);
+        _cluster.DeleteVolumes(2);
+
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+
+        await _cluster.RequireWithdrawalAsync("rolled_back", 0, 1);
+        await _cluster.UntilStateAsync(2, "waiting");
+    }
+
     [Theory]
     [InlineData("--force-new-cluster")]
     [InlineData("--force-new-cluster --archive=")]

@@ -1,5 +1,4 @@
 using System.Net;
-using Etcd.Interop.Tests.Comparison;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Diagnosis;
@@ -93,14 +92,14 @@ public sealed class LostDirectoryTests
     }
 
     [Fact]
-    public async Task A_follower_stores_no_snapshot_in_the_directory_that_has_replaced_its_own()
+    public async Task A_follower_stores_nothing_in_the_directory_that_has_replaced_its_own()
     {
         await using var cluster = new DiagnosedCluster(3, "--snapshot-count=10", "--snapshot-catchup-entries=10");
         await cluster.StartAsync();
         (string member, string moved) = (Path.Combine(cluster[0].Volume, "member"), Path.Combine(cluster[0].Volume, "moved"));
         Directory.Move(member, moved);
-        Directory.CreateDirectory(Path.Combine(member, "snap"));
         await cluster[0].Process.WaitForLineAsync("the data directory was deleted, moved or replaced; ", Cancel);
+        Directory.CreateDirectory(Path.Combine(member, "snap"));
 
         // A new leader waits for the follower's response before it sends more, and soon has only a snapshot for it.
         await cluster[1].LaunchAsync();
@@ -110,6 +109,7 @@ public sealed class LostDirectoryTests
             await cluster.RunAsync("put", "k", $"{i}");
 
         await cluster[0].Process.WaitForLineAsync("the data directory is not in place", Cancel);
+        Assert.Empty(Directory.EnumerateFiles(member, "*", SearchOption.AllDirectories));
         Directory.Delete(member, recursive: true);
         Directory.Move(moved, member);
 
