@@ -109,6 +109,9 @@ internal static class StateSalvage
         if (!etcd.IsEtcds)
             return default;
 
+        if (etcd.IsCorruptSinceRestore())
+            tell($"{etcd.FilePath} is corrupt: it does not match its SHA-256, so any key or value in it may be wrong");
+
         using Stream database = etcd.Open();
         var found = StateImport.Check(database);
         return found.Index == LogIndex.Zero ? default : Install(database, found.Index, found.Term);
