@@ -54,7 +54,9 @@ internal sealed partial class EtcdMember
         if (target is null)
             return null;
 
-        MemberId[] listed = _options.AutoBootstrap ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)] : [];
+        MemberId[] here = _options.AutoBootstrap
+            ? [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)]
+            : [FounderAt(InitialCluster.Advertised(_options))];
         var switched = new SwitchedStates(_clock);
         _machine.AfterSwitch = switched.Add;
         return new ArchiveWriter(new ArchiveParts
@@ -66,8 +68,9 @@ internal sealed partial class EtcdMember
             Node = _node,
             Store = Store,
             Owner = new MemberMetadata(MemberId, ClusterId),
-            Founders = () => _options.AutoBootstrap ? listed : [.. Members.Select(m => FounderAt(m.PeerUrls))],
-            Here = _options.AutoBootstrap ? listed : [FounderAt(InitialCluster.Advertised(_options))],
+            // A copy's data has the original's URLs, even for the member itself.
+            Founders = () => _options.AutoBootstrap ? here : [.. here, .. Members.Where(m => m.Id != MemberId).Select(m => FounderAt(m.PeerUrls))],
+            Here = here,
             ListsAllMembers = _options.AutoBootstrap,
             QuietTime = ClusterArchive.QuietTime(_options),
             MayServeDespite = surplus => Judge(new ArchiveFacts(surplus, ServedUntil())),

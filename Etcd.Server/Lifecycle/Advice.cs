@@ -1,5 +1,6 @@
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
@@ -24,6 +25,9 @@ internal static class Advice
         string keep = Keep(flags, flags.Name);
         if (facts.Serving.MaxBy(static peer => peer.Index) is { } serving)
         {
+            if (facts.Verdict.Fault == HistoryFault.Removed && Histories.AreSame(facts.Own, serving))
+                return $"{facts.Verdict.Evidence}. The others have all its writes. Stop it for good, or {Rejoin(flags, "this member")}";
+
             return $"{sides}. The members that serve have {serving.DescribeData()}. "
                 + $"To keep their data, and lose the writes that only this member has, {Rejoin(flags, "this member")}. "
                 + $"To keep this member's data, and lose the writes that only they have, stop them and {keep}";

@@ -72,7 +72,11 @@ internal sealed record MemberReport(MemberState Condition)
     public long RevisionMax() => Revision + (long)Unapplied;
 
     /// <summary>Names the exact data of a report for a recovery: the member's incarnation, and the end of its log.</summary>
-    public string DataName() => $"{Incarnations?.Split(',')[0]}:{Term}:{Index}";
+    public string DataName() => $"{OwnIncarnation()}:{Term}:{Index}";
+
+    /// <summary>Whether its recovery was shown that member's data directory, and has taken another.</summary>
+    public bool HasGivenUp(MemberReport other) => other.OwnIncarnation() is { } name && !name.EndsWith(History.Incarnations.Unnamed, StringComparison.Ordinal)
+        && Accepted?.Any(accepted => accepted.StartsWith(name + ':', StringComparison.Ordinal)) == true;
 
     /// <summary>Until when it knows its own cluster to have been at these URLs, in Unix milliseconds.</summary>
     public long LastContact(IReadOnlyList<string> urls) =>
@@ -93,6 +97,8 @@ internal sealed record MemberReport(MemberState Condition)
     public bool HasMemberAt(IEnumerable<string> urls) => Members?.Any(m => UrlComparison.Overlap(m.Urls, urls)) == true;
 
     public bool HasRemoved(ulong id) => Removed?.Contains(id) == true;
+
+    private string? OwnIncarnation() => Incarnations?.Split(',')[0];
 }
 
 /// <summary>A member of the cluster, as a reporting member knows it.</summary>

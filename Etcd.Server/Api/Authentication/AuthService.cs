@@ -19,8 +19,9 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
     /// <summary>Signs a user in: checks the password and returns a token.</summary>
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
-        // Root must be able to save the last copy of the data. A lone member knows the current passwords, and no other needs its tokens.
-        if (api.Status.Outage == Outage.DataDirectory && api.Status.Members.Count == 1 && !api.Auth.IsExternal(request.Password))
+        // Root must be able to save the last copy of the data. A sole voter knows the current passwords. Learners get no call here.
+        if (api.Status.Outage == Outage.DataDirectory && api.Status.Members.Count(static m => !m.IsLearner) == 1
+            && !api.Auth.IsExternal(request.Password))
         {
             (ulong revision, string prefix) = await signIns.CheckAsync(request, context);
             string token = api.Auth.Tokens.Assign(request.Name, prefix, api.Status.Applied) ?? api.Auth.Tokens.Sign(request.Name, revision);

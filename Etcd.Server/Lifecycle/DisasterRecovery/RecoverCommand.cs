@@ -50,7 +50,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
 
         // Another cluster may be writing the lineage, or have continued it through a recovery that these members know nothing of.
         if (!isRead)
-            plan = plan with { Order = plan.Order with { Lineage = null } };
+            plan = plan with { Order = plan.Order with { Lineage = null }, Losses = [.. plan.Losses, "any writes that only the archive has"] };
 
         await output.WriteAsync(RecoveryText.Plan(plan, members));
         RecoveryPlan.RequireNamed(members, own.Gone);

@@ -72,8 +72,22 @@ internal static class StoredLog
             Index = end.Index.Value,
             Unapplied = (ulong)writes.Length,
             LastWrite = writes.Append(report.LastWrite).Max(),
-            Lineage = new ArchiveBookmark(files, folders.Member, parts.Options.Archive.Name, isNewLog: false, CancellationToken.None).Lineage?.ToString(),
+            Lineage = LineageOf(parts),
         };
+    }
+
+    private static string? LineageOf(LifecycleParts parts)
+    {
+        try
+        {
+            return new ArchiveBookmark(parts.Files, parts.Folders.Member, parts.Options.Archive.Name, isNewLog: false, CancellationToken.None)
+                .Lineage?.ToString();
+        }
+        catch (IOException)
+        {
+            // A corrupt bookmark holds no keys, so it must not rule this member out as a source.
+            return null;
+        }
     }
 
     private static long RevisionOf(SnapshotDirectory snapshots, LogIndex index)

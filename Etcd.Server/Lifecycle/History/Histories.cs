@@ -29,14 +29,14 @@ internal static class Histories
         Contradict(own, peer) || (!peer.HasMember(own.Member) && (peer.HasQuorum || peer.HasRemoved(own.Member)));
 
     /// <summary>
-    /// Whether a recovery or a forced start has continued a member's history, in place of the member at one of its deployment's addresses.
-    /// A copy with the same addresses, in another network, shows all but the last: the member that it claims to replace ran on after it began.
+    /// Whether a recovery or a forced start has continued a member's history, or was chosen over it, at one of its deployment's addresses.
+    /// A copy with the same addresses, in another network, shows the same, except that the member at that address ran on after it began.
     /// </summary>
     /// <param name="later">The possible successor.</param>
     /// <param name="urls">Where it runs.</param>
     /// <param name="earlier">The member.</param>
     public static bool Succeeds(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
-        later.Epoch() > earlier.Epoch() && AreRelated(later, earlier) && IsForeign(earlier, later)
+        later.Epoch() > earlier.Epoch() && (AreRelated(later, earlier) || later.HasGivenUp(earlier)) && IsForeign(earlier, later)
         && later.Members?.Any(m => m.Id == later.Member && UrlComparison.Overlap(m.Urls, urls)) == true
         && later.Since >= earlier.LastContact(urls);
 

@@ -62,6 +62,15 @@ public sealed class LifecycleRulesTests
     public void A_restored_member_waits_for_the_next_restore_unless_it_has_committed_something(string terms, string fault) => Assert.Equal(fault, Judge(
         Flags(true), Report(1, terms, 1, 2, 3), Report(2, Forced, 2, 3) with { Removed = [1] }, Report(3, Forced, 2, 3) with { Removed = [1] }));
 
+    [Theory]
+    [InlineData("", "1=a", "1=a", "Removed")]
+    [InlineData(Restored, "1=a", "1=a", "Removed")]
+    [InlineData(Restored, "1=b", "1=a", "")]
+    [InlineData(Restored, "1=-", "1=-", "")]
+    public void An_unrelated_member_yields_to_a_recovery_only_if_that_was_shown_its_directory(string terms, string name, string shown, string fault) =>
+        Assert.Equal(fault, Judge(
+            Flags(true), Report(1, terms, 1, 2, 3) with { Incarnations = name }, Report(2, Forced, 2) with { Accepted = [$"{shown}:2:9"] }));
+
     [Fact]
     public void The_grown_cluster_does_not_give_way_too() =>
         Assert.Empty(Judge(Flags(true), Report(1, Continued, 1, 2, 3), Report(2, RolledBack, 2)));

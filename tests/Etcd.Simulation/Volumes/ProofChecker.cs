@@ -1,7 +1,6 @@
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
-using Etcd.Simulation.Checkers;
 
 namespace Etcd.Simulation.Volumes;
 

@@ -23,7 +23,10 @@ internal static class HistoryRules
         ];
         return state switch
         {
-            "removed" => Finding.Warning("member-removed", $"{name} has the data of a member that was removed.", steps),
+            "removed" => Finding.Warning(
+                "member-removed",
+                $"{name} has the data of a member that was removed.",
+                facts.HasLeader ? ["If you have removed it on purpose, stop it for good. Otherwise choose one side.", .. steps] : steps),
             "rolled_back" or "diverged" =>
                 Finding.Error("wrong-history", $"{name} does not serve, because its history differs from the cluster's ({state}).", steps),
             _ => Finding.Warning(

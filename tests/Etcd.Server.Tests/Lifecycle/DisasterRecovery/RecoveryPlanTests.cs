@@ -21,7 +21,7 @@ public sealed class RecoveryPlanTests
     {
         Sighting[] members = [Running(1, term1, index1), Running(2, term2, index2), Empty(3), Silent(4), Silent(5)];
 
-        var plan = Plan(members, Archive(archivedTerm, archivedIndex));
+        RecoveryPlan plan = Plan(members, Archive(archivedTerm, archivedIndex));
 
         Assert.Equal(source == "archive" ? "m3" : source, plan.First.Name);
         Assert.Equal(source == "archive", plan.Order.Timeline is not null);
