@@ -23,7 +23,7 @@ public sealed class LostDirectoryTests
         Directory.Delete(Path.Combine(cluster[0].Volume, "member"), recursive: true);
 
         Assert.NotEqual(0, (await cluster.TryAsync("1s", "put", "later", "no")).ExitCode);
-        Report report = await cluster.UntilAsync(Code);
+        Report report = await cluster.UntilAsync("data-directory-lost");
         await cluster[0].Process.WaitForLineAsync("the data directory was deleted, moved or replaced; ", Cancel);
         Assert.Equal(1, await cluster[0].MetricAsync("etcd_server_unavailable{cause=\"data_directory\"}"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK), (await GetAsync("/readyz"), await GetAsync("/livez")));

@@ -128,7 +128,7 @@ public sealed partial class MetricsTests
             "etcd_server_peer_lag_entries", "etcd_server_memory_index_bytes", "etcd_server_memory_index_limit_bytes", "etcd_disk_free_bytes",
             "etcd_server_memory_metadata_bytes", "etcd_server_memory_metadata_limit_bytes", "etcd_store_damages_total",
             "etcd_server_archive_delete_failing", "etcd_server_quota_reserve_in_use", "etcd_server_auth_failures_total",
-            "etcd_server_auth_issuer_failures_total",
+            "etcd_server_auth_issuer_failures_total", "etcd_server_conflicting_peers", "etcd_server_origin_timestamp_seconds",
         ];
         Assert.Empty(asked.Where(name => name.StartsWith("etcd_", StringComparison.Ordinal)).Except(EtcdMetricNames.Served).Except(only));
     }
