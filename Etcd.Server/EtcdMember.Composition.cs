@@ -62,7 +62,9 @@ internal sealed partial class EtcdMember
         _recovered = recovered;
         _directory = new DirectoryGuard(recovered.Wal, recovered.Store, file => MemberLog.DirectoryMissing(_log, file));
         _starts = bootstrap.Starts ?? new StartRecords(host.Files, settings.Folders.Member, !_options.UnsafeNoFsync);
-        if (recovered.IsNew || _starts.PendingMember == recovered.Id)
+
+        // A restored snapshot has term 1 until its first election.
+        if (recovered.IsNew || _starts.PendingMember == recovered.Id || (recovered.Log.HardState.Term.Value == 1 && _starts.Since == 0))
             _starts.NoteSince(_clock);
 
         _starts.TakePart();

@@ -55,7 +55,7 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
     /// <summary>Its side of a choice between two histories, for an operator.</summary>
     public string Describe() => string.Create(
         CultureInfo.InvariantCulture,
-        $"revision {LastRevision}, last write at {DateTimeOffset.FromUnixTimeSeconds(LastWrite).UtcDateTime:s}Z (--timeline {Name})");
+        $"revision {LastRevision}, last write at {DateTimeOffset.FromUnixTimeSeconds(LastWrite).UtcDateTime:s}Z or earlier (--timeline {Name})");
 
     /// <summary>
     /// Whether it was written at other peer URLs than those of these founders.

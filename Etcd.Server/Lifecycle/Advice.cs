@@ -36,7 +36,7 @@ internal static class Advice
         string compare = flags.AutoBootstrap ? $"{Recover()}, which only shows each side and what a recovery would lose"
             : "compare their data with \"etcdutl verify\"";
         string restore = facts.Verdict.Fault != HistoryFault.BehindArchive ? ""
-            : "If these members are a copy, give them their own --archive. "
+            : "If these members are a copy, restart them with their own --archive, and then keep one member's data. "
                 + (flags.AutoBootstrap ? "" : "To keep the archive's data, and lose the writes that only the members have, use \"etcdutl archive restore\". ");
         return $"{sides}. No other member is known to serve, so keep all volumes and start the others. If they have no quorum then, {compare}. "
             + $"{restore}To keep this member's data, and lose the writes that it lacks, {keep}";

@@ -174,7 +174,8 @@ internal static class LifecycleRules
             }
         }
 
-        Sighting[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !Histories.Succeeds(own, here, s.Report))];
+        // An operator's later choice does not yield to the members that were given up, related or not.
+        Sighting[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !Histories.TakesPlace(own, here, s.Report))];
         return IsOutnumbered(flags, facts, serving)
             ? Withdraw(HistoryFault.Diverged,
                 $"another cluster with the same IDs, or another history of this one, serves as {string.Join(" and ", serving.Select(Who))}")

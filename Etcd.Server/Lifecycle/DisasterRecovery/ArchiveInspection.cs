@@ -30,11 +30,11 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
         if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
             await output.WriteLineAsync($"Warning: {unrestorable}.");
 
+        foreach (Lineage other in ours.Where(l => l.Id != lineage.Id))
+            await output.WriteLineAsync($"It also has another history of this cluster, whose own writes are not recovered: {other.Current.Describe()}.");
+
         if (ours.Length > 1)
-        {
-            await output.WriteLineAsync(
-                "It also has other histories of this cluster. Until they expire or you delete them, --auto-restore waits for a choice.");
-        }
+            await output.WriteLineAsync("Until the other histories expire or you delete them, --auto-restore waits for a choice.");
 
         await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
         await Task.Delay(quiet, parts.Clock);

@@ -52,7 +52,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         if (!isRead)
             plan = plan with { Order = plan.Order with { Lineage = null }, Losses = [.. plan.Losses, "any writes that only the archive has"] };
 
-        await output.WriteAsync(RecoveryText.Plan(plan, members));
+        await output.WriteAsync(RecoveryText.Plan(plan, members, isOnlyHistory: archive?.Others is null or []));
         RecoveryPlan.RequireNamed(members, own.Gone);
         if (!own.IsConfirmed)
         {

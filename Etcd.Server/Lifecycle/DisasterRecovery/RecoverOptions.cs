@@ -58,7 +58,7 @@ internal sealed record RecoverOptions
         }
 
         return (own.Timeline.Length > 0 || own.To != 0 || own.KeepsArchive) && (own.ExcludesArchive || member.Archive.Name.Length == 0)
-            ? throw new FlagException("--timeline, --to and --keep-archive need an archive, and cannot be combined with --keep or --without-archive")
+            ? throw new FlagException("--timeline, --to and --keep-archive need an archive, and cannot be combined with --keep or --without-archive", 2)
             : (own, member);
     }
 

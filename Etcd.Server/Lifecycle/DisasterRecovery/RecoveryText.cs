@@ -12,13 +12,13 @@ internal static class RecoveryText
         return string.Concat(members.Select(s => $"{s.Name.PadRight(width)}  {Describe(s)}\n"));
     }
 
-    public static string Plan(RecoveryPlan plan, IReadOnlyList<Sighting> members)
+    public static string Plan(RecoveryPlan plan, IReadOnlyList<Sighting> members, bool isOnlyHistory)
     {
         RecoveryOrder order = plan.Order;
         string[] lost = [.. members.Where(static s => s.Report?.Condition is null or MemberState.Waiting or MemberState.Damaged).Select(static s => s.Name)];
         var text = new StringBuilder("\n");
         Line(order.To != 0 ? $"Source:  the archive, at revision {order.To}."
-            : $"Source:  {(order.Timeline is null ? plan.First.Name : "the archive")}{(plan.Losses.Count == 0 ? ", which has the newest data" : "")}.");
+            : $"Source:  {(order.Timeline is null ? plan.First.Name : "the archive")}{(plan.Losses.Count == 0 && isOnlyHistory ? ", which has the newest data" : "")}.");
         if (order.Timeline is null && plan.First.Report!.Condition == MemberState.Removed)
             Line($"Warning: {plan.First.Name} was removed, and has nothing that the cluster has written since.");
 
@@ -29,7 +29,7 @@ internal static class RecoveryText
         Line($"Changed: the revision rises by at least {RecoveryOrder.Margin}, history is compacted, and all leases are revoked with their keys.");
         Line("Members: all get new IDs. Those that respond rejoin, and keep their old data on their volumes.");
         foreach (Sighting idle in members.Where(static s => s.Report is null))
-            Line($"         {idle.Name} is rejected with its old data. It joins when it starts with an empty volume.");
+            Line($"         {idle.Name} joins when it starts with an empty volume. Delete its old one first: old members may still serve.");
 
         return text.Append('\n').ToString();
 

@@ -28,15 +28,19 @@ internal static class Histories
     public static bool IsForeign(MemberReport own, MemberReport peer) =>
         Contradict(own, peer) || (!peer.HasMember(own.Member) && (peer.HasQuorum || peer.HasRemoved(own.Member)));
 
-    /// <summary>
-    /// Whether a recovery or a forced start has continued a member's history, or was chosen over it, at one of its deployment's addresses.
-    /// A copy with the same addresses, in another network, shows the same, except that the member at that address ran on after it began.
-    /// </summary>
-    /// <param name="later">The possible successor.</param>
-    /// <param name="urls">Where it runs.</param>
-    /// <param name="earlier">The member.</param>
+    /// <summary>Whether a recovery or a forced start has taken a place in a member's deployment, and has continued its history or was chosen over it.</summary>
     public static bool Succeeds(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
-        later.Epoch() > earlier.Epoch() && (AreRelated(later, earlier) || later.HasGivenUp(earlier)) && IsForeign(earlier, later)
+        TakesPlace(later, urls, earlier) && (AreRelated(later, earlier) || later.HasGivenUp(earlier));
+
+    /// <summary>
+    /// Whether a recovery or a forced start was made at an address after another member's cluster was last seen there. A copy with the same
+    /// addresses, in another network, fails this test: the member that it claims to replace ran on after it began.
+    /// </summary>
+    /// <param name="later">The recovered or forced member.</param>
+    /// <param name="urls">Where it runs.</param>
+    /// <param name="earlier">The other member.</param>
+    public static bool TakesPlace(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
+        later.Epoch() > earlier.Epoch() && IsForeign(earlier, later)
         && later.Members?.Any(m => m.Id == later.Member && UrlComparison.Overlap(m.Urls, urls)) == true
         && later.Since >= earlier.LastContact(urls);
 

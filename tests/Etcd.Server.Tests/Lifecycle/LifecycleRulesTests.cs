@@ -71,6 +71,17 @@ public sealed class LifecycleRulesTests
         Assert.Equal(fault, Judge(
             Flags(true), Report(1, terms, 1, 2, 3) with { Incarnations = name }, Report(2, Forced, 2) with { Accepted = [$"{shown}:2:9"] }));
 
+    [Theory]
+    [InlineData(20, "")]
+    [InlineData(5, "Diverged")]
+    public void A_recovered_member_yields_at_its_start_only_to_strangers_that_came_after_it(long since, string fault)
+    {
+        Sighting[] strangers = [.. Enumerable.Range(2, 2).Select(static id => At(id, Report(id, Restored, 1, 2, 3) with { Since = 10 }))];
+        MemberReport own = Report(9, Forced, 9) with { Members = [new(9, "m1", [Url(1)], IsLearner: false)], Removed = [1, 2, 3], Since = since };
+
+        Assert.Equal(fault, $"{LifecycleRules.Decide(Flags(true), new OpenFacts(own, strangers)).Fault}");
+    }
+
     [Fact]
     public void The_grown_cluster_does_not_give_way_too() =>
         Assert.Empty(Judge(Flags(true), Report(1, Continued, 1, 2, 3), Report(2, RolledBack, 2)));

@@ -93,8 +93,11 @@ internal static class MemberRules
 
     private static IEnumerable<Finding> Down(ClusterFacts facts)
     {
+        // After a restore, the list has no client URLs for a member that still runs with its old data. So it may be one of these processes.
+        bool hasOtherHistory = facts.Outsiders.Any() || facts.Endpoints.Any(static e => e.Last.IdleState is "diverged" or "rolled_back");
+        bool MayRun(Member member) => hasOtherHistory && member is { Name.Length: > 0, ClientURLs.Count: 0 };
         Member[] down = facts.Members.Count > 0
-            ? [.. facts.Members.Where(m => facts.Find(m) is not { Last.Responds: true } && !facts.IsUp(m))]
+            ? [.. facts.Members.Where(m => facts.Find(m) is not { Last.Responds: true } && !facts.IsUp(m) && !MayRun(m))]
             : [.. facts.Missing.Select(id => new Member { ID = id, Name = facts.NameOf(id) })];
         Member[] others = [.. facts.Members.Except(down)];
 
