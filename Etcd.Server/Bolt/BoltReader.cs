@@ -40,6 +40,9 @@ internal sealed class BoltReader
     /// <summary>Size of the database, without anything that follows it in the file.</summary>
     public long DatabaseBytes => (long)_meta.Pages * _meta.PageBytes;
 
+    /// <summary>The last transaction. Each write by bbolt raises it.</summary>
+    public ulong Transaction => _meta.Transaction;
+
     /// <summary>Starts reading a bucket.</summary>
     /// <param name="name">Its name.</param>
     /// <returns>The cursor; null if there is no such bucket.</returns>

@@ -15,7 +15,7 @@ internal sealed class BoltWriter
     private const int BufferBytes = 256 * 1024;
 
     // An even transaction uses the first meta page, so bbolt's next write goes to the other one.
-    private const ulong Transaction = 2;
+    public const ulong Transaction = 2;
     private const int MetaPages = 2;
 
     private readonly IReadOnlyList<BoltBucket> _buckets;

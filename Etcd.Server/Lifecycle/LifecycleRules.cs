@@ -174,8 +174,9 @@ internal static class LifecycleRules
             }
         }
 
-        // An operator's later choice does not yield to the members that were given up, related or not.
-        Sighting[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !Histories.TakesPlace(own, here, s.Report))];
+        // An operator's later choice does not yield to the members that were given up. For unrelated ones, that must be known from their records.
+        bool IsGivenUp(MemberReport peer) => Histories.Succeeds(own, here, peer) || (Histories.TakesPlace(own, here, peer) && peer.LastContact(here) > 0);
+        Sighting[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !IsGivenUp(s.Report))];
         return IsOutnumbered(flags, facts, serving)
             ? Withdraw(HistoryFault.Diverged,
                 $"another cluster with the same IDs, or another history of this one, serves as {string.Join(" and ", serving.Select(Who))}")

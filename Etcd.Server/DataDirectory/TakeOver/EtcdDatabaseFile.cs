@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Etcd.Server.Bolt;
 using Etcd.Server.Io;
 using Etcd.Server.Snapshots;
 using Etcd.Server.Storage.Disk;
@@ -40,8 +41,22 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
     /// <summary>Whether there is a database of etcd's.</summary>
     public bool IsEtcds => files.FileExists(FilePath) && !IsOurs();
 
-    /// <summary>Whether a restore wrote the database, and it no longer matches its SHA-256. etcd's first write overwrites that hash.</summary>
-    public bool IsCorruptSinceRestore() => DatabaseFile.HasWrongHash(files, FilePath);
+    /// <summary>Whether a restore wrote the database, and it no longer matches its SHA-256. An empty commit of bbolt leaves that in place.</summary>
+    public bool IsCorruptSinceRestore()
+    {
+        try
+        {
+            using Stream content = Open();
+            if (new BoltReader(content).Transaction > BoltWriter.Transaction)
+                return false;
+        }
+        catch (InvalidDataException)
+        {
+            // The hash tells whether that is corruption.
+        }
+
+        return DatabaseFile.HasWrongHash(files, FilePath);
+    }
 
     /// <summary>Opens etcd's database for reading.</summary>
     public Stream Open() => new DataFileStream(files.Open(FilePath, FileOpenMode.Read));

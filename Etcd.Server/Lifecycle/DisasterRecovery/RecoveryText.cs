@@ -29,7 +29,7 @@ internal static class RecoveryText
         Line($"Changed: the revision rises by at least {RecoveryOrder.Margin}, history is compacted, and all leases are revoked with their keys.");
         Line("Members: all get new IDs. Those that respond rejoin, and keep their old data on their volumes.");
         foreach (Sighting idle in members.Where(static s => s.Report is null))
-            Line($"         {idle.Name} joins when it starts with an empty volume. Delete its old one first: old members may still serve.");
+            Line($"         Afterwards, start {idle.Name} only with an empty volume. With its old one, it may serve the old data.");
 
         return text.Append('\n').ToString();
 

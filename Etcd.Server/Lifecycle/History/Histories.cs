@@ -30,7 +30,7 @@ internal static class Histories
 
     /// <summary>Whether a recovery or a forced start has taken a place in a member's deployment, and has continued its history or was chosen over it.</summary>
     public static bool Succeeds(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
-        TakesPlace(later, urls, earlier) && (AreRelated(later, earlier) || later.HasGivenUp(earlier));
+        later.Epoch() > earlier.Epoch() && TakesPlace(later, urls, earlier) && (AreRelated(later, earlier) || later.HasGivenUp(earlier));
 
     /// <summary>
     /// Whether a recovery or a forced start was made at an address after another member's cluster was last seen there. A copy with the same
@@ -40,7 +40,7 @@ internal static class Histories
     /// <param name="urls">Where it runs.</param>
     /// <param name="earlier">The other member.</param>
     public static bool TakesPlace(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
-        later.Epoch() > earlier.Epoch() && IsForeign(earlier, later)
+        later.Epoch() > 0 && IsForeign(earlier, later)
         && later.Members?.Any(m => m.Id == later.Member && UrlComparison.Overlap(m.Urls, urls)) == true
         && later.Since >= earlier.LastContact(urls);
 

@@ -18,6 +18,9 @@ internal static class DatabaseRewrite
     /// <exception cref="IOException">The disk failed or is full.</exception>
     public static long Run(DataFolder folder, EtcdDatabase database, IEnumerable<BoltBucket> buckets, Progress progress)
     {
+        if (folder.Database.IsCorruptSinceRestore())
+            throw new InvalidDataException($"{folder.Database.FilePath} is corrupt: it does not match its SHA-256");
+
         var writer = new BoltWriter(buckets);
         // Windows replaces no open file, so the old one is closed once it is read.
         IEnumerable<ReadOnlyMemory<byte>> Pieces()

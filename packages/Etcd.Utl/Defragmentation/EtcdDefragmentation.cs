@@ -11,7 +11,7 @@ internal static class EtcdDefragmentation
     /// <returns>Its size before and after.</returns>
     public static (long Before, long After) Run(DataFolder folder, Progress progress, LockWait wait)
     {
-        using var database = EtcdDatabase.OpenVerified(folder.Database.FilePath, wait);
+        using var database = EtcdDatabase.Open(folder.Database.FilePath, wait);
         long before = new FileInfo(folder.Database.FilePath).Length;
         return (before, DatabaseRewrite.Run(folder, database, database.Buckets, progress));
     }

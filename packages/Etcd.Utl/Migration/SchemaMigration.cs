@@ -33,7 +33,7 @@ internal static class SchemaMigration
     /// <exception cref="InvalidDataException">The version cannot be changed.</exception>
     public static Version Run(DataFolder folder, Version target, bool isForced, LockWait wait, Progress progress)
     {
-        using var database = EtcdDatabase.OpenVerified(folder.Database.FilePath, wait);
+        using var database = EtcdDatabase.Open(folder.Database.FilePath, wait);
         BoltBucket meta = database.Buckets.FirstOrDefault(b => b.Name == StateBuckets.Meta)
             ?? throw new InvalidDataException("the database has no bucket \"meta\": it is not etcd's");
         SortedDictionary<string, byte[]> records = Read(meta);

@@ -40,7 +40,7 @@ public sealed class RoomTests
         ["Snapshots.Prepared"] = ["Admission", "Bolt", "Io", "Storage", "Snapshots.State"],
         ["Apply"] = ["Admission", "Bolt", "Storage", "Watch", "Lease", "Membership", "Auth", "Auth.Permissions", "Alarms", "Quota", "Commands", "Snapshots.State", "Raft", "Io"],
         ["Peers"] = ["Raft", "RaftWire", "Membership", "Snapshots", "Io"],
-        ["DataDirectory"] = ["Admission", "Wal", "Snapshots", "Snapshots.State", "Apply", "Commands", "Storage", "Lease", "Membership", "Auth", "Raft", "Io"],
+        ["DataDirectory"] = ["Admission", "Bolt", "Wal", "Snapshots", "Snapshots.State", "Apply", "Commands", "Storage", "Lease", "Membership", "Auth", "Raft", "Io"],
         ["Node"] =
         [
             "Raft", "Wal", "Snapshots", "Snapshots.State", "Apply", "Alarms", "Quota", "Commands", "Peers", "Storage", "Watch", "Lease", "Membership", "Auth", "Io",

@@ -72,12 +72,14 @@ public sealed class LifecycleRulesTests
             Flags(true), Report(1, terms, 1, 2, 3) with { Incarnations = name }, Report(2, Forced, 2) with { Accepted = [$"{shown}:2:9"] }));
 
     [Theory]
-    [InlineData(20, "")]
-    [InlineData(5, "Diverged")]
-    public void A_recovered_member_yields_at_its_start_only_to_strangers_that_came_after_it(long since, string fault)
+    [InlineData(Restored, 10, "")]
+    [InlineData(Refounded + ",f4240:a:c:f", 10, "")]
+    [InlineData(Restored, 30, "Diverged")]
+    [InlineData(Restored, 0, "Diverged")]
+    public void A_recovered_member_yields_at_its_start_unless_the_strangers_are_known_to_be_older(string terms, long since, string fault)
     {
-        Sighting[] strangers = [.. Enumerable.Range(2, 2).Select(static id => At(id, Report(id, Restored, 1, 2, 3) with { Since = 10 }))];
-        MemberReport own = Report(9, Forced, 9) with { Members = [new(9, "m1", [Url(1)], IsLearner: false)], Removed = [1, 2, 3], Since = since };
+        Sighting[] strangers = [.. Enumerable.Range(2, 2).Select(id => At(id, Report(id, terms, 1, 2, 3) with { Since = since }))];
+        MemberReport own = Report(9, Forced, 9) with { Members = [new(9, "m1", [Url(1)], IsLearner: false)], Removed = [1, 2, 3], Since = 20 };
 
         Assert.Equal(fault, $"{LifecycleRules.Decide(Flags(true), new OpenFacts(own, strangers)).Fault}");
     }
