@@ -143,6 +143,8 @@ public sealed class SavePageTests(ShownStore store) : IClassFixture<ShownStore>,
 
     private static async Task EditAsync(IPage page, string name, string value)
     {
+        // The page behind a dialog that is still closing ignores clicks.
+        await Expect(page.OpenDialog).ToHaveCountAsync(0);
         await page.GetByLabel($"Edit {name}").ClickAsync();
         await page.Value.FillAsync(value);
         await page.Button("Review").ClickAsync();
