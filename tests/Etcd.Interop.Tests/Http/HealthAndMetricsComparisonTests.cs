@@ -47,6 +47,8 @@ public sealed partial class HealthAndMetricsComparisonTests
         "etcd_server_refusals_total",
         // It always waits for the election timeout.
         "etcd_server_fast_elections_total",
+        // It does not compare histories.
+        "etcd_server_conflicting_peers", "etcd_server_last_write_timestamp_seconds",
         // It neither steps aside nor drops log lines.
         "etcd_server_unavailable", "etcd_server_leader_handovers_total", "etcd_server_logger_dropped_lines_total",
         "etcd_server_audit_dropped_records_total", "etcd_server_auth_failures_total",

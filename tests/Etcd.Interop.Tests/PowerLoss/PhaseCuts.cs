@@ -80,7 +80,9 @@ internal sealed class PhaseCuts(LoopCluster cluster, Random random)
 
     private async Task<PowerCut> InSnapshotTransferAsync(int member)
     {
-        await cluster.KillAsync(member);
+        // A leader that has just sent a snapshot keeps its log for a while, and would not send another.
+        await cluster.KillAsync(Deployment.All);
+        cluster.Launch([.. Deployment.All.Except([member])]);
         await StartWritersAsync();
         // The received file is renamed when it is complete, and stays until a checkpoint covers it (docs/internals/snapshots.md).
         return await cluster.CutAsync(
