@@ -1,4 +1,5 @@
 using Etcd.Configuration;
+using Etcd.Configuration.Composition;
 using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.Extensions.Configuration;
@@ -97,7 +98,7 @@ public static class EtcdConfigurationExtensions
         return builder.Add(source);
     }
 
-    /// <summary>Returns the etcd providers of a configuration, to check their status or to reload them.</summary>
+    /// <summary>Returns the etcd providers of a configuration, also those that another source wraps, to check their status or to reload them.</summary>
     /// <example>
     /// <code>
     /// foreach (EtcdConfigurationProvider provider in app.Configuration.GetEtcdProviders())
@@ -107,12 +108,7 @@ public static class EtcdConfigurationExtensions
     public static IEnumerable<EtcdConfigurationProvider> GetEtcdProviders(this IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        return configuration is not IConfigurationRoot root ? [] : root.Providers.SelectMany(provider => provider switch
-        {
-            EtcdConfigurationProvider etcd => [etcd],
-            ChainedConfigurationProvider chained => chained.Configuration.GetEtcdProviders(),
-            _ => [],
-        });
+        return ProviderSearch.Find<EtcdConfigurationProvider>(configuration);
     }
 
     /// <summary>

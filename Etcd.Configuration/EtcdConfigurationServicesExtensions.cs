@@ -1,6 +1,5 @@
 using Etcd.Configuration;
-using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Health;
+using Etcd.Configuration.Composition;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -21,7 +20,7 @@ public static class EtcdConfigurationServicesExtensions
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostConnector>());
         services.TryAddSingleton<EtcdRolloutSignals>();
-        OptionsValidation.AddIfNeeded(services);
+        HostOptionsHook.AddIfNeeded(services);
         return services;
     }
 
@@ -32,7 +31,7 @@ public static class EtcdConfigurationServicesExtensions
     /// </summary>
     public static IServiceCollection ValidateEtcdConfiguration(this IServiceCollection services)
     {
-        OptionsValidation.AddRejecting(services.AddEtcdConfiguration());
+        HostOptionsHook.AddRejecting(services.AddEtcdConfiguration());
         return services;
     }
 

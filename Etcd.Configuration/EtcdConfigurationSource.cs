@@ -3,6 +3,8 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Security.Cryptography;
 using Etcd.Client;
+using Etcd.Configuration.Composition;
+using Etcd.Configuration.Core;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
@@ -33,6 +35,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 {
     private const string CommonLayer = "common";
     private const string LoadTimeoutVariable = "ETCD_CONFIGURATION_DEFAULT_LOAD_TIMEOUT";
+
+    // The connection of the provider that was built last.
+    private HostConnection? _latest;
 
     /// <summary>How to reach etcd; see <see cref="EtcdClientOptions.Parse"/> for the format.</summary>
     [PasswordPropertyText(true)]
@@ -127,7 +132,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 
     /// <summary>
     /// The service name under which this instance reports the revision that it runs, or why it rejected one; null (the default) for no reports.
-    /// <c>etcdctl config status</c> shows them. A report is a leased key, so it needs write permission. A failure to write it is only logged.
+    /// <c>etcdctl config status</c> shows them. A report is a leased key, so it needs write permission. A denied write degrades the health check.
     /// </summary>
     public string? ReportAs { get; set; }
 
@@ -214,7 +219,11 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     {
         ArgumentNullException.ThrowIfNull(builder);
         Validate();
-        return Optional && !HasConnection ? new UnconnectedProvider(this) : new EtcdConfigurationProvider(Copy(), builder);
+        if (Optional && !HasConnection)
+            return new UnconnectedProvider(this);
+        var provider = new EtcdConfigurationProvider(Copy(), builder, _latest);
+        _latest = provider.Host;
+        return provider;
     }
 
     /// <summary>
@@ -239,14 +248,13 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
-        SelectedKeys[] selections = SelectKeys();
+        SelectedKeys[] selections = [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];
         var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider) { MaySkip = root => Roots.IsOptional(root, selections) };
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
-        ParsedValues parsed = await new AsyncParsers(selections, this).ParseAsync(view, refreshes: false, keeps: true, cancellationToken).ConfigureAwait(false);
+        ParsedValues parsed = await new AsyncParsers(selections, LoadTimeout, TimeProvider).ParseAsync(view, refreshes: false, keeps: true, cancellationToken)
+            .ConfigureAwait(false);
         return SecretLabels.Judge(new SettingsBuilder(selections, MapName, NullLogger.Instance).Explain(view, parsed));
     }
-
-    internal SelectedKeys[] SelectKeys() => [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];
 
     internal IEtcdClient CreateClient(ILoggerFactory logging)
     {
@@ -272,7 +280,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     private EtcdConfigurationSource Copy()
     {
         var copy = (EtcdConfigurationSource)MemberwiseClone();
-        copy.Selections = [.. Selections];
+        (copy.Selections, copy._latest) = ([.. Selections], null);
         return copy;
     }
 

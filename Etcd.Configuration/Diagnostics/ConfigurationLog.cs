@@ -9,8 +9,12 @@ namespace Etcd.Configuration.Diagnostics;
 /// </summary>
 internal static partial class ConfigurationLog
 {
-    [LoggerMessage(1, LogLevel.Information, "Loaded the configuration at revision {Revision}, with {Count} settings from {Keys}.")]
-    public static partial void Loaded(ILogger log, long revision, int count, string keys);
+    public const string OptionsNotTrackedText =
+        "This host's options are not tracked, so checks and rollouts cannot validate them. Call AddEtcdConfiguration on its services.";
+
+    public const string NoProviderText =
+        "The host's configuration has no etcd provider, or another source hides it by copying its values. "
+        + "Validation, status reports, the last known good file and the health check need one: add etcd after that source.";
 
     [LoggerMessage(2, LogLevel.Warning, "The configuration could not be loaded from etcd; still using {Count} settings ({Origin}, revision {Revision}): {Reason}")]
     public static partial void LoadFailed(ILogger log, int count, EtcdConfigurationOrigin origin, long revision, string reason);
@@ -125,12 +129,22 @@ internal static partial class ConfigurationLog
     [LoggerMessage(70, LogLevel.Warning, "{Options} has an asynchronous validator. With ValidateEtcdConfiguration, only its Validate runs, never ValidateAsync.")]
     public static partial void AsyncValidator(ILogger log, string options);
 
-    [LoggerMessage(71, LogLevel.Warning, "This host's options are not tracked, so a change that IOptions misses may be reported as in effect. Call AddEtcdConfiguration on its services.")]
+    [LoggerMessage(71, LogLevel.Warning, OptionsNotTrackedText)]
     public static partial void OptionsNotTracked(ILogger log);
+
+    [LoggerMessage(72, LogLevel.Warning, NoProviderText)]
+    public static partial void NoProvider(ILogger log);
 
     [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
     public static partial void KeysNotRead(ILogger log, string reason);
 
     [LoggerMessage(81, LogLevel.Warning, "The private key {KeyId} was removed, but sealed values in use need it. Put it back, or a restart will fail.")]
     public static partial void UsedKeyRemoved(ILogger log, string keyId);
+}
+
+/// <summary>The one message of an ordinary start. A class prepares all of its messages at once, which would delay that start.</summary>
+internal static partial class LoadLog
+{
+    [LoggerMessage(1, LogLevel.Information, "Loaded the configuration at revision {Revision}, with {Count} settings from {Keys}.")]
+    public static partial void Loaded(ILogger log, long revision, int count, string keys);
 }

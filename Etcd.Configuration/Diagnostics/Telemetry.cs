@@ -7,10 +7,13 @@ namespace Etcd.Configuration.Diagnostics;
 /// <summary>The providers' spans and metrics. Providers are observed until they are disposed of.</summary>
 internal static class Telemetry
 {
+    public const string Load = "etcd.configuration.load";
+    public const string Reload = "etcd.configuration.reload";
+
     private static readonly string? Version = typeof(Telemetry).Assembly.GetName().Version?.ToString(3);
     private static readonly ActivitySource Source = new(EtcdConfigurationTelemetry.ActivitySourceName, Version);
     private static readonly Meter Meter = new(EtcdConfigurationTelemetry.MeterName, Version);
-    private static readonly ConcurrentDictionary<EtcdConfigurationProvider, bool> Providers = new();
+    private static readonly ConcurrentDictionary<IMeasured, bool> Providers = new();
 
     private static readonly Counter<long> Loads = Meter.CreateCounter<long>(
         "etcd.configuration.loads", "{load}", "Loads and reloads: changed, unchanged or failed.");
@@ -32,24 +35,24 @@ internal static class Telemetry
             "1 while the settings may differ from etcd for another reason.");
     }
 
-    public static void Add(EtcdConfigurationProvider provider) => Providers[provider] = true;
+    private static Activity? Span => Activity.Current is { } span && span.Source == Source ? span : null;
 
-    public static void Remove(EtcdConfigurationProvider provider) => Providers.TryRemove(provider, out _);
+    public static void Add(IMeasured provider) => Providers[provider] = true;
+
+    public static void Remove(IMeasured provider) => Providers.TryRemove(provider, out _);
 
     public static Activity? Start(string name) => Source.StartActivity(name, ActivityKind.Client);
 
-    public static void Loaded(Activity? activity, bool isNew, EtcdConfigurationStatus status)
+    public static void Loaded(bool isNew, long revision, int settings)
     {
         Count(isNew ? "changed" : "unchanged");
-        activity?.SetTag("etcd.configuration.revision", status.Revision);
-        activity?.SetTag("etcd.configuration.settings", status.Count);
+        Span?.SetTag("etcd.configuration.revision", revision).SetTag("etcd.configuration.settings", settings);
     }
 
-    public static void Failed(Activity? activity, Exception failure)
+    public static void Failed(Exception failure)
     {
         Count("failed");
-        activity?.SetTag("error.type", failure.GetType().FullName);
-        activity?.SetStatus(ActivityStatusCode.Error, failure.Message);
+        Span?.SetTag("error.type", failure.GetType().FullName).SetStatus(ActivityStatusCode.Error, failure.Message);
     }
 
     private static bool IsInvalid(EtcdConfigurationStatus status) => status.State is EtcdConfigurationState.Rejected or EtcdConfigurationState.Failing;
@@ -60,13 +63,25 @@ internal static class Telemetry
 
     private static void Count(string outcome) => Loads.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
-    private static IEnumerable<Measurement<T>> Observe<T>(Func<EtcdConfigurationProvider, T?> value)
+    private static IEnumerable<Measurement<T>> Observe<T>(Func<IMeasured, T?> value)
         where T : struct
     {
-        foreach (EtcdConfigurationProvider provider in Providers.Keys)
+        foreach (IMeasured provider in Providers.Keys)
         {
             if (value(provider) is { } known)
                 yield return new Measurement<T>(known, new KeyValuePair<string, object?>("keys", provider.Name));
         }
     }
+}
+
+/// <summary>What the metrics show of a provider.</summary>
+internal interface IMeasured
+{
+    /// <summary>The selected keys.</summary>
+    string Name { get; }
+
+    EtcdConfigurationStatus Status { get; }
+
+    /// <summary>How long the settings may go unconfirmed; null if changes are not followed.</summary>
+    TimeSpan? StaleAfter { get; }
 }

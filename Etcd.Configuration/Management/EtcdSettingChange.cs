@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Serialization;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
 
 namespace Etcd.Configuration;

@@ -1,6 +1,6 @@
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
-using Etcd.Configuration.Rollouts.Driver;
 using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration;

@@ -1,8 +1,9 @@
 using System.ComponentModel;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
 using Etcd.Protocol.Errors;
-using static Etcd.Configuration.Mapping.BookkeepingKeys;
+using static Etcd.Configuration.Formats.BookkeepingKeys;
 
 namespace Etcd.Configuration;
 
@@ -136,14 +137,14 @@ public sealed partial class EtcdSettingsStore
 
     private static EtcdRollout WithCanaries(EtcdRollout rollout, IEnumerable<EtcdInstanceReport> reports)
     {
-        HashSet<(string, string)> canaries = [.. from r in reports where r.Rollout?.State == Rollouts.CandidateState.Running select (r.Service, r.Instance)];
+        HashSet<(string, string)> canaries = [.. from r in reports where r.Rollout?.State == CandidateState.Running select (r.Service, r.Instance)];
         ILookup<bool, EtcdInstanceReport> isCanary = rollout.Applied.ToLookup(report => canaries.Contains((report.Service, report.Instance)));
         return rollout with { Applied = [.. isCanary[false]], Canaries = [.. isCanary[true]] };
     }
 
     // A canary has the stored revision, but not its values.
     private static bool RunsCandidateOf(IReadOnlyList<string> rollouts, EtcdInstanceReport report) =>
-        report.Rollout is { State: Rollouts.CandidateState.Running, Id: { } id } && rollouts.Contains(id);
+        report.Rollout is { State: CandidateState.Running, Id: { } id } && rollouts.Contains(id);
 
     private static EtcdRollout RolloutOf(FleetSnapshot fleet, IReadOnlyList<string> ended)
     {
@@ -157,7 +158,7 @@ public sealed partial class EtcdSettingsStore
         try
         {
             return await kv.ListAsync(EtcdRange.Prefix(ReportPrefix), null, cancellationToken)
-                .Select(item => SettingsJson.TryRead(item, SettingsJson.Stored.EtcdInstanceReport) is { } report
+                .Select(item => StoredJson.TryRead(item, StoredJson.Stored.EtcdInstanceReport) is { } report
                     ? report with { Origin = (item.Key, item.Lease) }
                     : null)
                 .OfType<EtcdInstanceReport>()

@@ -1,9 +1,8 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
-using Etcd.Configuration.Rollouts;
-using Etcd.Configuration.Rollouts.Driver;
 
 namespace Etcd.Configuration;
 

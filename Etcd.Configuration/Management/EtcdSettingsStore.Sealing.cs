@@ -1,6 +1,6 @@
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
-using Etcd.Configuration.Sealing;
 
 namespace Etcd.Configuration;
 

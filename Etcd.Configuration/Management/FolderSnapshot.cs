@@ -1,5 +1,6 @@
 using System.Text.Unicode;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Management;

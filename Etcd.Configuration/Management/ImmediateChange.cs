@@ -1,5 +1,4 @@
 using Etcd.Client;
-using Etcd.Configuration.Rollouts.Driver;
 
 namespace Etcd.Configuration.Management;
 

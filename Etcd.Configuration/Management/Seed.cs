@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 
@@ -57,7 +58,7 @@ internal static class Seed
     }
 
     private static Dictionary<string, string> Parse(EtcdKeyValue? stored) =>
-        new(SettingsJson.TryRead(stored, SettingsJson.Stored.DictionaryStringString) ?? [], Names);
+        new(StoredJson.TryRead(stored, SettingsJson.Stored.DictionaryStringString) ?? [], Names);
 
     /// <summary>The names that the seed concerns, grouped by their list or flag; any other setting is a group of its own.</summary>
     private static IEnumerable<IGrouping<string, string>> UnitsOf(FileSettings seed, IReadOnlyCollection<string> previous, FolderSnapshot now)

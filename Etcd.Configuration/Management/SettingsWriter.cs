@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Protocol.Errors;
 using Grpc.Core;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Flags;
+using Etcd.Configuration.Values;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -12,7 +12,7 @@ namespace Etcd.Configuration.Mapping;
 /// </summary>
 internal sealed class MergeWarnings(ILogger log)
 {
-    private readonly HashSet<(string Name, string Source)> _warned = [];
+    private readonly HashSet<Warning> _warned = [];
 
     /// <summary>Compares a layer with the settings of the layers below it.</summary>
     public void CheckLayer(IReadOnlyDictionary<string, EtcdEffectiveSetting> layer, IReadOnlyDictionary<string, EtcdEffectiveSetting> lower)
@@ -24,7 +24,7 @@ internal sealed class MergeWarnings(ILogger log)
         {
             foreach ((string list, int index) in ItemsIn(name))
             {
-                if (lengths.TryGetValue(list, out int length) && index >= length && _warned.Add((list, setting.Layer)))
+                if (lengths.TryGetValue(list, out int length) && index >= length && _warned.Add(new(list, setting.Layer)))
                     ConfigurationLog.ListShowsThrough(log, list, length, $"the layer '{setting.Layer}'");
             }
         }
@@ -42,7 +42,7 @@ internal sealed class MergeWarnings(ILogger log)
             string from = source.ToString() ?? "";
             foreach ((string list, int length) in lengths)
             {
-                if (source.GetChildKeys([], list).Any(child => IndexOf(child) >= length) && _warned.Add((list, from)))
+                if (source.GetChildKeys([], list).Any(child => IndexOf(child) >= length) && _warned.Add(new(list, from)))
                     ConfigurationLog.ListShowsThrough(log, list, length, from);
             }
 
@@ -51,7 +51,7 @@ internal sealed class MergeWarnings(ILogger log)
                 continue;
             foreach ((string name, string? value) in settings.Where(static s => SettingName.Below("ConnectionStrings", s.Key) is not null))
             {
-                if (source.TryGet(name, out string? given) && given != value && whole[name] == value && _warned.Add((name, from)))
+                if (source.TryGet(name, out string? given) && given != value && whole[name] == value && _warned.Add(new(name, from)))
                     ConfigurationLog.OverridesConnectionString(log, name);
             }
         }
@@ -61,21 +61,22 @@ internal sealed class MergeWarnings(ILogger log)
     private static Dictionary<string, int> LengthsIn(IEnumerable<KeyValuePair<string, string?>> settings)
     {
         var lengths = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase);
-        var partial = new Dictionary<string, bool>(StringComparer.OrdinalIgnoreCase);
+        var fromZero = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var indexed = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach ((string name, string? value) in settings)
         {
-            if (SettingName.Below(FlagValues.DotnetSection, name) is not null || name.StartsWith(FlagValues.MicrosoftSection, StringComparison.OrdinalIgnoreCase))
+            if (FlagValues.IsFlag(name))
                 continue;
             if (string.IsNullOrEmpty(value))
                 lengths.TryAdd(name, 0);
             foreach ((string list, int index) in ItemsIn(name))
             {
                 lengths[list] = Math.Max(lengths.GetValueOrDefault(list), index + 1);
-                partial[list] = partial.GetValueOrDefault(list, true) && index != 0;
+                (index == 0 ? fromZero : indexed).Add(list);
             }
         }
 
-        foreach ((string list, _) in partial.Where(static p => p.Value))
+        foreach (string list in indexed.Except(fromZero, fromZero.Comparer))
             lengths.Remove(list);
         return lengths;
     }
@@ -91,4 +92,6 @@ internal sealed class MergeWarnings(ILogger log)
 
     private static int? IndexOf(ReadOnlySpan<char> part) =>
         int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int index) && index < int.MaxValue ? index : null;
+
+    private sealed record Warning(string Name, string Source);
 }

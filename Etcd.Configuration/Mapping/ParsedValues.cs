@@ -6,21 +6,21 @@ namespace Etcd.Configuration.Mapping;
 /// <summary>The output of the application's parsers for one view. Asynchronous parsers run up front, synchronous ones on demand.</summary>
 internal sealed class ParsedValues
 {
-    private readonly ConcurrentDictionary<(SelectedKeys, EtcdKey), KeyValuePair<string, string?>[]> _parsed = [];
-    private readonly ConcurrentDictionary<(SelectedKeys, EtcdKey), EtcdConfigurationException> _failures = [];
+    private readonly ConcurrentDictionary<Parsed, KeyValuePair<string, string?>[]> _parsed = [];
+    private readonly ConcurrentDictionary<Parsed, EtcdConfigurationException> _failures = [];
 
     /// <summary>The failure of the lowest key; null if no asynchronous parser has failed.</summary>
-    public EtcdConfigurationException? FirstFailure => _failures.OrderBy(static f => f.Key.Item2).Select(static f => f.Value).FirstOrDefault();
+    public EtcdConfigurationException? FirstFailure => _failures.OrderBy(static f => f.Key.Key).Select(static f => f.Value).FirstOrDefault();
 
-    public void Add(SelectedKeys selection, EtcdKeyValue item, KeyValuePair<string, string?>[] settings) => _parsed[(selection, item.Key)] = settings;
+    public void Add(SelectedKeys selection, EtcdKeyValue item, KeyValuePair<string, string?>[] settings) => _parsed[new(selection, item.Key)] = settings;
 
-    public void Fail(SelectedKeys selection, EtcdKeyValue item, Type exception) => _failures[(selection, item.Key)] = Failed(item, exception);
+    public void Fail(SelectedKeys selection, EtcdKeyValue item, Type exception) => _failures[new(selection, item.Key)] = Failed(item, exception);
 
     /// <exception cref="EtcdConfigurationException">The parser failed.</exception>
     public KeyValuePair<string, string?>[] Of(SelectedKeys selection, EtcdKeyValue item, ParserTurns? checkTurns)
     {
         if (selection.Parser is not { } parser)
-            return _parsed.GetValueOrDefault((selection, item.Key)) ?? throw _failures[(selection, item.Key)];
+            return _parsed.GetValueOrDefault(new Parsed(selection, item.Key)) ?? throw _failures[new(selection, item.Key)];
         try
         {
             // Enumerate it fully here, so that exceptions from a lazy iterator are caught.
@@ -35,4 +35,6 @@ internal sealed class ParsedValues
     // Report only the exception's type: its message may contain the value, as that of .NET's FormatException does.
     private static EtcdConfigurationException Failed(EtcdKeyValue item, Type exception) =>
         EtcdConfigurationException.Unreadable(item, $"its parser failed with {exception}", isRetryable: true);
+
+    private sealed record Parsed(SelectedKeys Selection, EtcdKey Key);
 }

@@ -2,9 +2,7 @@ using System.Text;
 using System.Text.Unicode;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Flags;
-using Etcd.Configuration.Reading;
-using Etcd.Configuration.Sealing;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Values;
 using Microsoft.Extensions.Logging;
 
@@ -33,14 +31,18 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
                 settings[name] = setting;
         }
 
-        return new(EtcdConfigurationOrigin.Etcd, view.Revision, settings.ToDictionary(s => s.Key, s => s.Value.Value, settings.Comparer))
+        // A loop, because every application pays at startup for compiling LINQ over pairs.
+        Dictionary<string, string?> values = new(settings.Count, settings.Comparer);
+        Dictionary<string, string> keys = new(settings.Count, settings.Comparer);
+        List<InvalidFlag> invalidFlags = [];
+        foreach ((string name, EtcdEffectiveSetting setting) in settings)
         {
-            Keys = settings.ToDictionary(s => s.Key, s => s.Value.Item.Key.ToString(), settings.Comparer),
-            View = view,
-            Stored = stored,
-            Winners = settings,
-            InvalidFlags = [.. settings.Where(s => s.Value.Problem is not null).Select(s => (s.Key, s.Value.Problem!))],
-        };
+            (values[name], keys[name]) = (setting.Value, setting.Item.Key.ToString());
+            if (setting.Problem is { } rule)
+                invalidFlags.Add(new(name, rule));
+        }
+
+        return new(EtcdConfigurationOrigin.Etcd, view.Revision, values) { Keys = keys, View = view, Stored = stored, Winners = settings, InvalidFlags = invalidFlags };
     }
 
     /// <summary>Lists the settings of a view with their layers, including keys that cannot be read.</summary>
@@ -144,6 +146,8 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
     // An application may keep other settings in a flag section, so only validation rejects them.
     private EtcdEffectiveSetting[] ReadFlag(EtcdEffectiveSetting setting)
     {
+        if (!FlagValues.IsFlag(setting.Name))
+            return [setting];
         try
         {
             return [.. FlagValues.Read(setting.Name, setting.Value).Select(s => setting with { Name = s.Key, Value = s.Value })];

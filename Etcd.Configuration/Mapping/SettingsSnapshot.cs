@@ -1,8 +1,6 @@
-using Etcd.Configuration.Sealing;
-
 namespace Etcd.Configuration.Mapping;
 
-/// <summary>The settings of one revision.</summary>
+/// <summary>The settings of one revision. Nothing may change their values.</summary>
 /// <param name="Origin">Where they were read.</param>
 /// <param name="Revision">Their revision.</param>
 /// <param name="Values">The values by setting name.</param>
@@ -18,18 +16,20 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     public IEnumerable<KeyValuePair<string, EtcdEffectiveSetting>> Winners { get; init; } = [];
 
     /// <summary>The settings that are named like feature flags, but are not valid ones.</summary>
-    public IReadOnlyList<(string Name, string Rule)> InvalidFlags { get; init; } = [];
+    public IReadOnlyList<InvalidFlag> InvalidFlags { get; init; } = [];
 
-    /// <summary>The settings that are stored sealed.</summary>
-    public IReadOnlyList<OpenedValue> Opened { get; init; } = [];
+    /// <summary>For each setting that was decoded, the text that is stored. Only <see cref="Values"/> has what it stands for.</summary>
+    public IReadOnlyList<(string Name, string Text)> Encoded { get; init; } = [];
 
     /// <summary>What etcd holds for them; null for settings that were saved as such.</summary>
-    public Reading.StoreView? View { get; init; }
+    public StoreView? View { get; init; }
 
     public static SettingsSnapshot Empty() =>
         new(EtcdConfigurationOrigin.None, 0, new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase));
 
     public bool HasKeysIn(Client.EtcdRange range) => Keys.Values.Any(key => range.Contains(key));
+
+    public bool DiffersFrom(SettingsSnapshot other) => ChangedSince(other).Any();
 
     /// <summary>Returns the names of the settings that were added, changed or removed.</summary>
     public IEnumerable<string> ChangedSince(SettingsSnapshot other) => Values
@@ -37,3 +37,5 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
         .Select(setting => setting.Key)
         .Concat(other.Values.Keys.Where(name => !Values.ContainsKey(name)));
 }
+
+internal sealed record InvalidFlag(string Name, string Rule);

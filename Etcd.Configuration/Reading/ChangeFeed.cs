@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Etcd.Client;
+using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Reading;
 
@@ -36,7 +37,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     }
 
     /// <summary>
-    /// Delivers all changes after a view. Changes of one range are delivered in order, one at a time; different ranges run in parallel. Ends
+    /// Delivers all changes after a view. It delivers one batch at a time, and those of each range in order. Ends
     /// with an exception, or when a range that the view has skipped becomes readable.
     /// </summary>
     /// <param name="view">What is known.</param>
@@ -54,18 +55,32 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
         CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        using var turn = new SemaphoreSlim(1, 1);
         _skipped = view.Skipped;
         Task[] running =
         [
             AskAsync(view.ClusterId, view.Revision, known, isKnown, ending.Token),
             .. roots.Select((root, i) =>
-                view.Skipped.Contains(root) ? AwaitGrantAsync(root, ending.Token) : WatchAsync(i, view.ClusterId, view.Revision + 1, take, ending.Token)),
+                view.Skipped.Contains(root) ? AwaitGrantAsync(root, ending.Token) : WatchAsync(i, view.ClusterId, view.Revision + 1, TakeInTurnAsync, ending.Token)),
         ];
         Task first = await Task.WhenAny(running).ConfigureAwait(false);
         await ending.CancelAsync().ConfigureAwait(false);
         await Task.WhenAll(running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
         await first.ConfigureAwait(false);
+
+        async Task TakeInTurnAsync(int root, EtcdWatchBatch batch, CancellationToken token)
+        {
+            await turn.WaitAsync(token).ConfigureAwait(false);
+            try
+            {
+                await take(root, batch, token).ConfigureAwait(false);
+            }
+            finally
+            {
+                turn.Release();
+            }
+        }
     }
 
     // A deployment may start a service before the members have its new grants.

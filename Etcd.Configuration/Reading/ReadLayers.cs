@@ -2,7 +2,7 @@ using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Reading;
 
-/// <summary>The layers that a provider reads: all but the <see cref="EtcdKeySelection.IsSkippedIfDenied">skipped</see> ones. Any thread may read.</summary>
+/// <summary>The layers that a provider reads: all but the <see cref="EtcdKeySelection.IsSkippedIfDenied">skipped</see> ones. Any thread.</summary>
 internal sealed class ReadLayers(IReadOnlyList<SelectedKeys> selections)
 {
     private readonly Dictionary<string, TaskCompletionSource> _firstReads = selections.Where(static s => s.IsSkippedIfDenied).Select(static s => s.Layer)
@@ -23,13 +23,13 @@ internal sealed class ReadLayers(IReadOnlyList<SelectedKeys> selections)
     /// <summary>Completes once the layer is known to be readable, or at once if it is required.</summary>
     public Task WhenReadAsync(string layer) => _firstReads.GetValueOrDefault(layer)?.Task ?? Task.CompletedTask;
 
-    /// <summary>Takes over what a view has skipped, and returns the layers that were not skipped before. The caller holds the gate.</summary>
+    /// <summary>Takes over what a view has skipped, and returns the layers that were not skipped before.</summary>
     public string[] Update(StoreView view)
     {
-        string[] before = _skipped;
-        _skipped = [.. selections.Where(s => view.Skipped.Contains(s.Range)).Select(static s => s.Layer)];
+        string[] skipped = [.. selections.Where(s => view.Skipped.Count > 0 && view.Skipped.Contains(s.Range)).Select(static s => s.Layer)];
+        string[] before = Interlocked.Exchange(ref _skipped, skipped);
         foreach (string layer in Current)
             _firstReads.GetValueOrDefault(layer)?.TrySetResult();
-        return [.. _skipped.Except(before)];
+        return [.. skipped.Except(before)];
     }
 }

@@ -1,5 +1,5 @@
-using System.Collections.Immutable;
 using Etcd.Client;
+using Etcd.Configuration.Mapping;
 using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Reading;
@@ -92,7 +92,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     /// <exception cref="StoreReplacedException">Another cluster answered.</exception>
     public async Task<StoreView> AdvanceAsync(StoreView view, int root, EtcdWatchBatch change, CancellationToken cancellation)
     {
-        ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> changed = Change(view.Root(root), change);
+        List<EtcdKeyValue> changed = StoreView.Change(view.Root(root), change.Events.Select(static e => (e.Key, e.Type == EtcdEventType.Put ? e.KeyValue : null)));
         if (roots.Count == 1)
             return new StoreView(view.ClusterId, change.Revision, [changed]);
         return await InTimeAsync(
@@ -100,7 +100,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
             {
                 if (await AreOthersUnchangedAsync(view, root, change.Revision, limit).ConfigureAwait(false))
                     return new StoreView(view.ClusterId, change.Revision, [.. roots.Select((_, i) => i == root ? changed : view.Root(i))]) { Skipped = view.Skipped };
-                ImmutableArray<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>.Builder all = ImmutableArray.CreateBuilder<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>(roots.Count);
+                List<List<EtcdKeyValue>> all = [];
                 for (int i = 0; i < roots.Count; i++)
                 {
                     all.Add(i == root ? changed
@@ -108,7 +108,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
                         : (await ListAsync(roots[i], view.ClusterId, change.Revision, limit).ConfigureAwait(false)).Items);
                 }
 
-                return new StoreView(view.ClusterId, change.Revision, all.MoveToImmutable()) { Skipped = view.Skipped };
+                return new StoreView(view.ClusterId, change.Revision, [.. all]) { Skipped = view.Skipped };
             },
             cancellation).ConfigureAwait(false);
     }
@@ -140,23 +140,8 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         cancellation);
 
     // Compare values too: data that was written again by the same steps has the same revisions.
-    private static bool IsSame(ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> known, ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> found) =>
-        known.Count == found.Count && known.Values.Zip(found.Values).All(pair =>
-            pair.First.Key == pair.Second.Key && pair.First.ModRevision == pair.Second.ModRevision && pair.First.Value == pair.Second.Value);
-
-    private static ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> Change(ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> items, EtcdWatchBatch change)
-    {
-        var builder = items.ToBuilder();
-        foreach (EtcdWatchEvent e in change.Events)
-        {
-            if (e.Type == EtcdEventType.Put)
-                builder[e.Key] = e.KeyValue;
-            else
-                builder.Remove(e.Key);
-        }
-
-        return builder.ToImmutable();
-    }
+    private static bool IsSame(List<EtcdKeyValue> known, List<EtcdKeyValue> found) =>
+        known.Count == found.Count && known.Zip(found, static (a, b) => a.Key == b.Key && a.ModRevision == b.ModRevision && a.Value == b.Value).All(static isSame => isSame);
 
     private IEnumerable<int> RootsOf(StoreView view) => Enumerable.Range(0, roots.Count).Where(i => !view.Skipped.Contains(roots[i]));
 
@@ -218,29 +203,29 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
 
     private async Task<StoreView> ReadAtAsync(ulong cluster, long revision, CancellationToken limit)
     {
-        ImmutableArray<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>.Builder all = ImmutableArray.CreateBuilder<ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>>(roots.Count);
+        List<List<EtcdKeyValue>> all = [];
         List<EtcdRange> skipped = [];
         foreach (EtcdRange root in roots)
         {
             try
             {
-                (ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> items, cluster, revision) = await ListAsync(root, cluster, revision, limit).ConfigureAwait(false);
+                (List<EtcdKeyValue> items, cluster, revision) = await ListAsync(root, cluster, revision, limit).ConfigureAwait(false);
                 all.Add(items);
             }
             catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && MaySkip(root))
             {
-                all.Add(ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>.Empty);
+                all.Add([]);
                 skipped.Add(root);
             }
         }
 
-        return new StoreView(cluster, revision, all.MoveToImmutable()) { Skipped = skipped };
+        return new StoreView(cluster, revision, [.. all]) { Skipped = skipped };
     }
 
-    private async Task<(ImmutableSortedDictionary<EtcdKey, EtcdKeyValue> Items, ulong Cluster, long Revision)> ListAsync(
+    private async Task<(List<EtcdKeyValue> Items, ulong Cluster, long Revision)> ListAsync(
         EtcdRange range, ulong cluster, long revision, CancellationToken limit)
     {
-        ImmutableSortedDictionary<EtcdKey, EtcdKeyValue>.Builder items = ImmutableSortedDictionary.CreateBuilder<EtcdKey, EtcdKeyValue>();
+        List<EtcdKeyValue> items = [];
         var options = new EtcdListOptions { Revision = revision, Timeout = timeout };
         await foreach (EtcdPage page in client.Kv.ListPagesAsync(range, options, limit).ConfigureAwait(false))
         {
@@ -248,11 +233,10 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
             if (cluster != 0 && page.ClusterId != 0 && page.ClusterId != cluster)
                 throw StoreReplacedException.ByAnotherCluster(cluster, page.ClusterId);
             (cluster, revision) = (page.ClusterId != 0 ? page.ClusterId : cluster, page.Revision);
-            foreach (EtcdKeyValue item in page.Items)
-                items[item.Key] = item;
+            items.AddRange(page.Items);
         }
 
-        return (items.ToImmutable(), cluster, revision);
+        return (items, cluster, revision);
     }
 
     private async Task<T> InTimeAsync<T>(Func<CancellationToken, Task<T>> read, CancellationToken cancellation)

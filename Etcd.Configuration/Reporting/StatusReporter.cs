@@ -1,13 +1,10 @@
 using System.Text.Json;
 using System.Threading.Channels;
 using Etcd.Client;
+using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Effects;
-using Etcd.Configuration.Management;
-using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Reading;
-using Etcd.Configuration.Rollouts;
-using Etcd.Configuration.Sealing;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 
@@ -20,7 +17,7 @@ namespace Etcd.Configuration.Reporting;
 /// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.
 /// <c>rollout</c> is a <see cref="RolloutReport"/>, <c>sealing</c> a <see cref="SealingReport"/>, and <c>effects</c> an <see cref="EffectsReport"/>.</para>
 /// </summary>
-internal sealed class StatusReporter : IAsyncDisposable
+internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
 {
     // How long a crashed instance stays listed.
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(15);
@@ -34,6 +31,9 @@ internal sealed class StatusReporter : IAsyncDisposable
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
     private readonly ReadLayers _layers;
+    private readonly UserCallbackRunner _callbacks;
+    private readonly EffectReporter _effects;
+    private readonly Func<SealingReport> _describeSealing;
     private readonly ILogger _log;
     private readonly string _key;
     private readonly CancellationTokenSource _stopping = new();
@@ -41,12 +41,17 @@ internal sealed class StatusReporter : IAsyncDisposable
     private readonly Task _running;
     private volatile EtcdInstanceReport _reported;
 
-    public StatusReporter(IEtcdClient client, EtcdConfigurationSource source, ReadLayers layers, ILogger log)
+    public StatusReporter(
+        IEtcdClient client,
+        EtcdConfigurationSource source,
+        ReadLayers layers,
+        UserCallbackRunner callbacks,
+        EffectReporter effects,
+        Func<SealingReport> describeSealing,
+        ILogger log)
     {
-        _client = client;
-        _source = source;
-        _layers = layers;
-        _log = log;
+        (_client, _source, _layers, _callbacks, _effects, _describeSealing, _log) = (client, source, layers, callbacks, effects, describeSealing, log);
+
         string instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
         _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{ProviderId}";
         _reported = new(source.ReportAs!, instance, layers.All, Revision: -1)
@@ -59,10 +64,8 @@ internal sealed class StatusReporter : IAsyncDisposable
 
     public string ProviderId { get; } = Guid.NewGuid().ToString("N")[..8];
 
-    /// <summary>Called just before each write, so that effects travel with the status.</summary>
-    public Func<EffectsReport?>? DescribeEffects { private get; set; }
-
-    public Func<SealingReport>? DescribeSealing { private get; set; }
+    /// <summary>Why the user may not write the report; null unless that is known.</summary>
+    public string? Refusal { get; private set; }
 
     /// <summary>Writes the report again if it has changed. Nothing is reported before the first status.</summary>
     public void Reconsider()
@@ -71,23 +74,25 @@ internal sealed class StatusReporter : IAsyncDisposable
             _bell.Writer.TryWrite(true);
     }
 
-    /// <summary>Asked at the end: whether to leave the report until its lease expires.</summary>
-    public Func<bool>? KeepsReport { private get; set; }
+    /// <summary>Whether to leave the report at the end, until its lease expires.</summary>
+    public bool KeepsReport { private get; set; }
 
-    /// <summary>Queues a status.</summary>
-    /// <param name="revision">The revision in use.</param>
-    /// <param name="newestRevision">The newest revision that the provider has seen.</param>
-    /// <param name="reason">Why that one is rejected; null if it is not.</param>
-    /// <param name="problem">Why the application's options fail with the revision in use; null if they do not.</param>
-    public void Report(long revision, long newestRevision, string? reason, string? problem) =>
+    public void OnState(ReloadState state)
+    {
+        if (state.IsProvisional)
+            return;
         Queue(report => report with
         {
             Layers = _layers.Current,
-            Revision = revision,
-            RejectedRevision = reason is null ? null : newestRevision,
-            Reason = reason,
-            Problem = problem,
+            Revision = state.Revision,
+            RejectedRevision = state.Rejection is null ? null : state.View?.ContentRevision ?? 0,
+            Reason = state.Rejection?.Message,
+            Problem = (_callbacks.Blockage ?? state.OptionsFailure)?.Message,
         });
+
+        // The effects may have changed even if the status has not.
+        Reconsider();
+    }
 
     /// <summary>Queues the provider's part in rollouts.</summary>
     public void Report(RolloutReport rollout) => Queue(report => report with { Rollout = rollout });
@@ -126,11 +131,11 @@ internal sealed class StatusReporter : IAsyncDisposable
                     session ??= await _client.Leases.CreateSessionAsync(TimeToLive, cancellation).ConfigureAwait(false);
                     using var leased = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.LostToken);
                     _bell.Reader.TryRead(out _);
-                    EtcdInstanceReport status = _reported with { Effects = DescribeEffects?.Invoke(), Sealing = DescribeSealing?.Invoke() };
-                    string json = JsonSerializer.Serialize(status, SettingsJson.Stored.EtcdInstanceReport);
+                    EtcdInstanceReport status = _reported with { Effects = _effects.DescribeStored(), Sealing = _describeSealing() };
+                    string json = JsonSerializer.Serialize(status, StoredJson.Stored.EtcdInstanceReport);
                     if (json != written)
                         await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);
-                    (written, failures) = (json, 0);
+                    (written, failures, Refusal) = (json, 0, null);
                     await _bell.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
                     await Task.Delay(Delay, _source.TimeProvider, leased.Token).ConfigureAwait(false);
                 }
@@ -145,8 +150,9 @@ internal sealed class StatusReporter : IAsyncDisposable
                         continue;
                     }
 
+                    Refusal = e is EtcdAuthException ? $"{e.Message} for {_source.User}" : null;
                     if (++failures == 1)
-                        ConfigurationLog.ReportFailed(_log, _key, e is EtcdAuthException ? $"{e.Message} for {_source.User}" : e.Message);
+                        ConfigurationLog.ReportFailed(_log, _key, Refusal ?? e.Message);
                     await Task.Delay(Backoff.After(failures), _source.TimeProvider, cancellation).ConfigureAwait(false);
                 }
             }
@@ -154,7 +160,7 @@ internal sealed class StatusReporter : IAsyncDisposable
         finally
         {
             session?.Orphan();
-            if (session is not null && KeepsReport?.Invoke() != true)
+            if (session is not null && !KeepsReport)
             {
                 using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider.ForRetries);
                 await _client.Leases.RevokeAsync(session.LeaseId, null, limit.Token).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Formats;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 

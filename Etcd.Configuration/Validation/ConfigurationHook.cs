@@ -1,5 +1,5 @@
+using Etcd.Configuration.Core;
 using Etcd.Configuration.Mapping;
-using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Validation;
@@ -35,7 +35,7 @@ internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext
         catch (Exception e) when (e is not ObjectDisposedException)
         {
             // A check's values must not get a stored revision rejected.
-            if (!CallOuts.IsChecking)
+            if (!UserCallbackRunner.IsDetached)
                 _timedOutAt = limit.IsCancellationRequested ? TimeProvider.System.GetTimestamp() : null;
             string rule = limit.IsCancellationRequested ? $"the validator took longer than {Timeout}."
                 : BrokenRule.IsConversion(e) ? BrokenRule.Describe(e, [])

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Etcd.Configuration.Effects;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -35,14 +34,14 @@ internal static class OptionsCaches
         }
     }
 
-    private sealed class Unnamed<[DynamicallyAccessedMembers(Constructor)] T>(IOptionsFactory<T> factory, OptionsValidation validation) : IOptions<T>
+    private sealed class Unnamed<[DynamicallyAccessedMembers(Constructor)] T>(IOptionsFactory<T> factory, HostValidation validation) : IOptions<T>
         where T : class
     {
         private readonly Lock _gate = new();
         private volatile Entry? _entry;
 
         // A trial uses a cached instance too, because the application's validators will. A rollout's candidate may be taken back, so it is not kept.
-        public T Value => Cached ?? (Trial.IsRunning || validation.RunsCandidate ? factory.Create(Options.DefaultName) : CreateOnce());
+        public T Value => Cached ?? (Trial.IsRunning || validation.HasOverlay ? factory.Create(Options.DefaultName) : CreateOnce());
 
         private T? Cached => _entry is { } entry && entry.Fallbacks == validation.Fallbacks ? entry.Instance : null;
 

@@ -3,57 +3,73 @@ using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Validation;
 
+/// <summary>One named instance of an options type.</summary>
+internal sealed record OptionsName(Type Type, string Name);
+
 /// <summary>Options that failed to bind or validate.</summary>
-/// <param name="options">The name of the options type.</param>
-/// <param name="error">The exception, whose message may quote values.</param>
-/// <param name="rule">The rule that failed, without values.</param>
-/// <param name="settings">The settings that the options were created from.</param>
-/// <param name="consulted">Whether the options depend on a setting.</param>
-internal sealed class OptionsFailure(string options, Exception error, string rule, SettingsSnapshot settings, Func<string, bool> consulted)
+/// <param name="Options">The name of the options type.</param>
+/// <param name="Error">The exception, whose message may quote values.</param>
+/// <param name="Rule">The rule that failed, without values.</param>
+/// <param name="Settings">The settings that the options were created from.</param>
+/// <param name="Consulted">Whether the options have read a setting.</param>
+internal sealed record OptionsFailure(string Options, Exception Error, string Rule, SettingsSnapshot Settings, Func<string, bool> Consulted)
 {
     private const int KeysNamedMax = 5;
+
+    /// <summary>The instance; null for a check that creates no options.</summary>
+    public OptionsName? Instance { get; init; }
 
     /// <summary>Whether the application can run with this fault. It rejects a change, but does not fail a start.</summary>
     public bool IsAdvisory { get; init; }
 
+    /// <summary>Whether these options are checked only because they were seen reading a setting. Their callbacks may not be repeatable.</summary>
+    public bool IsIncidental { get; init; }
+
+    /// <summary>Whether the check was abandoned, so that the options may or may not fail.</summary>
+    public bool IsUnknown { get; init; }
+
     /// <summary>Whether the options read any setting from etcd.</summary>
-    public bool InvolvesEtcd => settings.Values.Keys.Any(consulted);
+    public bool InvolvesEtcd => Settings.Values.Keys.Any(Consulted);
 
-    private (string Options, string Message) Identity => (options, error.Message);
+    public bool IsSameAs(OptionsFailure other) => (other.Options, other.Error.Message) == (Options, Error.Message);
 
-    /// <summary>Whether the error is about a setting from etcd, so that the options do not just fail anyway.</summary>
-    public bool NamesEtcd => settings.Values.Keys.Where(consulted).Any(IsMentioned);
+    /// <summary>Whether the options have read a setting that differs from the baseline.</summary>
+    public bool ReadsChangeFrom(SettingsSnapshot baseline) => Settings.ChangedSince(baseline).Any(Consulted);
 
-    // Options that fail regardless of a change do not block it.
-    public static EtcdConfigurationException? Blame(IEnumerable<OptionsFailure> failures, SettingsSnapshot baseline) =>
-        failures.Select(failure => failure.Blame(baseline)).FirstOrDefault(invalid => invalid is not null);
-
-    public bool IsSameAs(OptionsFailure other) => other.Identity == Identity;
-
-    /// <summary>Whether the options fail in the same way with the baseline, and not over a setting that has changed since.</summary>
-    public bool Repeats(IEnumerable<OptionsFailure> baselineFailures, SettingsSnapshot baseline) =>
-        baselineFailures.Any(IsSameAs) && !settings.ChangedSince(baseline).Where(consulted).Any(IsMentioned);
-
-    /// <summary>Names the keys and the rule. Returns null if the options depend on nothing that differs from the baseline.</summary>
-    public EtcdConfigurationException? Blame(SettingsSnapshot baseline)
+    /// <summary>
+    /// Whether the change from a baseline is to blame. It is if the options worked before, whichever settings they read. Options that fail anyway
+    /// block only changes to their own settings.
+    /// </summary>
+    /// <param name="baseline">The earlier settings.</param>
+    /// <param name="before">Their failures.</param>
+    /// <param name="isStrict">If false, even such a change passes when the failure is the same, and does not mention it.</param>
+    public bool IsCausedByChange(SettingsSnapshot baseline, IReadOnlyList<OptionsFailure> before, bool isStrict)
     {
-        string[] changed = [.. settings.ChangedSince(baseline).Where(consulted)];
-        if (changed.Length == 0)
-            return null;
-        string[] blamed = changed.Where(IsMentioned).ToArray() is { Length: > 0 } mentioned ? mentioned : changed;
-        string[] keys = [.. blamed.Select(name => settings.Keys.GetValueOrDefault(name) ?? baseline.Keys.GetValueOrDefault(name, name)).Distinct()];
+        if (!before.Any(other => (other.Options, other.Instance) == (Options, Instance) && (IsAdvisory || !other.IsAdvisory)))
+            return Settings.DiffersFrom(baseline);
+        return !IsIncidental && Settings.ChangedSince(baseline).Where(Consulted).Any(name => isStrict || !before.Any(IsSameAs) || IsMentioned(name));
+    }
+
+    /// <summary>Names the rule, and the changed keys that are most likely to break it.</summary>
+    public EtcdConfigurationException Describe(SettingsSnapshot baseline)
+    {
+        IEnumerable<string> blamed = Settings.ChangedSince(baseline).GroupBy(name => (IsMentioned(name), Consulted(name))).MaxBy(static same => same.Key)!;
+        string[] keys = [.. blamed.Select(name => Settings.Keys.GetValueOrDefault(name) ?? baseline.Keys.GetValueOrDefault(name, name)).Distinct()];
         string list = string.Join(", ", keys.Take(KeysNamedMax).Select(key => $"'{key}'"));
         string more = keys.Length > KeysNamedMax ? $" and {keys.Length - KeysNamedMax} more" : "";
-        return new EtcdConfigurationException($"The change to {list}{more} is not valid for {options}: {rule}")
+        return new EtcdConfigurationException($"The change to {list}{more} is not valid for {Options}: {Rule}")
         {
             Key = keys.Length == 1 ? keys[0] : null,
             IsRetryable = true,
-            OptionsException = error,
+            OptionsException = Error,
         };
     }
 
-    private bool IsMentioned(string name) => BrokenRule.Mentions(error.Message, ConfigurationPath.GetSectionKey(name))
-        || (ValueOf(name) is { Length: > 0 } value && error.Message.Contains($"'{value}'", StringComparison.Ordinal));
+    // A record's own text would quote the error and the settings.
+    public override string ToString() => $"{Options}: {Rule}";
 
-    private string ValueOf(string name) => settings.Values.TryGetValue(name, out string? value) ? value?.Trim() ?? "" : "";
+    private bool IsMentioned(string name) => BrokenRule.Mentions(Error.Message, ConfigurationPath.GetSectionKey(name))
+        || (ValueOf(name) is { Length: > 0 } value && Error.Message.Contains($"'{value}'", StringComparison.Ordinal));
+
+    private string ValueOf(string name) => Settings.Values.TryGetValue(name, out string? value) ? value?.Trim() ?? "" : "";
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using Etcd.Configuration.Effects;
 using Etcd.Configuration.Mapping;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -17,8 +16,9 @@ internal abstract class OptionsProbe
     /// <summary>How many of .NET 11's asynchronous validators the options have.</summary>
     public abstract int CountAsyncValidators(IServiceProvider services);
 
-    /// <summary>Tries every named instance against a provider's candidate settings.</summary>
-    public abstract IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate);
+    /// <summary>Tries instances against a provider's candidate settings: optionally all whose names are registered, and the further ones of this type.</summary>
+    public abstract IEnumerable<OptionsFailure> Run(
+        IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate, bool hasOwnNames, OptionsName[] further);
 
     [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = ".NET's options factory keeps the interface.")]
     private static bool IsAsync(object validator) => validator.GetType().GetInterfaces().Any(static i => i.Name == "IAsyncValidateOptions`1");
@@ -39,7 +39,8 @@ internal abstract class OptionsProbe
             }
         }
 
-        public override IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate)
+        public override IEnumerable<OptionsFailure> Run(
+            IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate, bool hasOwnNames, OptionsName[] further)
         {
             IOptionsFactory<T> factory;
             object[] validators;
@@ -49,7 +50,7 @@ internal abstract class OptionsProbe
                 // Resolved outside the trial, so that no singleton is constructed from the candidate.
                 factory = services.GetRequiredService<IOptionsFactory<T>>();
                 validators = [.. services.GetServices<IValidateOptions<T>>().Where(static validator => !OptionsBinding.IsHook(validator))];
-                names = [.. NamesIn(services).Distinct()];
+                names = hasOwnNames ? [.. NamesIn(services)] : [];
             }
             catch (Exception e) when (e is not ObjectDisposedException)
             {
@@ -57,7 +58,9 @@ internal abstract class OptionsProbe
                 return [];
             }
 
-            return names.SelectMany(name => Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name)));
+            return from name in names.Union(further.Where(static options => options.Type == typeof(T)).Select(static options => options.Name))
+                   from failure in Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name))
+                   select failure with { Instance = new(typeof(T), name), IsIncidental = !names.Contains(name) };
         }
 
         private static IEnumerable<string> NamesIn(IServiceProvider services) => services.GetServices<IConfigureOptions<T>>()

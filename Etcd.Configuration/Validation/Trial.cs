@@ -1,4 +1,5 @@
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Values;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Validation;
@@ -37,7 +38,7 @@ internal sealed class Trial : ConfigurationProvider
 
     /// <summary>
     /// For applications that keep .NET's options caches. If the options under trial need others, those would be cached with the candidate's values,
-    /// so the trial ends here without a result.
+    /// so the trial ends here, and its outcome is unknown.
     /// </summary>
     public static void AbandonIfNested(Func<IConfigurationProvider, IDictionary<string, string?>, bool> isInUse)
     {
@@ -45,7 +46,7 @@ internal sealed class Trial : ConfigurationProvider
             (trial._isAbandoned, _current) = (true, null);
     }
 
-    /// <summary>Creates options from the candidate. Returns nothing if that succeeds, or fails without consulting the provider.</summary>
+    /// <summary>Creates options from the candidate. Returns nothing if that succeeds.</summary>
     public static IEnumerable<OptionsFailure> Run(
         IConfigurationProvider provider, SettingsSnapshot candidate, Type options, IReadOnlyList<object> validators, Action create)
     {
@@ -58,14 +59,14 @@ internal sealed class Trial : ConfigurationProvider
                 create();
                 return true;
             });
-            return trial._isAbandoned ? [] : dropped.AsFailures(options, candidate);
+            return trial._isAbandoned ? [Unknown()] : dropped.AsFailures(options, candidate);
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
-            return trial._isAbandoned || trial._read.Count + trial._listed.Count == 0
-                ? []
-                : [new OptionsFailure(options.Name, e, BrokenRule.Describe(e, validators), candidate, trial.Consulted)];
+            return [trial._isAbandoned ? Unknown() : new(options.Name, e, BrokenRule.Describe(e, validators), candidate, trial.Consulted)];
         }
+
+        OptionsFailure Unknown() => new(options.Name, new NotSupportedException(), "", candidate, static _ => false) { IsUnknown = true };
     }
 
     /// <summary>A configuration with the candidate in place of the provider's settings, which works on any thread.</summary>

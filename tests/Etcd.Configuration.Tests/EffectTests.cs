@@ -1,9 +1,10 @@
 using System.Text.Json;
 using Etcd.Client;
-using Etcd.Configuration.Effects;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
-using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Reporting;
+using Etcd.Configuration.Validation;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -343,7 +344,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
                    Interval = TimeSpan.FromSeconds(1),
                    Patience = Patience,
                }
-               let json = JsonSerializer.Serialize(candidate, SettingsJson.Stored.Candidate)
+               let json = JsonSerializer.Serialize(candidate, StoredJson.Stored.Candidate)
                select EtcdOp.Put(RolloutKeys.Candidate(layer), json, new EtcdPutOptions { Lease = session.LeaseId }),
         ];
         await Client.Kv.CommitAsync(new EtcdTxn().Then(puts), null, Token);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Etcd.Configuration.Composition;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.TestKit;
 using Etcd.TestKit.Network;
@@ -81,7 +82,7 @@ public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
         IServiceCollection registrations = new ServiceCollection().AddSingleton<IConfiguration>(root).AddSingleton(log.Factory);
         await using ServiceProvider services = (isRegistered ? registrations.ValidateEtcdConfiguration() : registrations).BuildServiceProvider();
 
-        Diagnostics.HostLogging.Connect(services);
+        HostConnection.ConnectAll(services);
 
         Assert.Equal(warns, log.Warnings.Any(static w => w.Contains("not tracked", StringComparison.Ordinal)));
     }

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
-using Etcd.Configuration.Rollouts;
 using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Management;
@@ -62,7 +62,7 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
     private static EtcdSettingsHistoryEntry? EntryOf(EtcdKeyValue item) =>
         item.Key.ToString() is var key
         && (key.EndsWith(HistoryKeys.EntrySuffix, StringComparison.Ordinal) || key.EndsWith(RolloutKeys.RecordSuffix, StringComparison.Ordinal))
-        && SettingsJson.TryRead(item, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry && entry.Changes.All(static change => change is not null)
+        && StoredJson.TryRead(item, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry && entry.Changes.All(static change => change is not null)
             ? entry
             : null;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Etcd.Client;
-using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Formats;
 using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Management;
@@ -48,7 +48,7 @@ internal sealed class HistorySnapshot(string prefix, FolderSnapshot stored)
     public static IEnumerable<(string Key, EtcdSettingsHistoryEntry Entry)> EntriesIn(FolderSnapshot stored) =>
         from pair in stored.Items
         where pair.Key.EndsWith(HistoryKeys.EntrySuffix, StringComparison.Ordinal)
-        let entry = SettingsJson.TryRead(pair.Value, SettingsJson.Stored.EtcdSettingsHistoryEntry)
+        let entry = StoredJson.TryRead(pair.Value, SettingsJson.Stored.EtcdSettingsHistoryEntry)
         where entry is not null && entry.Changes.All(change => change is not null)
         select (pair.Key, entry.Revision == 0 ? entry with { Revision = pair.Value.CreateRevision } : entry);
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Etcd.Client;
+using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 

@@ -1,4 +1,4 @@
-using Etcd.Configuration.Effects;
+using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 
@@ -31,7 +31,7 @@ internal sealed class FleetSnapshot(FolderSnapshot now, IReadOnlyList<EtcdInstan
 
     private IEnumerable<EtcdKeyEffect> EffectsOf(string key) => reports.Where(report => report.Reads(key))
         .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
-        .GroupBy(providers => Finding.OfAlternatives(providers.Select(report => FindingOf(report, key))), static providers => providers.First())
+        .GroupBy(providers => providers.Select(report => FindingOf(report, key)).MaxBy(static f => Finding.Precedence(f.Effect))!, static providers => providers.First())
         .OrderByDescending(static same => same.Key.Severity)
         .Select(same => new EtcdKeyEffect { Key = key, Effect = same.Key.Effect, Detail = same.Key.Detail, Setting = same.Key.Setting, Instances = [.. same] })
         .DefaultIfEmpty(new EtcdKeyEffect { Key = key, Effect = EtcdSettingEffect.Unknown, Detail = "no instance reports this key" });

@@ -1,6 +1,5 @@
 using Etcd.Client;
-using Etcd.Configuration.Mapping;
-using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Formats;
 using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Management;
@@ -34,13 +33,13 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now)
     private async Task ReadStatusAsync(string prefix, CancellationToken cancellation)
     {
         if (await ReadAsync(EtcdRange.Single(RolloutKeys.Status(prefix)), cancellation).ConfigureAwait(false) is not [var item]
-            || SettingsJson.TryRead(item, SettingsJson.Stored.RolloutStatus) is not { Progress: var progress })
+            || StoredJson.TryRead(item, SettingsJson.Stored.RolloutStatus) is not { Progress: var progress })
         {
             return;
         }
 
         List<EtcdKeyValue> stored = await ReadAsync(EtcdRange.Single(RolloutKeys.Record(prefix, progress.Id)), cancellation).ConfigureAwait(false);
-        EtcdSettingsHistoryEntry? record = SettingsJson.TryRead(stored.FirstOrDefault(), SettingsJson.Stored.EtcdSettingsHistoryEntry);
+        EtcdSettingsHistoryEntry? record = StoredJson.TryRead(stored.FirstOrDefault(), SettingsJson.Stored.EtcdSettingsHistoryEntry);
         EtcdSettingChange[] changes = Own(record?.Changes ?? progress.Keys.Select(key => new EtcdSettingChange(key, now.TextOf(key), SettingText.Unknown)));
         // Without stages, it is a check of release 0.2.0.
         _found[progress.Id] = changes.Length == 0 || progress.Stages.Count == 0 ? null : new(prefix, progress, changes) { Status = item, Record = record };
@@ -60,7 +59,7 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now)
         // The candidate of an instance that reads an enclosing folder is not among this folder's.
         IEnumerable<IGrouping<string, RolloutReport>> reported =
             from item in await ReadAsync(EtcdRange.Prefix(BookkeepingKeys.ReportPrefix), cancellation).ConfigureAwait(false)
-            let report = SettingsJson.TryRead(item, SettingsJson.Stored.EtcdInstanceReport)
+            let report = StoredJson.TryRead(item, StoredJson.Stored.EtcdInstanceReport)
             where report is { Rollout: { Id: not null, State: not CandidateState.Refused } } && !report.Layers.Contains(null)
                 && (seesCandidates ? HistoryKeys.ParentsOf(now.Prefix).Any(report.Reads) : report.Overlaps(now.Prefix))
             group report.Rollout by report.Rollout!.Id!;

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
 
 namespace Etcd.Configuration;

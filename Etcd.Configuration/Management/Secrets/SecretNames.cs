@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Etcd.Configuration.Flags;
+using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Management;
 

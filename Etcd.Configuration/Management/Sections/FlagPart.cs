@@ -1,4 +1,3 @@
-using Etcd.Configuration.Flags;
 using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Management;

@@ -1,4 +1,4 @@
-using Etcd.Configuration.Flags;
+using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Management;
 

@@ -17,7 +17,7 @@ internal sealed class RolloutFlags
     public Flag<long> MinCalls { get; } = Flag.Number("min-calls", "with --stages: go back unless the canaries of each service have this many calls in each stage");
 
     public Flag<IReadOnlyList<string>> Expect { get; } =
-        Flag.Texts("expect", "with --stages: accept these intended effects: errors, 4xx, 3xx, latency, traffic, outgoing, work, or a signal's name");
+        Flag.Texts("expect", "with --stages: accept these intended effects: errors, 4xx, 3xx, latency, traffic, outgoing, connections, work, or a signal's name");
 
     public Flag<bool> RequireTried { get; } = Flag.Switch("require-tried", "with --stages: go back if no stage could try a key, such as one that is read only at startup");
 

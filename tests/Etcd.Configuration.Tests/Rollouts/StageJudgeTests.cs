@@ -1,6 +1,8 @@
+using Etcd.Configuration.Formats;
+using Etcd.Configuration.Management;
 using Etcd.Configuration.Rollouts;
-using Etcd.Configuration.Rollouts.Driver;
-using Etcd.Configuration.Rollouts.Instance;
+using Etcd.TestKit;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Tests.Rollouts;
 
@@ -24,6 +26,17 @@ public sealed class StageJudgeTests
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of {runs} were rolled back.");
         Assert.True(aborts.Length < runs / 100, $"{aborts.Length}\n{string.Join('\n', aborts.Take(20))}");
+    }
+
+    /// <summary>Each call also has one of 30 routes, whose shares fall as 1/n, and some loggers have errors now and then. That takes longer.</summary>
+    [Fact]
+    [Trait("Category", "Slow")]
+    public void Single_routes_and_logged_errors_do_not_roll_back_more()
+    {
+        string[] aborts = [.. Enumerable.Range(Seeded.First, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
+
+        TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of 1000 were rolled back.\n{string.Join('\n', aborts)}");
+        Assert.InRange(aborts.Length, 0, 9);
     }
 
     [Theory]
@@ -76,13 +89,14 @@ public sealed class StageJudgeTests
     public void Replicas_with_one_name_are_separate_instances() => Assert.Equal(2, FleetInstance.Of(
         [.. "aab".Select(static (process, i) => new EtcdInstanceReport("orders", "same", ["c/"], 1) { Rollout = new($"{i}") { Process = $"{process}" } })], "r", ["c/k"]).Length);
 
-    private static string? Run(int seed, string harm, double share)
+    private static string? Run(int seed, string harm, double share, bool hasSymptoms = false)
     {
         var random = new Random(seed);
         var options = new EtcdRolloutOptions();
         double traffic = 0.5 * Math.Pow(400, random.NextDouble());
         double[] usual = random.GetItems([0, 0.001, 0.01, 0.05, 0.1], 3);
         Instance[] all = [.. Enumerable.Range(0, random.Next(2, 13)).Select(i => new Instance($"{i}", usual[0] * (0.5 + random.NextDouble())))];
+        Array.ForEach(hasSymptoms ? all : [], i => i.Symptoms = new(new Random(seed + i.Rate.GetHashCode() + Array.IndexOf(all, i))));
         int outage = 0, scan = 0, sharedSpike = 0;
         for (int second = 0; second < 45; second++)
             Second();
@@ -130,9 +144,11 @@ public sealed class StageJudgeTests
                 int total = (int)((2 * traffic * random.NextDouble()) + random.NextDouble()), strays = scan > 0 ? random.Next(5) : 0;
                 int failed = Some(total, Math.Max(outage > 0 ? 0.8 : random.Next(300) == 0 ? 0.5 : instance.Rate, Harm("errors")));
                 instance.Add(SignalNames.Http, new Calls(total + strays, failed));
-                instance.Add(SignalNames.Refused, new Calls(0, strays + Some(total - failed, Math.Max(usual[1], Harm("4xx")))));
+                int refused = Some(total - failed, Math.Max(usual[1], Harm("4xx")));
+                instance.Add(SignalNames.Refused, new Calls(0, strays + refused));
                 bool isSlow = sharedSpike + instance.Spike + Harm("latency") > 0;
                 int slow = isSlow ? total : Some(total, 3 * usual[2]);
+                instance.Symptoms?.Second(total, failed, refused, isSlow ? 1 : 0.2 * usual[2], isOutage: outage > 0, instance.IsCanary);
                 foreach (string name in SignalNames.SlowerThan.Select(static limit => limit.Name))
                 {
                     instance.Add(name, new Calls(0, slow));
@@ -141,6 +157,42 @@ public sealed class StageJudgeTests
 
                 instance.Sample(isUnhealthy: outage > 0 || random.Next(100) == 0);
             }
+        }
+    }
+
+    /// <summary>An instance's routes and log.</summary>
+    private sealed class SymptomSource(Random random)
+    {
+        private static readonly string[] Routes = [.. Enumerable.Range(0, 31).Select(static i => $"/{i}")];
+
+        private readonly FakeTimeProvider _clock = new();
+        private readonly RouteSignals _routes = new();
+        private Dictionary<(string, string), RouteSignals.Window>? _past;
+        private long _since;
+
+        public Symptom[]? Found { get; private set; }
+
+        private LoggedErrors Errors => field ??= new(_clock);
+
+        public void Second(int total, int failed, int refused, double slowShare, bool isOutage, bool isCanary)
+        {
+            if (isCanary && _past is null)
+                (_past, _since) = (_routes.Exchange([]), Errors.Now);
+            for (int i = 0; i < total; i++)
+            {
+                int status = random.Next(total) is var call && call < failed ? 500 : call < failed + refused ? 404 : 200;
+                _routes.Add("GET", Routes[(int)Math.Pow(Routes.Length, random.NextDouble())], status, TimeSpan.FromSeconds(random.NextDouble() < slowShare ? 4 : 0));
+            }
+
+            // Kinds that occur about every 20 s to 5 min, and one for outages.
+            for (int kind = 0; kind < 6; kind++)
+            {
+                if (kind == 5 ? isOutage : random.Next(20 << kind) == 0)
+                    Errors.CreateLogger("Shop").Log(LogLevel.Error, kind, "", null, static (text, _) => text);
+            }
+
+            _clock.Advance(TimeSpan.FromSeconds(1));
+            Found = _past is null ? null : [.. Errors.FindNewSince(_since), .. _routes.FindWorseThan(_past)];
         }
     }
 
@@ -155,6 +207,8 @@ public sealed class StageJudgeTests
         public bool IsCanary { get; set; }
 
         public int Spike { get; set; }
+
+        public SymptomSource? Symptoms { get; set; }
 
         public void Add(string signal, Calls calls)
         {
@@ -174,6 +228,7 @@ public sealed class StageJudgeTests
                 WorseChecks = _isUnhealthy ? ["database"] : [],
                 Signals = new Dictionary<string, SignalReport> { [SignalNames.Http] = _calls[SignalNames.Http] },
                 Details = new Dictionary<string, SignalReport>(_calls),
+                Symptoms = Symptoms?.Found,
             },
         }]);
     }

@@ -12,7 +12,8 @@ public sealed class RolloutChoice
     public static IReadOnlyList<(string Name, string Label)> Effects { get; } =
     [
         ("4xx", "More 4xx responses"), ("3xx", "More redirects"), ("errors", "More errors"), ("latency", "Higher latency"),
-        ("traffic", "Less traffic"), ("outgoing", "Failing outgoing calls"), ("work", "Failing workers"),
+        ("traffic", "Less traffic"), ("outgoing", "Failing outgoing calls"), ("connections", "Failing connections"),
+        ("work", "Failing workers"),
     ];
 
     public bool IsGradual { get; set; }

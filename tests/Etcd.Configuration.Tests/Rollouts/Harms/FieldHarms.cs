@@ -1,11 +1,14 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Etcd.Client.Hosting;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Mvc;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -18,12 +21,15 @@ using Microsoft.Extensions.Primitives;
 
 namespace Etcd.Configuration.Tests.Rollouts.Harms;
 
-/// <summary>Harms that are easy to overlook. They were written without knowledge of how stages are judged.</summary>
+/// <summary>Harms that are easy to overlook. Most were written without knowledge of how stages are judged.</summary>
 internal static class FieldHarms
 {
+    private static int s_handshakes;
+
     public static Dictionary<string, Func<Harm>> All { get; } = new()
     {
         ["header limit refuses large cookies"] = HeaderLimit,
+        ["TLS handshakes fail"] = Handshakes,
         ["readiness drains the instance"] = Drained,
         ["empty pool parks a third"] = EmptyPool,
         ["page limit refuses a third"] = static () => Controller(new("Orders:MaxPage", "100", "10"), static third => $"/field/orders?size={(third ? 50 : 5)}"),
@@ -56,6 +62,28 @@ internal static class FieldHarms
             app.MapGet("/field/account", static () => "ok");
         },
         IsServed = Mixed(static third => new(HttpMethod.Get, "/field/account") { Headers = { { "Cookie", "session=" + new string('a', third ? 3000 : 30) } } }),
+    };
+
+    // Half of the clients find no certificate. Their connections never become requests.
+    private static Harm Handshakes() => new("Tls:Hosts", "shop,partner", "shop")
+    {
+        Add = static builder =>
+        {
+            using var key = ECDsa.Create();
+            using X509Certificate2 created = new CertificateRequest("CN=shop", key, HashAlgorithmName.SHA256)
+                .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+            X509Certificate2 certificate = X509CertificateLoader.LoadPkcs12(created.Export(X509ContentType.Pkcs12), null);
+            builder.WebHost.UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0, endpoint => endpoint.UseHttps(
+                https => https.ServerCertificateSelector = (_, host) => builder.Configuration["Tls:Hosts"]!.Split(',').Contains(host) ? certificate : null)));
+        },
+        Map = static app => app.MapGet("/", static () => "ok"),
+        IsServed = static async (http, token) =>
+        {
+            using var once = new HttpClient(new SocketsHttpHandler { SslOptions = { RemoteCertificateValidationCallback = static (_, sent, _, _) => sent?.Subject == "CN=shop" } });
+            once.DefaultRequestHeaders.Host = Interlocked.Increment(ref s_handshakes) / 2 % 2 == 0 ? "shop" : "partner";
+            return await once.GetStringAsync(http.BaseAddress, token) == "ok";
+        },
+        Reason = "Attempts to connect",
     };
 
     // Degraded is a 200, so nothing fails: the probes go on, and the balancer sends no more users.

@@ -1,0 +1,53 @@
+using Etcd.Configuration.Diagnostics;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Etcd.Configuration.Composition;
+
+/// <summary>
+/// Reports the revision and age of the settings. Fails while they are not known to match etcd: they come from the last known good file or do not
+/// exist, a newer value cannot be read, or etcd has been silent for too long. The application keeps working, so a failure only means degraded health
+/// by default. A feature that cannot work is always Degraded: instances share their keys and grants, so one mistake would take them all out.
+/// </summary>
+internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration) : IHealthCheck
+{
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        IConfigurationProvider[] providers = [.. ProviderSearch.Find<IConfigurationProvider>(configuration)];
+        List<string> problems = [.. providers.OfType<UnconnectedProvider>().Select(static provider => $"{provider.Name}: no connection string is set")];
+        List<string> limitations = providers.Length == 0 ? [ConfigurationLog.NoProviderText] : [];
+        var data = new Dictionary<string, object>();
+        string? note = null;
+        Exception? cause = null;
+        foreach (EtcdConfigurationProvider provider in providers.OfType<EtcdConfigurationProvider>())
+        {
+            (EtcdConfigurationStatus status, string name) = (provider.Status, provider.Parts.Options.Name);
+            data[name + ":revision"] = status.Revision;
+            data[name + ":origin"] = status.Origin.ToString();
+            if (status.Age is { } age)
+                data[name + ":age"] = age;
+            if (status.DescribeProblem(provider.Parts.StaleAfter) is { } problem)
+                problems.Add($"{name}: {problem}");
+            limitations.AddRange(LimitationsOf(provider).OfType<string>().Select(text => $"{name}: {text}"));
+
+            // No failure: whoever may only check must not be able to fail the probes of all instances.
+            if (provider.Parts.Rollouts is { Checks.IsStuck: true })
+                note = $"{name}: validators or parsers hang in earlier checks, so new checks time out. Restart this instance";
+            cause ??= status.Problem;
+        }
+
+        HealthStatus failure = problems.Count > 0 ? context.Registration.FailureStatus : HealthStatus.Degraded;
+        problems.AddRange(limitations);
+        return Task.FromResult(problems.Count == 0
+            ? HealthCheckResult.Healthy(note, data)
+            : new HealthCheckResult(failure, string.Join("; ", problems), cause, data));
+    }
+
+    private static string?[] LimitationsOf(EtcdConfigurationProvider provider) =>
+    [
+        provider.Parts.KeyLoss is { } loss ? $"this instance could not start again. {loss}" : null,
+        provider.Parts.Backup?.File.Failure,
+        provider.Parts.Reporter?.Refusal is { } refusal ? $"its status cannot be reported: {refusal}" : null,
+        provider.Host.LacksOptions ? ConfigurationLog.OptionsNotTrackedText : null,
+    ];
+}

@@ -1,0 +1,119 @@
+using Etcd.Configuration.Core;
+using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Reporting;
+using Etcd.Configuration.Validation;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Primitives;
+
+namespace Etcd.Configuration.Composition;
+
+/// <summary>Connects one provider to its host's logging and lifetime, which do not exist yet when it is created.</summary>
+internal sealed class HostConnection : IDisposable
+{
+    private readonly ProviderParts _parts;
+    private readonly OtherSources _others;
+    private readonly LateLoggerFactory _logging;
+    private readonly IDisposable?[] _awaited;
+
+    // Earlier providers of the same source, such as the one of a ConfigureAppConfiguration that calls Build to read a value. Null once claimed.
+    private HostConnection[]? _predecessors;
+
+    public HostConnection(ProviderParts parts, OtherSources others, LateLoggerFactory logging, HostConnection? predecessor)
+    {
+        (_parts, _others, _logging) = (parts, others, logging);
+        _predecessors = predecessor is null ? [] : [.. (predecessor._predecessors ?? []).Prepend(predecessor).Where(static p => !p.IsDisposed)];
+
+        // Without the host's log, an application would never learn that its settings have stopped following etcd.
+        _awaited = [NeedsOptions ? HostObserver.Building.Await() : null, NeedsOptions || parts.Source.LoggerFactory is null ? HostObserver.Built.Await() : null];
+    }
+
+    /// <summary>Whether the provider needs the host's options even without validation.</summary>
+    public bool NeedsOptions => _parts.Backup is not null || _parts.Reporter is not null;
+
+    /// <summary>Whether it reports effects, but cannot tell which reads are those of options.</summary>
+    public bool LacksOptions { get; private set; }
+
+    public ReadTracker? Reads => _parts.Reads;
+
+    private bool IsDisposed => _parts.Stopping.IsCancellationRequested;
+
+    /// <summary>Has no effect on a provider that is already connected.</summary>
+    public static void ConnectAll(IServiceProvider services)
+    {
+        if (services.GetService<IConfiguration>() is not { } configuration || services.GetService<ILoggerFactory>() is not { } logging)
+            return;
+        foreach (EtcdConfigurationProvider provider in ProviderSearch.Find<EtcdConfigurationProvider>(configuration))
+            provider.Host.Connect(services, configuration, logging);
+        foreach (UnconnectedProvider provider in ProviderSearch.Find<UnconnectedProvider>(configuration))
+            provider.Warn(logging);
+    }
+
+    /// <summary>Whether a provider that the same source builds now takes this one's place in the application.</summary>
+    public bool IsContinuedIn(IConfigurationBuilder builder) => _predecessors is not null && (IsDisposed || _others.Builder == builder);
+
+    /// <summary>Makes this the source's only provider that reports and saves. Nobody validates the settings of the others.</summary>
+    public void Claim()
+    {
+        if (Interlocked.Exchange(ref _predecessors, null) is not [_, ..] predecessors)
+            return;
+
+        // Newest first, so that the file is again as it was before any of them saved.
+        bool isProvisional = _parts.Port.State.IsProvisional;
+        Between(new Verdict(IsProvisional: true), () => _parts.Backup?.File.RestoreOriginal());
+        foreach (HostConnection earlier in predecessors)
+        {
+            earlier.Dispose();
+            earlier.Between(null, () => earlier._parts.Backup?.Stop());
+            _ = earlier._parts.RetireAsync();
+        }
+
+        Between(new Verdict(isProvisional));
+    }
+
+    /// <summary>The host starts, so its configuration has all sources.</summary>
+    public void OnStarting(IConfiguration whole)
+    {
+        _others.Complete(whole);
+        _others.CheckMerges(_parts.Port.State.Settings);
+    }
+
+    /// <summary>The host is about to dispose of the configuration without waiting for its providers.</summary>
+    public Task OnStoppedAsync() => Task.WhenAll(_parts.StopReportingAsync(), _parts.Callbacks.InterruptAsync());
+
+    public void Dispose() => Array.ForEach(_awaited, static awaited => awaited?.Dispose());
+
+    // Between two revisions, so that no save is in progress.
+    private void Between(Verdict? verdict, Action? step = null) => _parts.Examine(_ =>
+    {
+        step?.Invoke();
+        return Task.FromResult(verdict);
+    });
+
+    private void Connect(IServiceProvider services, IConfiguration whole, ILoggerFactory logging)
+    {
+        Dispose();
+        _logging.Use(logging);
+        Claim();
+        if (_parts is not { Reads: { Phase: ReaderKind.Building } reads, Reporter: { } reporter })
+            return;
+
+        LacksOptions = _parts.Rollouts is not null && services.GetService<IServiceProviderIsService>()?.IsService(typeof(HostValidation)) == false;
+        if (LacksOptions)
+            ConfigurationLog.OptionsNotTracked(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory));
+
+        _others.Complete(whole);
+        reads.Phase = ReaderKind.Starting;
+        services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() =>
+        {
+            reads.Phase = ReaderKind.Direct;
+            reporter.Reconsider();
+        });
+
+        // Another source may begin to override a key. The subscription ends with the configuration.
+        _ = ChangeToken.OnChange(whole.GetReloadToken, reporter.Reconsider);
+        reporter.Reconsider();
+    }
+}

@@ -1,0 +1,99 @@
+using Etcd.Configuration.Core;
+using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Validation;
+
+namespace Etcd.Configuration.Composition;
+
+/// <summary>Checks the first settings against the host's options while the host is built, and falls back to earlier ones if they fail.</summary>
+internal sealed class StartupValidation(ProviderParts parts, IApplication application, OptionsCheck check)
+{
+    private readonly SettingsValidator _validator = parts.Validator;
+
+    /// <summary>Without validation: keeps settings that the options fail with out of the last known good file, but leaves them in use.</summary>
+    public void ProtectFile(bool isBuilt) => parts.Examine(async context =>
+    {
+        bool isBad = parts.Backup is { File.Saved: not null } backup && await backup.WhyNotSaveAsync(check, null, context).ConfigureAwait(false) is not null;
+        if (isBad)
+            RestoreFile();
+        if (isBuilt)
+            _validator.Lenient = check;
+        return isBuilt || isBad ? new Verdict(IsProvisional: !isBuilt) : null;
+    });
+
+    /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
+    /// <returns>Whether the settings were replaced.</returns>
+    public bool FallBackIfInvalid() => parts.Examine(async context =>
+        (await FindFallbackAsync(context).ConfigureAwait(false)).Fallback is { } fallback ? new Verdict(IsProvisional: true, fallback) : null);
+
+    /// <summary>Confirms the loaded settings, and checks every later revision before it becomes visible.</summary>
+    /// <returns>Whether the settings were replaced.</returns>
+    /// <exception cref="EtcdConfigurationException">The loaded settings are invalid, and there is no fallback.</exception>
+    public bool StartValidating() => parts.Examine(async context =>
+    {
+        var none = SettingsSnapshot.Empty();
+        (IReadOnlyList<OptionsFailure> failures, (SettingsSnapshot, EtcdConfigurationException)? fallback) = await FindFallbackAsync(context).ConfigureAwait(false);
+
+        // An application that runs with these faults today must still start.
+        foreach (string advice in failures.Where(static f => f is { IsAdvisory: true, InvolvesEtcd: true }).Select(f => f.Describe(none).Message).Distinct())
+            ConfigurationLog.StartsInSpiteOf(parts.Log, advice);
+
+        if (await _validator.BlameAsync(check, [.. failures.Where(static f => !f.IsAdvisory)], none, isStrict: true, context).ConfigureAwait(false) is { } invalid)
+        {
+            RestoreFile();
+            if (!await context.CallAsync("OnLoadException", () => application.Ignores(invalid, isReload: false, byDefault: false)).ConfigureAwait(false))
+                throw invalid;
+            fallback = (none, invalid);
+        }
+
+        _validator.Strict = check;
+        return new Verdict(IsProvisional: false, fallback);
+    });
+
+    // A provider that cannot know whether a host will follow has saved its first settings unchecked.
+    private void RestoreFile() => parts.Backup?.File.RestoreOriginal();
+
+    private async Task<Outcome> FindFallbackAsync(IReloadContext context)
+    {
+        IReadOnlyList<OptionsFailure> failures = await _validator.RunAsync(check, context.State.Settings, null, context).ConfigureAwait(false);
+        OptionsFailure[] fatal = [.. failures.Where(static f => !f.IsAdvisory)];
+        Outcome? found = null;
+
+        // Advisory faults never rule out a fallback from a fatal one.
+        if (fatal.Length > 0)
+        {
+            found = await SearchAsync(fatal, mayBeEmpty: true, context, left =>
+                left.Count(static f => !f.IsAdvisory) < fatal.Length && !left.Any(static f => !f.IsAdvisory && f.InvolvesEtcd)).ConfigureAwait(false);
+        }
+
+        // The application runs with them, so their fallback must not be worse in any way.
+        if (found is null && !fatal.Any(static f => f.InvolvesEtcd) && failures.Any(static f => f.IsAdvisory && f.InvolvesEtcd))
+        {
+            found = await SearchAsync([.. failures.Where(static f => f.IsAdvisory)], mayBeEmpty: false, context, left =>
+                left.All(f => f.IsAdvisory ? !f.InvolvesEtcd : fatal.Any(f.IsSameAs))).ConfigureAwait(false);
+        }
+
+        return found ?? new(failures, null);
+    }
+
+    private async Task<Outcome?> SearchAsync(
+        OptionsFailure[] failures, bool mayBeEmpty, IReloadContext context, Func<IReadOnlyList<OptionsFailure>, bool> isGoodEnough)
+    {
+        await foreach (SettingsSnapshot earlier in parts.Earlier.ListAsync(context.State.View, mayBeEmpty, context).ConfigureAwait(false))
+        {
+            IReadOnlyList<OptionsFailure> left = await _validator.RunAsync(check, earlier, null, context).ConfigureAwait(false);
+            if ((mayBeEmpty || earlier.Values.Count != 0) && isGoodEnough(left)
+                && failures.FirstOrDefault(f => f.IsCausedByChange(earlier, left, isStrict: true)) is { } cause)
+            {
+                RestoreFile();
+                return new(left, (earlier, cause.Describe(earlier)));
+            }
+        }
+
+        return null;
+    }
+
+    /// <param name="Failures">The failures of the settings to use.</param>
+    /// <param name="Fallback">Those settings, if they are earlier ones, and the reason.</param>
+    private sealed record Outcome(IReadOnlyList<OptionsFailure> Failures, (SettingsSnapshot, EtcdConfigurationException)? Fallback);
+}

@@ -1,0 +1,38 @@
+using Etcd.Configuration.Diagnostics;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Composition;
+
+/// <summary>
+/// Stands in for an optional source that has no connection, as under <c>dotnet ef</c>. It has no settings. A deployment may have lost its
+/// connection string by mistake, so the log and the health check report it.
+/// </summary>
+internal sealed class UnconnectedProvider : ConfigurationProvider, IDisposable
+{
+    private readonly IDisposable? _awaitedHost;
+    private bool _hasWarned;
+
+    public UnconnectedProvider(EtcdConfigurationSource source)
+    {
+        Name = string.Join(",", source.Selections.Select(s => s.Name));
+        if (source.LoggerFactory is { } logging)
+            Warn(logging);
+        else
+            _awaitedHost = HostObserver.Built.Await();
+    }
+
+    /// <summary>The selected keys.</summary>
+    public string Name { get; }
+
+    public override bool TryGet(string key, out string? value) => base.TryGet(key, out value) & !ProviderSearch.Notes(this);
+
+    public void Warn(ILoggerFactory logging)
+    {
+        Dispose();
+        if (!Interlocked.Exchange(ref _hasWarned, true))
+            ConfigurationLog.NoConnection(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory), Name);
+    }
+
+    public void Dispose() => _awaitedHost?.Dispose();
+}

@@ -1,0 +1,119 @@
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reading;
+
+namespace Etcd.Configuration.Core;
+
+/// <summary>
+/// What a provider uses, and how that relates to etcd. Immutable.
+/// <para><see cref="Use"/> leads to Current from every state. <see cref="Fail"/> leads to Disconnected or Rejected, <see cref="Suspect"/> to Replaced,
+/// and <see cref="BreakOptions"/> to Failing, which only other settings end.</para>
+/// </summary>
+internal sealed record ReloadState
+{
+    /// <summary>The stored settings that are in use.</summary>
+    public SettingsSnapshot Settings { get; private init; } = SettingsSnapshot.Empty();
+
+    /// <summary>The newest revision that is known to have them.</summary>
+    public long Revision { get; private init; }
+
+    /// <summary>Their cluster; 0 if unknown.</summary>
+    public ulong ClusterId { get; private init; }
+
+    /// <summary>Whether the application may run: the first load has succeeded, or its failure was ignored.</summary>
+    public bool IsLoaded { get; private init; }
+
+    /// <summary>Whether the settings are still to be examined. Until then, they are neither saved nor reported.</summary>
+    public bool IsProvisional { get; init; }
+
+    /// <summary>The latest reason why the settings may differ from etcd's: one of the three below, or an outage.</summary>
+    public Exception? Problem { get; private init; }
+
+    /// <summary>Why the newest revision is not in use.</summary>
+    public EtcdConfigurationException? Rejection { get; private init; }
+
+    /// <summary>Why the application's options fail with the settings in use.</summary>
+    public EtcdConfigurationException? OptionsFailure { get; private init; }
+
+    /// <summary>Why the store may have been replaced by another one.</summary>
+    public Exception? Replacement { get; private init; }
+
+    /// <summary>Why some parsed values are older than the refresh interval. It does not depend on etcd.</summary>
+    public EtcdConfigurationException? RefreshFailure { get; init; }
+
+    /// <summary>The latest settings that no listener's options threw on.</summary>
+    public SettingsSnapshot LastAccepted { get; init; } = SettingsSnapshot.Empty();
+
+    /// <summary>The <see cref="SettingsVersion"/> at which a visible value last changed.</summary>
+    public long Version { get; init; }
+
+    /// <summary>Whether a listener threw when it was told of that version.</summary>
+    public bool HasFailedListener { get; init; }
+
+    /// <summary>The newest keys that were read; null if they must be read again. They are those of the settings unless there is a rejection.</summary>
+    public StoreView? View { get; init; }
+
+    /// <summary>The visible overlay, if any, and the settings with it.</summary>
+    public ShownOverlay? Overlay { get; init; }
+
+    /// <summary>What the application reads.</summary>
+    public SettingsSnapshot Visible => Overlay?.Settings ?? Settings;
+
+    public bool IsFromEtcd => Settings.Origin == EtcdConfigurationOrigin.Etcd;
+
+    public EtcdConfigurationState Name => !IsLoaded ? EtcdConfigurationState.Starting
+        : Problem is null ? (RefreshFailure is null ? EtcdConfigurationState.Current : EtcdConfigurationState.Disconnected)
+        : Replacement is not null ? EtcdConfigurationState.Replaced
+        : Problem == OptionsFailure ? EtcdConfigurationState.Failing
+        : Problem == Rejection ? EtcdConfigurationState.Rejected
+        : EtcdConfigurationState.Disconnected;
+
+    /// <summary>Other settings become visible: those of a new revision, or earlier ones as a fallback.</summary>
+    public ReloadState Show(SettingsSnapshot settings) =>
+        this with { Settings = settings, Revision = settings.Revision, OptionsFailure = null, Problem = null };
+
+    /// <summary>The settings in use have the values of those built from this view, though other keys may supply them now.</summary>
+    public ReloadState Use(StoreView view, SettingsSnapshot built) => this with
+    {
+        Settings = built with { Revision = Settings.Revision, Values = Settings.Values },
+        IsLoaded = true,
+        Revision = view.Revision,
+        ClusterId = view.ClusterId,
+        Rejection = null,
+        Replacement = null,
+        Problem = OptionsFailure,
+    };
+
+    /// <summary>The parsers give other values for the same keys. That says nothing about etcd.</summary>
+    public ReloadState Refresh(SettingsSnapshot settings) =>
+        this with { Settings = settings, OptionsFailure = null, Problem = Problem == OptionsFailure ? Rejection : Problem };
+
+    public ReloadState BreakOptions(EtcdConfigurationException failure) => this with { OptionsFailure = failure, Problem = failure };
+
+    /// <summary>A load has failed, and the application continues.</summary>
+    public ReloadState Fail(Exception failure) =>
+        this with { IsLoaded = true, Problem = failure, Rejection = failure as EtcdConfigurationException ?? Rejection };
+
+    /// <summary>etcd responds, which ends an outage. With a revision, nothing has changed up to it.</summary>
+    public ReloadState Confirm(long? revision)
+    {
+        Exception? problem = IsFromEtcd && Problem is not null && LoadFailures.IsAbsence(Problem) ? Rejection ?? OptionsFailure : Problem;
+        return revision is { } known && known > View?.Revision
+            ? this with { Problem = problem, View = View.At(known), Revision = IsFromEtcd && problem is null ? known : Revision }
+            : this with { Problem = problem };
+    }
+
+    public ReloadState Suspect(Exception replacement) => this with { Replacement = replacement, Problem = replacement };
+
+    /// <summary>
+    /// A store that replaced another one (wiped, restored, or a different cluster) may still be filling up, or may be the wrong one. Its settings are
+    /// used only once it has every setting that is in use, so that a replaced cluster takes nothing away from the application.
+    /// </summary>
+    /// <exception cref="EtcdConfigurationException">A setting is missing.</exception>
+    public void RequireComplete(SettingsSnapshot next)
+    {
+        if (Replacement is not null && Settings.Values.Keys.FirstOrDefault(name => !next.Values.ContainsKey(name)) is { } missing)
+            throw new EtcdConfigurationException($"{Replacement.Message} The new data has no '{missing}', so the settings stay as they were.", Replacement);
+    }
+}
+
+internal sealed record ShownOverlay(IOverlay Source, SettingsSnapshot Settings);

@@ -1,0 +1,49 @@
+using System.Text.Json;
+using Etcd.Client;
+
+namespace Etcd.Configuration.Formats;
+
+/// <summary>What a rollout asks of the instances that read one scope. A driver writes all its candidates in one transaction.</summary>
+/// <param name="Id">The rollout.</param>
+/// <param name="Scope">The folder or single key that the changes are in.</param>
+/// <param name="Changes">The changes.</param>
+internal sealed record Candidate(string Id, string Scope, IReadOnlyList<CandidateChange> Changes)
+{
+    /// <summary>The IDs of the providers that run it. All others only validate it.</summary>
+    public IReadOnlyList<string> Canaries { get; init; } = [];
+
+    /// <summary>The IDs of the providers that keep the current settings, and report their health for comparison.</summary>
+    public IReadOnlyList<string> Controls { get; init; } = [];
+
+    /// <summary>How often canaries and controls report.</summary>
+    public TimeSpan Interval { get; init; }
+
+    /// <summary>How long a canary may run it without confirming that it still exists.</summary>
+    public TimeSpan Patience { get; init; }
+
+    /// <summary>
+    /// Returns null unless the item is the key of its scope: whoever may write one folder's candidates must not reach another folder's settings.
+    /// It also needs a lease, or it would outlive its driver.
+    /// </summary>
+    public static Candidate? Parse(EtcdKeyValue item, Func<string, string> keyOfScope) =>
+        item.Lease != default && StoredJson.TryRead(item, StoredJson.Stored.Candidate) is { } candidate
+        && RolloutKeys.HasMirror(candidate.Scope) && item.Key == keyOfScope(candidate.Scope)
+        && candidate.Interval > TimeSpan.Zero && candidate.Patience > candidate.Interval && candidate.Patience < TimeSpan.FromDays(1)
+        && candidate.Changes.All(change => change is not null && RolloutKeys.Covers(candidate.Scope, change.Key))
+            ? candidate
+            : null;
+
+    /// <summary>The first candidate, with the changes of all its scopes; null if there is none.</summary>
+    public static Candidate? Merge(Candidate[] all) => all is [var first, ..]
+        ? first with { Changes = [.. all.Where(c => c.Id == first.Id).SelectMany(static c => c.Changes).DistinctBy(static change => change.Key)] }
+        : null;
+
+    /// <summary>What the readers of one scope get.</summary>
+    public byte[] ToJson(string scope) => JsonSerializer.SerializeToUtf8Bytes(
+        this with { Scope = scope, Changes = [.. Changes.Where(change => RolloutKeys.Covers(scope, change.Key))] }, StoredJson.Stored.Candidate);
+}
+
+/// <param name="Key">The full key.</param>
+/// <param name="Value">The new text; null deletes the key.</param>
+/// <param name="BaseRevision">The key's mod revision at the start; 0 if it did not exist. Once that differs, the candidate is void.</param>
+internal sealed record CandidateChange(string Key, string? Value, long BaseRevision);

@@ -1,0 +1,50 @@
+using System.Text.Json.Serialization;
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration;
+
+/// <summary>What a running instance reports about its settings.</summary>
+/// <param name="Service">The name of the service.</param>
+/// <param name="Instance">The name of the instance.</param>
+/// <param name="Layers">The prefixes and single keys that it reads, lowest precedence first.</param>
+/// <param name="Revision">The revision of the settings in use.</param>
+/// <param name="RejectedRevision">The newer revision that it rejected, if any.</param>
+/// <param name="Reason">Why it rejected that revision.</param>
+public sealed record EtcdInstanceReport(
+    string Service, string Instance, IReadOnlyList<string> Layers, long Revision, long? RejectedRevision = null, string? Reason = null)
+{
+    /// <summary>Why its options fail with <see cref="Revision"/>, which it uses because it does not validate; null if they do not.</summary>
+    public string? Problem { get; init; }
+
+    [JsonInclude]
+    internal RolloutReport? Rollout { get; init; }
+
+    /// <summary>Its verdicts on recent checks; null if it takes no requests for them, as in release 0.2.0.</summary>
+    [JsonInclude]
+    internal IReadOnlyList<CheckVerdict>? Checks { get; init; }
+
+    /// <summary>Null if the provider does not say, as in release 0.2.0.</summary>
+    [JsonInclude]
+    internal EffectsReport? Effects { get; init; }
+
+    /// <summary>Null if the provider knows no sealed values, as in release 0.2.0.</summary>
+    [JsonInclude]
+    internal SealingReport? Sealing { get; init; }
+
+    /// <summary>Where the report is stored.</summary>
+    internal (EtcdKey Key, EtcdLeaseId Lease) Origin { get; init; }
+
+    internal bool Reads(string key) =>
+        Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
+
+    /// <summary>The layer for its service in its environment that follows its other layers, whether or not it reads that.</summary>
+    internal IEnumerable<string> EnvironmentLayers() =>
+        from layers in Layers.Zip(Layers.Skip(1), Layers.Skip(2))
+        where layers.First.EndsWith("common/", StringComparison.Ordinal)
+        let above = layers.First[..^"common/".Length]
+        where layers.Second.Length > above.Length && layers.Second.StartsWith(above, StringComparison.Ordinal)
+        select $"{layers.Third.TrimEnd('/')}@{layers.Second[above.Length..]}";
+
+    internal bool Overlaps(string prefix) => Reads(prefix) || Layers.Any(layer => layer.StartsWith(prefix, StringComparison.Ordinal));
+}

@@ -1,0 +1,127 @@
+using System.Collections.ObjectModel;
+using System.Text.Json.Serialization;
+
+namespace Etcd.Configuration.Formats;
+
+[JsonConverter(typeof(JsonStringEnumConverter<CandidateState>))]
+internal enum CandidateState
+{
+    /// <summary>It passed validation, and is not in use.</summary>
+    Valid,
+
+    /// <summary>It is in use.</summary>
+    Running,
+
+    /// <summary>It failed validation, or the provider has taken it back. Final for this rollout.</summary>
+    Refused,
+}
+
+/// <summary>A provider's part in rollouts, in its status report. Earlier releases send none.</summary>
+/// <param name="Provider">The ID by which a driver chooses it. A restarted instance has a new one.</param>
+internal sealed record RolloutReport(string Provider)
+{
+    private static readonly string ThisProcess = Guid.NewGuid().ToString("N")[..8];
+
+    /// <summary>Tells apart replicas that share an instance name.</summary>
+    public string? Process { get; init; }
+
+    /// <summary>Why it cannot take part; null if it can.</summary>
+    public string? Obstacle { get; init; }
+
+    /// <summary>The layers whose candidates it may not read. That is an obstacle only to their rollouts.</summary>
+    public IReadOnlyList<string>? DeniedLayers { get; init; }
+
+    /// <summary>The rollout that it has validated, if any.</summary>
+    public string? Id { get; init; }
+
+    public CandidateState State { get; init; }
+
+    /// <summary>Why it refuses the candidate.</summary>
+    public string? Reason { get; init; }
+
+    /// <summary>Whether the candidate changes no value that the application sees, for example because all its keys are overridden here.</summary>
+    public bool IsUnaffected { get; init; }
+
+    /// <summary>
+    /// The candidate's keys that this provider selects, but that are not in effect; null if it does not say, as in release 0.2.0. Until the
+    /// candidate runs, only the overridden ones. A report is bounded: if there are too many, the empty key stands for all that are not named.
+    /// </summary>
+    public IReadOnlyDictionary<string, EtcdSettingEffect>? Untried { get; init; }
+
+    /// <summary>Counts the samples of a canary or control. Each is newer than the state beside it.</summary>
+    public long Sample { get; init; }
+
+    /// <summary>The health checks that are worse than they were before the candidate.</summary>
+    public IReadOnlyList<string> WorseChecks { get; init; } = [];
+
+    /// <summary>Whether a health check failed before the candidate.</summary>
+    public bool WasUnhealthy { get; init; }
+
+    public IReadOnlyDictionary<string, SignalReport> Signals { get; init; } = ReadOnlyDictionary<string, SignalReport>.Empty;
+
+    /// <summary>Further signals, which a command of release 0.2.0 would take for traffic; null from that release.</summary>
+    public IReadOnlyDictionary<string, SignalReport>? Details { get; init; }
+
+    /// <summary>For each signal that had steady traffic before a canary got the candidate, its calls per second.</summary>
+    public IReadOnlyDictionary<string, CallRate>? Rates { get; init; }
+
+    /// <summary>What has become worse in single routes and in the log; null for nothing, and from release 0.3.0 or earlier.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<Symptom>? Symptoms { get; init; }
+
+    /// <summary>The host's elections, schedules and partitions, and whether each runs here; null without a host, and from release 0.2.0.</summary>
+    public IReadOnlyDictionary<string, bool>? Work { get; init; }
+
+    /// <summary>Whether its host is shutting down, and not because of a failure.</summary>
+    public bool IsStopping { get; init; }
+
+    public static RolloutReport Of(string provider) => new(provider) { Process = ThisProcess };
+}
+
+/// <param name="Current">The calls with the current settings, from up to a minute before the rollout.</param>
+/// <param name="Candidate">The calls with the candidate.</param>
+internal readonly record struct SignalReport(Calls Current, Calls Candidate);
+
+/// <summary>Something that an instance itself has found to be worse than before, because a report has no room for all that it compares.</summary>
+/// <param name="Subject">What is worse, such as a route.</param>
+/// <param name="Effect">The expected effect that would accept it.</param>
+/// <param name="Evidence">The rest of the sentence.</param>
+/// <param name="IsObjection">Whether it is the application's response to the change itself.</param>
+internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false);
+
+internal readonly record struct CallRate(double Before, double Now);
+
+/// <summary>A number of calls, and how many of them failed.</summary>
+internal readonly record struct Calls(long Total, long Failed)
+{
+    // The G statistic for p of about 0.00005: the test is repeated every second.
+    private const double Significance = 15;
+
+    // Successes that a small reference is assumed to have had.
+    private const int ReferenceMin = 20;
+
+    [JsonIgnore]
+    public double FailureRate => Total == 0 ? 0 : (double)Failed / Total;
+
+    public static Calls operator +(Calls a, Calls b) => new(a.Total + b.Total, a.Failed + b.Failed);
+
+    public static Calls operator -(Calls a, Calls b) => new(a.Total - b.Total, a.Failed - b.Failed);
+
+    public static Calls Sum(IEnumerable<Calls> all) => all.Aggregate(default(Calls), static (sum, calls) => sum + calls);
+
+    /// <summary>Whether the failure rate is a multiple of another, plus an excess. Near 100%, a ratio is out of reach; there the successes must halve.</summary>
+    public bool Exceeds(double usual, double ratio, double excess) => FailureRate >= Math.Min(ratio * usual, (1 + usual) / 2) + excess;
+
+    /// <summary>Whether the failure rates differ by more than chance explains.</summary>
+    public bool DiffersFrom(Calls reference)
+    {
+        reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
+        return 2 * (LogLikelihood(this) + LogLikelihood(reference) - LogLikelihood(this + reference)) >= Significance;
+
+        static double LogLikelihood(Calls calls) => Term(calls.Failed, calls.Total) + Term(calls.Total - calls.Failed, calls.Total);
+
+        static double Term(long count, long total) => count <= 0 || count >= total ? 0 : count * Math.Log((double)count / total);
+    }
+
+    public override string ToString() => $"{Failed} of {Total}";
+}

@@ -1,0 +1,107 @@
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+using Etcd.Protocol.Errors;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// Asks providers to validate a candidate, and keeps their verdicts. A request is a put that they watch, so checks may overwrite each other.
+/// Providers that take no requests, as in release 0.2.0, get a rollout's candidate without canaries, if its key is free and writable.
+/// </summary>
+internal sealed class CheckSession(
+    IEtcdKv kv, EtcdLeaseId lease, Candidate candidate, Func<IEnumerable<string>, IEnumerable<string>> scopesOf, TimeSpan timeout)
+{
+    private readonly EtcdPutOptions _leased = new() { Lease = lease };
+    private readonly Dictionary<string, CheckVerdict> _verdicts = [];
+    private readonly HashSet<string> _offered = [];
+    private TimeSpan _nextRequest;
+
+    /// <summary>What keeps providers that take no requests from checking; null if nothing does.</summary>
+    public EtcdSettingsFailure? Hindrance { get; private set; }
+
+    public bool HasVerdictOf(string provider) => _verdicts.ContainsKey(provider);
+
+    /// <summary>Asks, and now and then again: a provider misses a request while it starts, reconnects or lags.</summary>
+    /// <exception cref="EtcdConfigurationException">A permission is missing, or the candidate is too large.</exception>
+    public async Task AskAsync(IEnumerable<EtcdInstanceReport> reports, TimeSpan waited, CancellationToken cancellation)
+    {
+        EtcdInstanceReport[] able = [.. reports.Where(static report => report.Rollout is { Obstacle: null })];
+        try
+        {
+            if (waited >= _nextRequest && Scopes(takesRequests: true) is [_, ..] scopes)
+            {
+                await RequestAsync(scopes, cancellation).ConfigureAwait(false);
+                _nextRequest = waited + (waited < candidate.Patience / 4 ? candidate.Interval : candidate.Patience / 2);
+            }
+
+            if (Hindrance != EtcdSettingsFailure.Denied && Scopes(takesRequests: false).Except(_offered).ToArray() is [_, ..] added)
+                await OfferAsync(added, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (SettingsWriter.LimitExceededBy(e) is { } limit)
+        {
+            throw new EtcdConfigurationException($"The candidate exceeds {limit}. Check a smaller change.", e);
+        }
+
+        string[] Scopes(bool takesRequests) => [.. scopesOf(able.Where(r => (r.Checks is not null) == takesRequests).SelectMany(static r => r.Layers))];
+    }
+
+    /// <summary>Notes the verdicts, and returns the reports as if this check were the providers' only rollout.</summary>
+    public EtcdInstanceReport[] WithVerdicts(IEnumerable<EtcdInstanceReport> reports, TimeSpan waited) =>
+        [.. reports.Select(report => report.Rollout is { } part ? report with { Rollout = PartOf(report, part, waited) } : report)];
+
+    private RolloutReport PartOf(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
+    {
+        if (report.Checks?.FirstOrDefault(check => check?.Id == candidate.Id) is { } response)
+            _verdicts[part.Provider] = response;
+        else if (report.Checks is null && part.Id == candidate.Id)
+            _verdicts[part.Provider] = new(candidate.Id, part.State == CandidateState.Refused ? part.Reason ?? "" : null);
+
+        var blank = new RolloutReport(part.Provider) { Process = part.Process, DeniedLayers = part.DeniedLayers };
+        return _verdicts.TryGetValue(part.Provider, out CheckVerdict? verdict)
+            ? blank with { Id = verdict.Id, State = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused, Reason = verdict.Refusal }
+            : blank with { Obstacle = part.Obstacle ?? (report.Checks is null ? ObstacleOf(report, part, waited) : null) };
+    }
+
+    private string? ObstacleOf(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
+    {
+        const string Cause = "release 0.2.0, or no permission to read checks";
+        if (Hindrance == EtcdSettingsFailure.Denied)
+            return $"{Cause}, so only an editor can ask";
+        // Another check soon makes way, but a rollout does not.
+        if ((waited <= timeout && waited <= candidate.Patience) || (part.Id is null && _offered.IsSupersetOf(scopesOf(report.Layers))))
+            return null;
+        Hindrance = EtcdSettingsFailure.Busy;
+        return $"{Cause}, and busy with a rollout";
+    }
+
+    private async Task RequestAsync(string[] scopes, CancellationToken cancellation)
+    {
+        try
+        {
+            await kv.CommitAsync(new EtcdTxn().Then(Puts(scopes, RolloutKeys.Check)), null, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            throw new EtcdConfigurationException(
+                $"Permission denied: a check needs write access to exactly '{string.Join("', '", scopes.Select(RolloutKeys.Check))}'.", e);
+        }
+    }
+
+    private async Task OfferAsync(string[] scopes, CancellationToken cancellation)
+    {
+        EtcdTxn offer = new EtcdTxn().If([.. scopes.Select(static scope => EtcdCompare.NotExists(RolloutKeys.Candidate(scope)))])
+            .Then(Puts(scopes, RolloutKeys.Candidate));
+        try
+        {
+            if ((await kv.CommitAsync(offer, null, cancellation).ConfigureAwait(false)).Succeeded)
+                _offered.UnionWith(scopes);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            Hindrance = EtcdSettingsFailure.Denied;
+        }
+    }
+
+    private EtcdOp[] Puts(string[] scopes, Func<string, string> keyOf) =>
+        SettingsWriter.Nest([.. scopes.Select(scope => EtcdOp.Put(keyOf(scope), candidate.ToJson(scope), _leased))]);
+}

@@ -1,0 +1,89 @@
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>A check without a rollout. It has no status and no record, so it needs no access to the history.</summary>
+internal sealed partial class RolloutDriver
+{
+    public async Task<EtcdRolloutProgress> RunCheckAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
+    {
+        await store.ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
+        _plan = plan.Narrow(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
+        _progress = _progress with { Id = RolloutKeys.CheckIdPrefix + _progress.Id, Author = author, Keys = [.. _plan.Changes.Select(static c => c.Key)] };
+        IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+        if (_plan.Changes.Count == 0)
+            return End(await JudgeStoredAsync(_plan.Basis, reports, cancellation).ConfigureAwait(false));
+
+        _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
+        DescribeFleet();
+        EtcdSession lease = await client.Leases.CreateSessionAsync(options.Patience, cancellation).ConfigureAwait(false);
+        await using (lease.ConfigureAwait(false))
+        {
+            using var either = CancellationTokenSource.CreateLinkedTokenSource(lease.LostToken, cancellation);
+            var candidate = new Candidate(_progress.Id, "", CandidateChanges()) { Interval = options.Interval, Patience = options.Patience };
+            try
+            {
+                await CollectVerdictsAsync(new(client.Kv, lease.LeaseId, candidate, ScopesOf, options.CheckTimeout), reports, either.Token).ConfigureAwait(false);
+                return End(_progress with { Phase = EtcdRolloutPhase.Checked });
+            }
+            catch (Exception e) when (e is RolloutFailedException or EtcdSettingsConflictException or EtcdException or OperationCanceledException)
+            {
+                End(RolloutRecords.Aborted(_progress, ReasonOf(e, cancellation), FailureOf(e, cancellation)));
+                cancellation.ThrowIfCancellationRequested();
+                return _progress;
+            }
+        }
+    }
+
+    private async Task CollectVerdictsAsync(CheckSession check, IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
+    {
+        FleetInstance[] asked = [.. Participants];
+        for (TimeSpan waited = default; !HasAllVerdicts(waited);)
+        {
+            long start = clock.GetTimestamp();
+            try
+            {
+                await check.AskAsync(reports, waited, cancellation).ConfigureAwait(false);
+                await Task.Delay(options.Interval / 3, clock, cancellation).ConfigureAwait(false);
+                reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+                _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
+                waited += TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(start).Ticks, options.Patience.Ticks / 4));
+                _fleet = FleetInstance.Of(check.WithVerdicts(reports, waited), _progress.Id, _progress.Keys);
+                Tell();
+            }
+            catch (EtcdException e) when (IsPassing(e))
+            {
+                // An outage does not count against the instances. The lease bounds it.
+                await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
+            }
+        }
+
+        ILookup<string, string?> obstacles = _fleet.ToLookup(static i => i.Providers.FirstOrDefault(""), static i => i.Obstacle);
+        string[] missed =
+        [
+            .. asked.Where(i => !i.Providers.All(check.HasVerdictOf)).GroupBy(i => obstacles[i.Providers.First()].FirstOrDefault() ?? "stopped reporting")
+                .Select(static group => $"{Names(group)} did not check the candidate ({group.Key})."),
+        ];
+        if (!Participants.Any())
+            throw new RolloutFailedException(string.Join(' ', ["No instance is left.", .. missed]), check.Hindrance ?? EtcdSettingsFailure.NoInstances);
+        foreach (string text in missed)
+            Say($"Warning: {text}");
+        Say($"{Instances(Participants.Count())} accepted the candidate.");
+    }
+
+    /// <exception cref="RolloutFailedException">An instance rejects the candidate, or the time is up.</exception>
+    private bool HasAllVerdicts(TimeSpan waited)
+    {
+        if (_fleet.FirstOrDefault(static i => i.Refusal is not null) is { } refuser)
+            throw new RolloutFailedException($"{refuser} rejected the candidate: {refuser.Refusal}", EtcdSettingsFailure.Rejected);
+        FleetInstance[] pending = [.. _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending)];
+        if (pending.Length > 0 && waited > options.CheckTimeout)
+        {
+            throw new RolloutFailedException(
+                $"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
+        }
+
+        return pending.Length == 0;
+    }
+}

@@ -1,0 +1,208 @@
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>The check and the stages.</summary>
+internal sealed partial class RolloutDriver
+{
+    // With more canaries the interval grows, which bounds the load on etcd.
+    private const int ReportsPerInterval = 250;
+    private const int UntriedShown = 20;
+
+    private readonly Canaries _canaries = new();
+    private Dictionary<string, RolloutReport>? _baselines;
+    private (EtcdRolloutProgress? Progress, Candidate? Candidate) _published;
+    private Candidate? _template;
+
+    private TimeSpan Interval => options.Interval * Math.Max(1.0, (double)_canaries.Count / ReportsPerInterval);
+
+    private TimeSpan Patience => options.Patience + (2 * (Interval - options.Interval));
+
+    private IEnumerable<FleetInstance> Chosen => _fleet.Where(_canaries.Has);
+
+    private Candidate Template() =>
+        _template ??= new(_progress.Id, "", []) { Canaries = _canaries.Providers, Controls = [.. _canaries.Controls], Interval = Interval, Patience = Patience };
+
+    private async Task CheckAsync(CancellationToken cancellation)
+    {
+        _published = (_progress, Template());
+        for (TimeSpan waited = default; _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending).ToArray() is [_, ..] pending;)
+        {
+            // Reports of a rollout that has just ended take a moment to clear.
+            if (waited > options.Patience / 2 && pending.Where(static i => i.IsInAnotherRollout).ToArray() is [_, ..] busy)
+                throw new RolloutFailedException($"Another rollout is in progress on {Names(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
+            if (waited > options.CheckTimeout)
+                throw new RolloutFailedException($"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
+            waited += await PollAsync(cancellation).ConfigureAwait(false);
+        }
+
+        if (!Participants.Any())
+            throw new RolloutFailedException("All instances have stopped during the check.", EtcdSettingsFailure.NoInstances);
+        Say($"{Instances(Participants.Count())} accepted the candidate.");
+    }
+
+    private async Task RunStageAsync(int stage, CancellationToken cancellation)
+    {
+        if (_baselines is null)
+            WarnOfUnknownEffects();
+        _baselines ??= Participants.SelectMany(static i => i.Parts).DistinctBy(static part => part.Provider).ToDictionary(static part => part.Provider);
+        string name = $"Stage {stage} of {options.Stages.Count} ({options.Stages[stage - 1]})";
+        if (Choose(stage, replaces: false) is [_, ..] added)
+        {
+            _progress = _progress with { Phase = EtcdRolloutPhase.Baking, Stage = stage, BakesUntil = null };
+            Say($"{name}: {Chosen.Count()} of {Instances(Participants.Count(static i => i.IsAffected))} run the candidate. New: {Names(added)}.");
+            Dictionary<string, StageJudge> judges = await BakeAsync(stage, cancellation).ConfigureAwait(false);
+            WarnOfWeakEvidence(stage, judges);
+            Say($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {Calls.Sum(judges.Values.Select(static judge => judge.Calls))} calls failed in this stage.");
+        }
+        else
+        {
+            Say($"{name} adds no instance, and is skipped.");
+        }
+    }
+
+    private bool IsPromoted(int stage) => _promotion == RolloutKeys.PromoteAll || _promotion == $"{stage}";
+
+    private FleetInstance[] Choose(int stage, bool replaces)
+    {
+        FleetInstance[] added = _canaries.Choose(Participants, options.Stages[stage - 1], replaces);
+        _template = added.Length > 0 ? null : _template;
+        return added;
+    }
+
+    /// <summary>Returns once the stage has passed.</summary>
+    private async Task<Dictionary<string, StageJudge>> BakeAsync(int stage, CancellationToken cancellation)
+    {
+        Dictionary<string, StageJudge> judges = [];
+        Dictionary<string, long>? seen = null;
+        long? start = null;
+        bool hasSaidDoubt = false;
+        for (TimeSpan observed = default; ;)
+        {
+            foreach (IGrouping<string, FleetInstance> service in Chosen.GroupBy(static i => i.Service).Where(service => !judges.ContainsKey(service.Key)))
+                judges[service.Key] = new StageJudge(service.Key, service.Where(static i => i.Role == EtcdRolloutRole.Canary), _baselines!, options);
+
+            TimeSpan waited = await PollAsync(cancellation).ConfigureAwait(false);
+            observed += waited;
+            if (ReplaceStopped(stage, waited))
+                (start, seen, _progress) = (null, null, _progress with { BakesUntil = null });
+            if (start is null && Chosen.All(static i => i.Role == EtcdRolloutRole.Canary))
+                (start, _progress) = (clock.GetTimestamp(), _progress with { BakesUntil = clock.GetUtcNow() + options.Bake });
+            if (start is { } began && (clock.GetElapsedTime(began) >= options.Bake || IsPromoted(stage)))
+                seen ??= _canaries.Samples;
+
+            // A canary that has just crashed still has its report. The next sample may have been on its way, but not the one after it.
+            bool hasBaked = seen is not null && _canaries.Samples.All(c => c.Value >= seen[c.Key] + 2);
+            foreach ((string service, StageJudge judge) in judges)
+            {
+                FleetInstance[] canaries = [.. Chosen.Where(i => i.Service == service && i.Role == EtcdRolloutRole.Canary)];
+                FleetInstance[] controls =
+                    [.. _fleet.Where(i => i.Service == service && i is { Role: EtcdRolloutRole.Current, IsStopping: false } && i.Providers.Any(_canaries.Controls.Contains))];
+                judge.Observe(observed, canaries, controls, hasBaked);
+            }
+
+            _progress = _progress with { Doubt = judges.Values.Select(static judge => judge.Doubt?.Text).FirstOrDefault(static doubt => doubt is not null) };
+            if (!hasBaked)
+                continue;
+            if (_progress.Doubt is not { } open)
+                return judges;
+            if (!hasSaidDoubt)
+                Say($"Stage {stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open}");
+            hasSaidDoubt = true;
+        }
+    }
+
+    /// <returns>Whether there are new canaries, for which the bake begins again.</returns>
+    private bool ReplaceStopped(int stage, TimeSpan waited)
+    {
+        if (_canaries.Update(_fleet, waited, Patience) is not [_, ..] stopped)
+            return false;
+
+        FleetInstance[] added = Choose(stage, replaces: true);
+        if (stopped.Find(gone => Chosen.All(i => i.Service != gone.Service)) is { } last)
+            throw new RolloutFailedException($"{last} stopped while it ran the candidate, and no other instance can take its place.", EtcdSettingsFailure.Inconclusive);
+        Say($"{Names(stopped)} shut down.{(added.Length == 0 ? "" : $" The stage begins again with {Names(added)}.")}");
+        return added.Length > 0;
+    }
+
+    private void WarnOfUnknownEffects()
+    {
+        IEnumerable<string> known = Signal.Effects.Concat(Participants.SelectMany(static i => i.Parts).SelectMany(static part => part.Signals.Keys));
+        foreach (string effect in options.ExpectedEffects.Except(known, StringComparer.OrdinalIgnoreCase))
+            Say($"Warning: no instance reports a signal '{effect}'. The other effects are {string.Join(", ", Signal.Effects)}.");
+        if (options.ExpectedEffects.Count > 0)
+            Say($"Expected, and not judged: {string.Join(", ", options.ExpectedEffects)}.");
+    }
+
+    private void WarnOfWeakEvidence(int stage, Dictionary<string, StageJudge> judges)
+    {
+        foreach ((string service, StageJudge judge) in judges)
+        {
+            if (judge.Calls.Total == 0)
+                Say($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
+            else if (judge.Calls.FailureRate >= 0.5)
+                Say($"Warning: {judge.Calls} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
+            if (judge.LacksReference)
+                Say($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
+        }
+
+        if (Chosen.Where(static i => i.IsOlder).ToArray() is [_, ..] older)
+            Say($"Warning: release 0.2.0 on {Names(older)} reports only 5xx, requests that hang, its own signals and health checks.");
+    }
+
+    private void NameUntried()
+    {
+        if (options.CallsMin > 0 && _canaries.Count == 0)
+            throw new RolloutFailedException($"No instance has run the candidate, and {options.CallsMin} calls are required.", EtcdSettingsFailure.Inconclusive);
+        if (Untried.Work(Participants).ToArray() is [_, ..] work)
+            Say($"Warning: no canary has run {string.Join(", ", work)}.");
+        if (Untried.Keys(_progress.Keys, [.. Participants]).ToArray() is not [_, ..] keys)
+            return;
+
+        string names = string.Join(", ", keys.Take(UntriedShown)) + (keys.Length > UntriedShown ? $" and {keys.Length - UntriedShown} more" : "");
+        if (options.RequiresAllKeysTried)
+            throw new RolloutFailedException($"No stage could try {names}.", EtcdSettingsFailure.Untried);
+        Say($"Warning: no stage could try {names}.");
+    }
+
+    /// <summary>Publishes what is new, waits, and reads the reports. The lease bounds how long it retries.</summary>
+    /// <returns>The time that counts against the instances: none of an outage.</returns>
+    /// <exception cref="RolloutFailedException">An instance refuses the candidate, or the rollout was aborted.</exception>
+    /// <exception cref="EtcdSettingsConflictException">One of the keys was changed.</exception>
+    private async Task<TimeSpan> PollAsync(CancellationToken cancellation)
+    {
+        long start = clock.GetTimestamp();
+        try
+        {
+            // An instance that has started since may read another layer.
+            bool isNew = _published.Candidate != Template() || Scopes.Except(_session.Scopes).Any();
+            if (isNew || _published.Progress?.Events != _progress.Events || (_published.Progress.BakesUntil, _published.Progress.Doubt) != (_progress.BakesUntil, _progress.Doubt))
+            {
+                Tell();
+                await _session.PublishAsync(_progress, isNew ? Template() : null, Scopes, null, cancellation).ConfigureAwait(false);
+                _published = (_progress, Template());
+            }
+
+            await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
+            IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+            // After the reports: if these show no other cause, a canary went back for its own reasons.
+            (bool isOn, _promotion) = await _session.ReadAsync(cancellation).ConfigureAwait(false);
+            if (!isOn)
+                throw new RolloutFailedException(RolloutRecords.DriverGone, EtcdSettingsFailure.Unavailable);
+            _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
+            _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
+        }
+        catch (EtcdException e) when (IsPassing(e))
+        {
+            await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
+            return TimeSpan.Zero;
+        }
+
+        Tell();
+        var waited = TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(start).Ticks, Patience.Ticks / 4));
+        return _fleet.FirstOrDefault(static i => i.Refusal is not null) is not { } refuser ? waited
+            : _canaries.Has(refuser) ? throw new RolloutFailedException($"{refuser} dropped the candidate: {refuser.Refusal}", EtcdSettingsFailure.Unhealthy)
+            : throw new RolloutFailedException($"{refuser} rejected the candidate: {refuser.Refusal}", EtcdSettingsFailure.Rejected);
+    }
+}

@@ -1,0 +1,264 @@
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>Runs one rollout or check from its start to its end. It fails safe: whatever stops it, the lease ends and the candidates with it.</summary>
+/// <param name="client">The client.</param>
+/// <param name="store">The store of the plan's prefix.</param>
+/// <param name="options">The options; without stages, it only checks.</param>
+/// <param name="clock">The clock.</param>
+internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStore store, EtcdRolloutOptions options, TimeProvider clock)
+{
+    private const int NamesShown = 3;
+
+    private readonly string _prefix = store.Prefix;
+    private EtcdRolloutProgress _progress = new(Guid.NewGuid().ToString("N")[..12], EtcdRolloutPhase.Checking);
+    private FleetInstance[] _fleet = [];
+    private EtcdSettingsPlan _plan = null!;
+    private RolloutSession _session = null!;
+    private string? _promotion;
+
+    private IEnumerable<FleetInstance> Participants => _fleet.Where(static i => i.Role != EtcdRolloutRole.Outside);
+
+    private IEnumerable<string> Scopes => ScopesOf(Participants.SelectMany(static i => i.Layers));
+
+    public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
+    {
+        await store.ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
+        if (plan.Changes.Count > 0 && options.Stages.Count > 0)
+            await EndSupersededAsync(plan, author, cancellation).ConfigureAwait(false);
+        (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false);
+        _plan = plan.Narrow(now);
+        _progress = _progress with
+        {
+            Author = author,
+            Comment = comment,
+            Keys = [.. _plan.Changes.Select(static change => change.Key)],
+            Stages = [.. options.Stages.Select(static stage => stage.ToString())],
+        };
+        IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+        if (_plan.Changes.Count == 0)
+        {
+            // Going back to the stored settings needs no stages.
+            foreach (string warning in (await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false)).Warnings.Except(plan.Warnings))
+                Say($"Warning: {warning}");
+            return End(await JudgeStoredAsync(now, reports, cancellation).ConfigureAwait(false));
+        }
+
+        if ((await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Any(plan.Ends))
+            throw new EtcdConfigurationException($"Nothing was changed. {RolloutRecords.Busy}") { Failure = EtcdSettingsFailure.Busy };
+
+        _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
+        DescribeFleet();
+        EtcdSession lease = await client.Leases.CreateSessionAsync(options.Patience, cancellation).ConfigureAwait(false);
+        await using (lease.ConfigureAwait(false))
+        {
+            _session = new(client.Kv, _prefix, lease.LeaseId, CandidateChanges());
+            await OpenAsync(history, cancellation).ConfigureAwait(false);
+            return await DriveAsync(lease.LostToken, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private static string Names(IEnumerable<object> all) =>
+        string.Join(", ", all.Take(NamesShown)) + (all.Count() - NamesShown is > 0 and int more ? $" and {more} more" : "");
+
+    private static string Instances(int count) => count == 1 ? "1 instance" : $"{count} instances";
+
+    public static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
+
+    /// <summary>The previous file ends a rollout even if it has changes of its own, because another setting was edited meanwhile.</summary>
+    private async Task EndSupersededAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
+    {
+        // A plan that is out of date fails, and must end nothing.
+        plan.ChangesFor((await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false)).Settings);
+        foreach (EtcdRunningRollout rollout in (await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Where(plan.Ends))
+        {
+            if (rollout.Prefix is { } prefix && !rollout.Changes.IntersectBy(plan.Changes.Select(static c => c.Key), static c => c.Key, StringComparer.OrdinalIgnoreCase).Any()
+                && await new EtcdSettingsStore(client, prefix, clock).AbortRolloutAsync(author, "a later import keeps the stored values", rollout.Progress.Id, cancellation).ConfigureAwait(false))
+            {
+                Say($"Warning: {rollout} was ended, and its instances go back.");
+            }
+        }
+    }
+
+    // Each layer gets only the changes that it may read.
+    private IEnumerable<string> ScopesOf(IEnumerable<string> layers) => layers.Distinct()
+        .Where(layer => _progress.Keys.Any(key => RolloutKeys.Covers(layer, key))).Select(layer => layer.Length > _prefix.Length ? layer : _prefix).Distinct();
+
+    private CandidateChange[] CandidateChanges() => [.. _plan.Changes.Select(c => new CandidateChange(c.Key, c.NewValue, _plan.Basis.ModRevisionOf(c.Key)))];
+
+    /// <summary>A plan without changes is already stored, so the reports tell whether it is accepted.</summary>
+    private async Task<EtcdRolloutProgress> JudgeStoredAsync(FolderSnapshot stored, IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
+    {
+        Say("No setting changes.");
+        if (reports.Count == 0)
+            Say($"Warning: no instance reports that it reads '{_prefix}', so nothing was checked.");
+        foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(static r => r.RejectedRevision is not null).GroupBy(static r => r.RejectedRevision!.Value))
+        {
+            // A report may be older than the fix.
+            string[] changed = [.. await store.KeysChangedAsync(group.Key, stored, cancellation).ConfigureAwait(false)];
+            if (group.FirstOrDefault(report => !changed.Any(report.Reads)) is { } refuser)
+                return RolloutRecords.Aborted(_progress, $"{refuser.Service} {refuser.Instance} rejects the stored settings: {refuser.Reason}", EtcdSettingsFailure.Rejected);
+        }
+
+        if (reports.FirstOrDefault(static report => report.Problem is not null) is { } failing)
+            Say($"Warning: the options of {failing.Service} {failing.Instance} fail with the stored settings: {failing.Problem}");
+        return options.Stages.Count == 0 ? _progress with { Phase = EtcdRolloutPhase.Checked } : _progress with { Phase = EtcdRolloutPhase.Committed, Revision = stored.Revision };
+    }
+
+    private void DescribeFleet()
+    {
+        string[] outsiders =
+        [
+            .. _fleet.Where(static i => i.Role == EtcdRolloutRole.Outside).GroupBy(static i => (i.Service, i.Obstacle))
+                .Select(static group => $"{Instances(group.Count())} of {group.Key.Service} cannot take part ({group.Key.Obstacle})."),
+        ];
+        if (!Participants.Any())
+        {
+            throw new EtcdConfigurationException("No instance can take part, so nothing was changed. " + (outsiders.Length > 0
+                ? string.Join(' ', outsiders)
+                : $"None reports that it reads the changed keys below '{_prefix}': check the prefix, "
+                    + "and set ReportStatus in the application's AddEtcdConfiguration, or ReportAs in its AddEtcd."))
+            {
+                Failure = EtcdSettingsFailure.NoInstances,
+            };
+        }
+
+        foreach (string outsider in outsiders)
+            Say($"Warning: {outsider} The commit reaches such instances unchecked.");
+        if (_progress.Keys.Where(key => !Participants.DistinctBy(static i => string.Join('\n', i.Layers)).Any(i => i.Reads(key))).ToArray() is [_, ..] unread)
+            Say($"Warning: no instance that takes part reads {Names(unread)}.");
+        Say($"Checking on {Instances(Participants.Count())} of {Names(Participants.Select(static i => i.Service).Distinct())}. "
+            + "Instances that do not report are invisible, and get the change when it is committed.");
+        Tell();
+    }
+
+    private async Task OpenAsync(HistorySnapshot history, CancellationToken cancellation)
+    {
+        var record = new EtcdSettingsHistoryEntry(0, clock.GetUtcNow(), _progress.Author, _progress.Comment, [.. _plan.Changes.Select(HistorySnapshot.Shorten)])
+        {
+            RolloutId = _progress.Id,
+        };
+        try
+        {
+            EtcdOp[] opening = [.. RolloutRecords.Expire(history.Stored), RolloutRecords.Put(_prefix, record)];
+            await _session.PublishAsync(_progress, Template(), Scopes, opening, cancellation).ConfigureAwait(false);
+        }
+        catch (RolloutFailedException e)
+        {
+            throw new EtcdConfigurationException($"Nothing was changed. {e.Message}", e) { Failure = e.Failure };
+        }
+    }
+
+    private async Task<EtcdRolloutProgress> DriveAsync(CancellationToken lost, CancellationToken cancellation)
+    {
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, cancellation);
+        EtcdRolloutProgress end;
+        bool mayHaveCommitted = false;
+        try
+        {
+            await CheckAsync(either.Token).ConfigureAwait(false);
+            for (int stage = 1; stage <= options.Stages.Count && _promotion != RolloutKeys.PromoteAll; stage++)
+                await RunStageAsync(stage, either.Token).ConfigureAwait(false);
+            if (options.Stages.Count > 0)
+                NameUntried();
+            mayHaveCommitted = true;
+            end = await CommitAsync(either.Token).ConfigureAwait(false);
+        }
+        catch (Exception e)
+        {
+            end = await AbortAsync(ReasonOf(e, cancellation), FailureOf(e, cancellation), mayHaveCommitted).ConfigureAwait(false);
+            if (end.Phase == EtcdRolloutPhase.Aborted && (cancellation.IsCancellationRequested || !IsExpected(e)))
+            {
+                End(end);
+                cancellation.ThrowIfCancellationRequested();
+                throw;
+            }
+        }
+
+        return End(end);
+
+        static bool IsExpected(Exception e) =>
+            e is RolloutFailedException or EtcdSettingsConflictException or EtcdConfigurationException or EtcdException or OperationCanceledException;
+    }
+
+    private static string ReasonOf(Exception failure, CancellationToken cancellation) => failure switch
+    {
+        OperationCanceledException => cancellation.IsCancellationRequested ? "The command was interrupted." : RolloutRecords.DriverGone,
+        EtcdSettingsConflictException conflict => $"Someone changed {Names(conflict.Keys)} meanwhile.",
+        RolloutFailedException or EtcdConfigurationException or EtcdException => failure.Message,
+        _ => $"The command failed with {failure.GetType()}.",
+    };
+
+    private static EtcdSettingsFailure FailureOf(Exception failure, CancellationToken cancellation) => failure switch
+    {
+        OperationCanceledException => cancellation.IsCancellationRequested ? EtcdSettingsFailure.Aborted : EtcdSettingsFailure.Unavailable,
+        RolloutFailedException failed => failed.Failure,
+        _ => EtcdConfigurationException.FailureOf(failure),
+    };
+
+    private async Task<EtcdRolloutProgress> CommitAsync(CancellationToken cancellation)
+    {
+        while (true)
+        {
+            try
+            {
+                // An instance that cannot take part may have started meanwhile.
+                await store.ReviewAsync(_plan, isPreview: false, cancellation).ConfigureAwait(false);
+                EtcdSettingsResult result = await new SettingsWriter(client.Kv, _prefix, clock).WriteAsync(
+                    (now, history) => new(_session.Commit(_progress.Id, _plan.WriteFor(now, history), history)),
+                    _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);
+                return RolloutRecords.Committed(_progress, result.Revision);
+            }
+            catch (EtcdException e) when (IsPassing(e))
+            {
+                // It cannot commit twice. If it has, the next attempt fails, and the history tells.
+                await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // The history has the last word: another terminal may have aborted first, or a commit without a response may have succeeded.
+    private async Task<EtcdRolloutProgress> AbortAsync(string reason, EtcdSettingsFailure failure, bool mayHaveCommitted)
+    {
+        using var limit = new CancellationTokenSource(options.Patience, clock);
+        while (true)
+        {
+            try
+            {
+                return await RolloutRecords.AbortAsync(client.Kv, _prefix, _progress.Id, reason, failure, limit.Token).ConfigureAwait(false)
+                    ? RolloutRecords.Aborted(_progress, reason, failure)
+                    : RolloutRecords.EndOf(_progress, await store.GetHistoryAsync(limit.Token).ConfigureAwait(false), reason, failure);
+            }
+            catch (EtcdException e) when (IsPassing(e))
+            {
+                await Task.Delay(options.Interval / 2, clock, limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            catch (Exception e) when (e is EtcdException or EtcdConfigurationException or OperationCanceledException)
+            {
+                return mayHaveCommitted
+                    ? throw new EtcdConfigurationException($"It is unknown whether rollout {_progress.Id} was committed; the history will tell. {reason}", e)
+                    {
+                        Failure = EtcdSettingsFailure.Unavailable,
+                    }
+                    : RolloutRecords.Aborted(_progress, reason, failure);
+            }
+        }
+    }
+
+    private EtcdRolloutProgress End(EtcdRolloutProgress end)
+    {
+        _progress = end;
+        Tell();
+        return _progress;
+    }
+
+    private void Say(string text) => _progress = _progress with { Events = [.. _progress.Events, text] };
+
+    private void Tell()
+    {
+        _progress = _progress with { Instances = [.. _fleet.Select(static i => i.Describe())] };
+        options.OnProgress?.Invoke(_progress);
+    }
+}

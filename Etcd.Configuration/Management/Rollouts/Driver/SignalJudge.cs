@@ -1,0 +1,54 @@
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// Decides whether one service's canaries fail more calls because of the candidate. They must be worse than their own past, so that a known
+/// fault blocks no fix, and worse than the controls, so that a shared outage is not blamed on it.
+/// </summary>
+/// <param name="failuresMin">Fewer failures than this are not significant, unless they are most of the calls.</param>
+internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
+{
+    private const double RatioMin = 1.5;
+    private const double ExcessMin = 0.01;
+    private const int FailuresMin = 3;
+
+    // Failures come in bursts, so one bad moment aborts nothing by itself.
+    private const int StrikesMax = 3;
+
+    private const int RestMin = 20;
+
+    // A healthy window forgives a strike. It then starts anew, so that it does not dilute a fault that begins late.
+    private const int WindowCallsMin = 100;
+    private const int WindowSamplesMax = 20;
+
+    private (Calls Canaries, Calls Controls) _stage;
+    private (Calls Canaries, Calls Controls, int Samples) _window;
+    private Calls _worstSample;
+    private int _strikes;
+
+    /// <summary>Adds the calls since the previous sample.</summary>
+    /// <returns>The evidence, if it suffices to abort now.</returns>
+    public string? Add(Calls canaries, Calls controls, Calls before)
+    {
+        _stage = (_stage.Canaries + canaries, _stage.Controls + controls);
+        _worstSample = canaries.Failed > _worstSample.Failed ? canaries : _worstSample;
+        _window = (_window.Canaries + canaries, _window.Controls + controls, _window.Samples + 1);
+        if (IsWorse(_window.Canaries, _window.Controls, before))
+            (_strikes, _window) = (_strikes + 1, default);
+        else if (_window.Samples >= WindowSamplesMax && _window.Canaries.Total >= WindowCallsMin)
+            (_strikes, _window) = (Math.Max(0, _strikes - 1), default);
+        return _strikes >= StrikesMax ? Evidence(before) : null;
+    }
+
+    /// <returns>The evidence, if the stage as a whole was worse, even without its worst moment, unless that was nearly all of it.</returns>
+    public string? Conclude(Calls before) =>
+        IsWorse(_stage.Canaries - _worstSample is { Total: >= RestMin } rest ? rest : _stage.Canaries, _stage.Controls, before) ? Evidence(before) : null;
+
+    private bool IsWorse(Calls canaries, Calls controls, Calls before) => canaries.Failed >= (canaries.FailureRate >= 0.5 ? FailuresMin : failuresMin)
+        && canaries.Exceeds(Math.Max(before.FailureRate, controls.FailureRate), RatioMin, ExcessMin)
+        && canaries.DiffersFrom(before + controls);
+
+    private string Evidence(Calls before) =>
+        $"{_stage.Canaries} failed with the candidate, against {before} before" + (_stage.Controls.Total == 0 ? "" : $" and {_stage.Controls} on unchanged instances");
+}

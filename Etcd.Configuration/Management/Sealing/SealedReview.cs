@@ -1,0 +1,198 @@
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+using Etcd.Configuration.Mapping;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// Predicts from their reports whether instances could open the sealed values that a plan puts in effect. Values that are already in effect
+/// do not count, so one fault never blocks the fix of another.
+/// </summary>
+internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
+{
+    private static readonly string[] SharedLayers = ["common", "Development", "Staging", "Production"];
+
+    private readonly Dictionary<EtcdRange, List<EtcdKeyValue>> _layers = [];
+
+    /// <summary>The changes that store a new sealed value.</summary>
+    public EtcdSettingChange[] Sealing { get; } = [.. plan.Changes.Where(static change => NewValuesOf(change).Any())];
+
+    /// <summary>The keys whose sealed values take effect in a reporting instance.</summary>
+    public HashSet<string> KeysToOpen { get; } = [];
+
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>A setting that is deleted, also from a document, may uncover a sealed value in a lower layer. A kill switch must not wait for this.</summary>
+    public bool NeedsReports => Sealing.Length > 0 || plan.Changes.Any(change =>
+        change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && !IsFlag(change));
+
+    /// <summary>A new key may override a sealed value. That is only a warning, so a write does not read the reports for it.</summary>
+    public bool MayOverride => plan.Changes.Any(change => change.OldValue is null && !IsFlag(change));
+
+    public static EtcdConfigurationException Refusal(string reason) => new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
+
+    /// <exception cref="EtcdConfigurationException">An instance could not open a value.</exception>
+    public async Task RequireOpenableAsync(IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
+    {
+        IEnumerable<EtcdInstanceReport> concerned = NeedsReports ? reports : reports.Where(static report => report.Sealing is { Used: [_, ..] });
+        // Thousands of instances share a few configurations.
+        foreach (EtcdInstanceReport report in concerned.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
+        {
+            // That would read the whole store for each deletion.
+            if (Sealing.Length == 0 && report.Layers.Contains(""))
+                continue;
+            bool isExact = report.Sealing?.Mapping is not null;
+            foreach (EtcdEffectiveSetting setting in await NewSettingsOfAsync(report, cancellation).ConfigureAwait(false))
+            {
+                string key = setting.Item.Key.ToString();
+                if (isExact && setting is { Value: null, Problem: { } problem } && Sealing.Any(change => change.Key == key))
+                    throw Refusal($"{report.Service} {report.Instance} would reject the change. {problem}");
+                if (setting.SealedNames is not { } names)
+                    continue;
+                Require(report, key, isExact ? [setting.Value!] : SealedValue.AllIn(setting.Value), isExact ? names : null);
+                if (setting.Overrides is { Value: [_, ..], SealedNames: null } clear)
+                    Warnings.Add($"{key} overrides an unsealed value in {clear.Item.Key}. If that is the secret, delete and change it.");
+            }
+
+            // It is unknown which of its layers override each other.
+            foreach (EtcdSettingChange change in Sealing.Where(change => !isExact && report.Reads(change.Key)))
+                Require(report, change.Key, NewValuesOf(change, mayBeDocument: true), null);
+        }
+
+        // Whatever a reader's layer is, the name is the end of the key. Only a custom parser can change that.
+        foreach (EtcdSettingChange change in Sealing.Where(change => !reports.Any(report => report.Sealing is { Mapping: null } && report.Reads(change.Key))))
+        {
+            string[] path = KeyPath.ToName(change.Key).Split(':');
+            string[] names = [.. path.Select((_, skipped) => string.Join(':', path[skipped..])), plan.Basis.NameOf(change.Key)];
+            Require(null, change.Key, NewValuesOf(change), IsDocument(change) ? null : names);
+        }
+
+        Warnings.AddRange(WarningsOfChanges(reports));
+    }
+
+    private IEnumerable<string> WarningsOfChanges(IReadOnlyList<EtcdInstanceReport> reports)
+    {
+        foreach (EtcdSettingChange change in plan.Changes.Where(static c => c.NewValue is [_, ..]))
+        {
+            if (EtcdSealingKey.IsSealed(change.OldValue) && !SealedValue.OccursIn(change.NewValue))
+                yield return $"{change.Key} was sealed, but its new value is not.";
+            else if (NamesIn(change.OldValue).Except(NamesIn(change.NewValue), StringComparer.OrdinalIgnoreCase).ToArray() is [_, ..] lost)
+                yield return $"{change.Key} no longer has a sealed value for {string.Join(", ", lost)}. Check that no secret is in clear.";
+        }
+
+        foreach (EtcdSettingChange change in Sealing)
+        {
+            if (change.OldValue is [_, ..] && SealedValue.AllIn(change.OldValue).Count() < SealedValue.AllIn(change.NewValue).Count())
+                yield return $"{change.Key} had an unsealed value, which stays in old revisions, the history and backups. If that was the secret, change it.";
+            if (IsShared(change.Key, [.. reports.Where(report => report.Reads(change.Key))]))
+                yield return $"{change.Key} is sealed in a shared layer. Every service that reads it needs the private key; prefer the service's own layer.";
+        }
+
+        if (Sealing.Length > 0)
+        {
+            yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance reports {unread.Key}. " : "")
+                + "Instances that do not report are not checked. Any that reads a sealed value without its private key, such as another service "
+                + "without UseLayers, rejects all further changes and may fail to start. Release 0.2.0 uses the ciphertext.";
+        }
+    }
+
+    private bool IsFlag(EtcdSettingChange change) => FlagPart.Of(plan.Prefix, plan.Basis.NameOf(change.Key)) is not null;
+
+    private static IEnumerable<string> NamesIn(string? text) =>
+        SealedValue.AllIn(text).Select(static value => SealedValue.TryParse(value)?.Name).OfType<string>();
+
+    /// <summary>Rebuilds an instance's selections. If it does not tell a format, each key's extension decides.</summary>
+    private static SelectedKeys[] SelectionsOf(EtcdInstanceReport report)
+    {
+        IEnumerable<LayerMapping> layers = report.Sealing?.Mapping is [_, ..] mapping
+            ? mapping.OfType<LayerMapping>().Where(m => report.Layers.Contains(m.Layer))
+            : report.Layers.Select(layer => new LayerMapping(layer, report.Sealing?.Mapping is null ? "" : nameof(EtcdValueFormat.Raw), null));
+        return
+        [
+            .. from m in layers
+               let format = Enum.TryParse(m.Format, out EtcdValueFormat known) ? known : EtcdValueFormat.ByExtension
+               select new SelectedKeys(
+                   m.Layer is "" or [.., '/'] ? EtcdKeySelection.Prefix(m.Layer, format, m.Section) : EtcdKeySelection.Key(m.Layer, format, m.Section), "/"),
+        ];
+    }
+
+    private static string ConfigurationOf(EtcdInstanceReport report) =>
+        string.Join('\n', report.Layers.Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping?.Select(static m => $"{m}") ?? [""]));
+
+    // The layer after "common" is that of the environment, whatever its name.
+    private static bool IsShared(string key, EtcdInstanceReport[] readers) => SharedLayers.Contains(key.Split('/')[1])
+        || readers.DistinctBy(static report => report.Service).Count() > 1
+        || readers.Any(report => report.Layers is [var common, _, _, ..] && common.EndsWith("common/", StringComparison.Ordinal)
+            && report.Layers.Take(2).Any(layer => key.StartsWith(layer, StringComparison.Ordinal)));
+
+    private static bool IsDocument(EtcdSettingChange change) =>
+        KeyExtension.FormatOf(change.Key) != EtcdValueFormat.Raw || change.NewValue?.Trim() is ['{' or '[' or '"', ..] || change.NewValue?.Contains(": ", StringComparison.Ordinal) == true;
+
+    private static IEnumerable<string> NewValuesOf(EtcdSettingChange change, bool mayBeDocument = false) => !SealedValue.OccursIn(change.NewValue) ? []
+        : (mayBeDocument || IsDocument(change)) && SealedValue.AllIn(change.NewValue).Any() ? SealedValue.AllIn(change.NewValue).Except(SealedValue.AllIn(change.OldValue))
+        : [change.NewValue];
+
+    private void Require(EtcdInstanceReport? reader, string key, IEnumerable<string> values, string[]? names)
+    {
+        try
+        {
+            foreach (SealedValue value in values.Select(text => SealedValue.Parse(text, names)))
+            {
+                if (reader is { Sealing: null })
+                    throw new FormatException("its release knows no sealed values and would use the ciphertext; upgrade it first");
+                if (reader?.Sealing.Keys is { } held && !held.Contains(value.KeyId))
+                    throw new FormatException(value.DescribeMissingKey(held));
+                if (reader is not null)
+                    KeysToOpen.Add(key);
+            }
+        }
+        catch (FormatException e)
+        {
+            string advice = reader?.Layers.FirstOrDefault(layer => layer != plan.Prefix && plan.Prefix.StartsWith(layer, StringComparison.Ordinal)) is { } whole
+                ? $" It reads all of '{whole}'. Services that share a prefix need UseLayers."
+                : "";
+            throw Refusal($"The sealed value in '{key}' {SealedValue.CannotOpen}{(reader is null ? "" : $" by {reader.Service} {reader.Instance}")}: {e.Message}.{advice}");
+        }
+    }
+
+    private async Task<IEnumerable<EtcdEffectiveSetting>> NewSettingsOfAsync(EtcdInstanceReport report, CancellationToken cancellation)
+    {
+        SelectedKeys[] selections = SelectionsOf(report);
+        List<EtcdKeyValue> items = [];
+        foreach (EtcdRange range in Roots.Of(selections))
+            items.AddRange(_layers.GetValueOrDefault(range) ?? (_layers[range] = await ReadAsync(range, cancellation).ConfigureAwait(false)));
+        if (Sealing.Length == 0 && !items.Exists(static item => SealedValue.OccursIn(SettingText.Decode(item.Value))))
+            return [];
+        long next = items.Select(static item => item.ModRevision).Append(plan.Revision).Max() + 1;
+        var before = StoreView.Of(0, items);
+        StoreView after = before.With(plan.Changes.Select(c =>
+            (new EtcdKey(c.Key), c.NewValue is null ? null : new EtcdKeyValue(c.Key, SettingText.Encode(c.NewValue), next, next, 1))));
+        var builder = new SettingsBuilder(selections, null, NullLogger.Instance);
+        IReadOnlyList<EtcdEffectiveSetting> current = builder.Explain(before, new());
+        EtcdEffectiveSetting[] changed = [.. builder.Explain(after, new()).ExceptBy(current.Select(Identity), Identity)];
+        Warnings.AddRange(
+            from old in current
+            where old.SealedNames is not null
+            from setting in changed
+            where setting.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase) && setting.Item.Key != old.Item.Key
+            where setting.SealedNames is null && !string.IsNullOrEmpty(setting.Value)
+            select $"{setting.Item.Key} is not sealed, and takes the place of the sealed value in {old.Item.Key}.");
+        return changed;
+
+        static (string, string?, string?) Identity(EtcdEffectiveSetting setting) => (setting.Name, setting.Value, setting.Problem);
+    }
+
+    private async Task<List<EtcdKeyValue>> ReadAsync(EtcdRange range, CancellationToken cancellation)
+    {
+        try
+        {
+            return await kv.ListAsync(range, null, cancellation).ToListAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdAuthException)
+        {
+            // An editor needs no access to other layers. They then override nothing.
+            return [.. plan.Basis.Items.Values.Where(item => range.Contains(item.Key))];
+        }
+    }
+}

@@ -1,0 +1,74 @@
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration.Mapping;
+
+/// <summary>
+/// The content of the provider's ranges at one revision. Immutable. Invariant: all of it belongs to <see cref="Revision"/>, which keeps the
+/// configuration from mixing revisions.
+/// </summary>
+/// <param name="clusterId">The cluster.</param>
+/// <param name="revision">The revision.</param>
+/// <param name="roots">The keys of each range, in order. Nothing may change these lists.</param>
+internal sealed class StoreView(ulong clusterId, long revision, List<EtcdKeyValue>[] roots)
+{
+    private static readonly Comparer<EtcdKeyValue> ByKey = Comparer<EtcdKeyValue>.Create(static (a, b) => a.Key.CompareTo(b.Key));
+
+    /// <summary>The id of the cluster that the revision belongs to; 0 if unknown.</summary>
+    public ulong ClusterId => clusterId;
+
+    public long Revision { get; } = revision;
+
+    /// <summary>
+    /// The revision of the last change or read. The content certainly includes everything up to it. Beyond it, only the store's progress reports say
+    /// that nothing changed, and old members send those too early.
+    /// </summary>
+    public long ContentRevision { get; private init; } = revision;
+
+    /// <summary>The ranges that count as empty, because the user may not read them.</summary>
+    public IReadOnlyList<EtcdRange> Skipped { get; init; } = [];
+
+    /// <summary>Whether there are no keys.</summary>
+    public bool IsEmpty => Array.TrueForAll(roots, static root => root.Count == 0);
+
+    /// <summary>All keys.</summary>
+    public IEnumerable<EtcdKeyValue> Items => roots.SelectMany(static root => root);
+
+    /// <summary>A view that belongs to no cluster, and is good only for <see cref="In"/>.</summary>
+    public static StoreView Of(long revision, IEnumerable<EtcdKeyValue> items) => new(0, revision, [[.. items.DistinctBy(static item => item.Key).Order(ByKey)]]);
+
+    /// <summary>Returns ordered keys with some replaced, or deleted for null.</summary>
+    public static List<EtcdKeyValue> Change(IEnumerable<EtcdKeyValue> items, IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes)
+    {
+        Dictionary<EtcdKey, EtcdKeyValue?> changed = [];
+        foreach ((EtcdKey key, EtcdKeyValue? item) in changes)
+            changed[key] = item;
+        List<EtcdKeyValue> all = [.. items.Select(item => changed.Remove(item.Key, out EtcdKeyValue? replacement) ? replacement : item).OfType<EtcdKeyValue>()];
+        int kept = all.Count;
+        all.AddRange(changed.Values.OfType<EtcdKeyValue>());
+        if (all.Count > kept)
+            all.Sort(ByKey);
+        return all;
+    }
+
+    /// <summary>The same content at a later revision that did not change it.</summary>
+    public StoreView At(long revision) => new(ClusterId, revision, roots) { ContentRevision = ContentRevision, Skipped = Skipped };
+
+    /// <summary>The same content, with further ranges that must not be read.</summary>
+    public StoreView Without(IEnumerable<EtcdRange> ranges) => new(ClusterId, Revision, roots) { Skipped = [.. Skipped.Union(ranges)] };
+
+    public EtcdKeyValue? Find(EtcdKey key)
+    {
+        var sought = new EtcdKeyValue(key, default, 0, 0, 0);
+        return roots.Select(root => root.BinarySearch(sought, ByKey) is >= 0 and int index ? root[index] : null).FirstOrDefault(static item => item is not null);
+    }
+
+    /// <summary>The content with some keys replaced, or deleted for null; see <see cref="Of"/>.</summary>
+    public StoreView With(IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes) => Of(Revision, Change(Items, changes));
+
+    /// <summary>The content of one range.</summary>
+    public List<EtcdKeyValue> Root(int index) => roots[index];
+
+    /// <summary>Returns the settings keys of a range within one of the provider's, in order.</summary>
+    public IEnumerable<EtcdKeyValue> In(EtcdRange range) => Items.Where(item => range.Contains(item.Key) && !BookkeepingKeys.Contains(item.Key));
+}

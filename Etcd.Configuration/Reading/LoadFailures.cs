@@ -1,0 +1,19 @@
+using Etcd.Client;
+
+namespace Etcd.Configuration.Reading;
+
+/// <summary>Classifies the exceptions of reads and watches.</summary>
+internal static class LoadFailures
+{
+    public static bool IsFailure(Exception e) => e is EtcdException or EtcdConfigurationException or TimeoutException or StoreReplacedException;
+
+    public static bool IsReplacement(Exception e) => e is StoreReplacedException or EtcdClusterChangedException;
+
+    public static bool IsAbsence(Exception e) =>
+        e is TimeoutException or EtcdUnavailableException or EtcdTimeoutException or EtcdException { IsTransient: true };
+
+    // Attempts of one outage fail in different ways: refused, timed out, without a leader.
+    public static string ReasonOf(Exception e) => IsAbsence(e) ? "" : e.Message;
+
+    public static string? KeyOf(Exception e) => (e as EtcdConfigurationException)?.Key;
+}

@@ -1,0 +1,45 @@
+using Etcd.Configuration.Core;
+using Etcd.Configuration.Mapping;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.Configuration.Reporting;
+
+/// <summary>The providers around one, highest precedence first. Use it within <see cref="OwnReads"/>.</summary>
+/// <param name="Earlier">Those that it overrides.</param>
+/// <param name="Later">Those that override it; null if it cannot see them.</param>
+internal sealed record Neighbors(IConfigurationProvider[] Earlier, IConfigurationProvider[]? Later)
+{
+    /// <summary>Names the later source that has a setting; null if none is known to.</summary>
+    public string? OverriderOf(string name) => Find(Later ?? [], name).Provider switch
+    {
+        null => null,
+        IKeySource etcd => etcd.KeyOf(name),
+        // The text of an unknown provider may contain its credentials.
+        var other => other.GetType().Namespace?.StartsWith("Microsoft.Extensions.Configuration", StringComparison.Ordinal) == true
+            ? other.ToString()
+            : other.GetType().Name,
+    };
+
+    /// <summary>The value that the application gets if no later source has one.</summary>
+    public string? ValueOf(string name, SettingsSnapshot settings) => settings.Values.TryGetValue(name, out string? own) ? own : Inherited(name);
+
+    public string? Inherited(string name) => Find(Earlier, name).Value;
+
+    private static (IConfigurationProvider? Provider, string? Value) Find(IConfigurationProvider[] providers, string name)
+    {
+        foreach (IConfigurationProvider provider in providers)
+        {
+            if (provider.TryGet(name, out string? value))
+                return (provider, value);
+        }
+
+        return default;
+    }
+}
+
+/// <summary>A provider of this package.</summary>
+internal interface IKeySource
+{
+    /// <summary>The key that a setting comes from, or else all selected ones.</summary>
+    string KeyOf(string name);
+}

@@ -1,0 +1,87 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Runtime;
+
+namespace Etcd.Configuration.Reporting;
+
+/// <summary>
+/// Finds the methods that have read a setting only once while the host runs. They may keep it, as a singleton or a cached pipeline does. Thread-safe.
+/// <para>Only the stack tells who reads, and walking it is too slow for every read. But a method's first run follows its compilation on the same
+/// thread, so the reads after a compilation are inspected. Precompiled code therefore goes unnoticed. This can only withdraw a claim, never make one.</para>
+/// </summary>
+internal sealed class OneTimeReads
+{
+    private const int ReadsPerCompilation = 64;
+    private const int InspectionsPerValue = 256;
+
+    [ThreadStatic]
+    private static (long Compiled, int ReadsLeft) _thread;
+
+    private readonly ConcurrentDictionary<string, Sites> _names = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <returns>The reading method if this read is its first or second; otherwise null.</returns>
+    public string? Add(string name, string? value)
+    {
+        int readsLeft = JitInfo.GetCompiledMethodCount(currentThread: true) != _thread.Compiled ? ReadsPerCompilation : _thread.ReadsLeft;
+        if (!(_names.TryGetValue(name, out Sites? sites) && sites.HasSingles) && readsLeft == 0)
+            return null;
+
+        string? site = (sites ?? _names.GetOrAdd(name, static _ => new())).Add(value);
+        _thread = (JitInfo.GetCompiledMethodCount(currentThread: true), Math.Max(0, readsLeft - 1));
+        return site;
+    }
+
+    /// <summary>The read was part of an enumeration.</summary>
+    public void TakeBack(string name, string site) => _names[name].Remove(site);
+
+    /// <summary>Names a method whose only read had a value that is not current; null if there is none.</summary>
+    public string? FindOutdated(string name, Func<string?, bool> isCurrent) => _names.GetValueOrDefault(name)?.FindOutdated(isCurrent);
+
+    private static string FindSite()
+    {
+        DiagnosticMethodInfo?[] frames = [.. new StackTrace(fNeedFileInfo: false).GetFrames().Select(DiagnosticMethodInfo.Create)];
+        DiagnosticMethodInfo? reader = Array.Find(frames, static frame => frame is { DeclaringTypeName: { } type, DeclaringAssemblyName: { } assembly }
+            && !assembly.StartsWith("Etcd.Configuration,", StringComparison.Ordinal)
+            && !type.StartsWith("Microsoft.Extensions.Configuration.", StringComparison.Ordinal) && !type.StartsWith("System.", StringComparison.Ordinal));
+
+        // A singleton may share a helper with code that reads again.
+        return $"{reader?.DeclaringTypeName}.{reader?.Name}{(frames.Any(static frame => frame?.Name == "VisitRootCache") ? " in a singleton" : "")}";
+    }
+
+    private sealed class Sites
+    {
+        private readonly Dictionary<string, string?> _singles = [];
+        private readonly HashSet<string> _repeating = [];
+        private (string? Value, int Inspections) _latest;
+
+        public bool HasSingles => _singles.Count > 0;
+
+        public string? Add(string? value)
+        {
+            lock (_singles)
+            {
+                _latest = (value, _latest.Value == value ? Math.Min(_latest.Inspections, InspectionsPerValue) + 1 : 1);
+                if (_latest.Inspections > InspectionsPerValue)
+                    return null;
+                string site = FindSite();
+                if (_repeating.Contains(site))
+                    return null;
+                if (!_singles.TryAdd(site, value) && _singles.Remove(site))
+                    _repeating.Add(site);
+                return site;
+            }
+        }
+
+        public void Remove(string site)
+        {
+            lock (_singles)
+                _singles.Remove(site);
+        }
+
+        public string? FindOutdated(Func<string?, bool> isCurrent)
+        {
+            lock (_singles)
+                return _singles.Where(single => !isCurrent(single.Value)).Select(static single => single.Key).Min(StringComparer.Ordinal);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using Etcd.Configuration.Core;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Validation;
+
+namespace Etcd.Configuration.Reporting;
+
+/// <summary>
+/// Records who reads what from one source. Safe for concurrent use; a read that is repeated often allocates nothing.
+/// <para><c>AsEnumerable</c> and <c>GetDebugView</c> ask for the children of each setting right after its value, which the binder does not do
+/// for a value that it uses. Such a read is an enumerator's, except in options: the log levels are bound in that way.</para>
+/// </summary>
+[SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "Settings stay readable after disposal.")]
+internal sealed class ReadTracker
+{
+    // Applications may build names from requests. Those without a value must not crowd out the settings.
+    private const int NamesMax = 32_768;
+    private const int MissingNamesMax = 8_192;
+    private const int NameLengthMax = 512;
+
+    private readonly ConcurrentDictionary<string, Usage> _names = new(StringComparer.OrdinalIgnoreCase);
+    private readonly ThreadLocal<Cursor> _cursor = new(static () => new Cursor());
+    private int _count;
+    private volatile bool _isFull;
+
+    /// <summary>Raised when something new is recorded.</summary>
+    public event Action? Changed;
+
+    /// <summary>Who reads outside options now: <see cref="ReaderKind.Building"/>, then <see cref="ReaderKind.Starting"/>, then <see cref="ReaderKind.Direct"/>.</summary>
+    public ReaderKind Phase { get; set; }
+
+    public OneTimeReads OneTime { get; } = new();
+
+    public IEnumerable<string> ReadNames => _names.Where(static pair => pair.Value.IsRead).Select(static pair => pair.Key);
+
+    public Usage this[ReadOnlySpan<char> name] => _names.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out Usage? usage) ? usage : Usage.None;
+
+    public bool MayHaveMissed(string name) => _isFull || name.Length > NameLengthMax;
+
+    public void OnRead(string name, string? value, OptionsBinding? binding, bool isListener)
+    {
+        if (ReaderOf(binding, isListener) is not { } reader)
+            return;
+
+        Usage? before, after;
+        do
+        {
+            before = Admit(name, value is null ? MissingNamesMax : NamesMax);
+            if (before is null)
+                return;
+            after = before.AfterRead(reader, value);
+        }
+        while (!TryReplace(name, before, after));
+
+        if (binding is not null)
+            return;
+
+        // The feature manager reads a flag once for each change.
+        string? site = reader.Kind == ReaderKind.Direct && !FlagValues.IsFlag(name) ? OneTime.Add(name, value) : null;
+        if (site is not null)
+            Changed?.Invoke();
+        Cursor cursor = _cursor.Value!;
+        cursor.WalksAll &= cursor.Last is null;
+        cursor.Last = (name, value, before, after, site);
+    }
+
+    public void OnListed(string? section, bool isEmpty, long version, OptionsBinding? binding, bool isListener)
+    {
+        if (ReaderOf(binding, isListener) is not { } reader || (binding is null && TakeBackIfEnumerated(section)) || section is null)
+            return;
+
+        while (Admit(section, isEmpty ? MissingNamesMax : NamesMax) is { } before)
+        {
+            if (TryReplace(section, before, before.AfterListing(reader, isEmpty, version)))
+                return;
+        }
+    }
+
+    /// <returns>Null for a provider's own reads.</returns>
+    private Reader? ReaderOf(OptionsBinding? binding, bool isListener)
+    {
+        // Options that a validator depends on may be kept, although a trial has created them.
+        if (OwnReads.AreRunning || ((Trial.IsRunning || UserCallbackRunner.IsDetached) && binding?.Reader.Kind is null or ReaderKind.Snapshot))
+            return null;
+        return binding?.Reader ?? Reader.Of(isListener ? ReaderKind.Listener : Phase);
+    }
+
+    private bool TakeBackIfEnumerated(string? section)
+    {
+        Cursor cursor = _cursor.Value!;
+        (string Name, string? Value, Usage Before, Usage After, string? Site)? last = cursor.Last;
+        cursor.Last = null;
+        cursor.WalksAll |= section is null;
+        if (last is not { } read || read.Name != section || (string.IsNullOrEmpty(read.Value) && !cursor.WalksAll))
+            return false;
+
+        if (read.Site is not null)
+            OneTime.TakeBack(read.Name, read.Site);
+
+        // Without a value, the binder looks the same as a dump.
+        bool isDump = cursor.WalksAll && !string.IsNullOrEmpty(read.Value);
+        TryReplace(read.Name, read.After, isDump ? read.Before : read.Before.AfterRead(Reader.Of(ReaderKind.Enumerator), read.Value));
+        return true;
+    }
+
+    private Usage? Admit(string name, int limit)
+    {
+        if (_names.TryGetValue(name, out Usage? known) || name.Length > NameLengthMax)
+            return known;
+        if (Volatile.Read(ref _count) < limit)
+        {
+            Interlocked.Increment(ref _count);
+            return _names.GetOrAdd(name, Usage.None);
+        }
+
+        if (!_isFull)
+        {
+            _isFull = true;
+            Changed?.Invoke();
+        }
+
+        return null;
+    }
+
+    private bool TryReplace(string name, Usage before, Usage after)
+    {
+        if (ReferenceEquals(before, after))
+            return true;
+        bool isReplaced = _names.TryUpdate(name, after, before);
+        Changed?.Invoke();
+        return isReplaced;
+    }
+
+    private sealed class Cursor
+    {
+        /// <summary>The thread's latest read, unless it has listed a section since.</summary>
+        public (string Name, string? Value, Usage Before, Usage After, string? Site)? Last { get; set; }
+
+        /// <summary>Whether it has listed the root, and a section after each read since.</summary>
+        public bool WalksAll { get; set; }
+    }
+}

@@ -1,0 +1,98 @@
+using System.Diagnostics;
+using System.Threading.Channels;
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+using Etcd.Configuration.Reading;
+using Etcd.Protocol.Errors;
+
+namespace Etcd.Configuration.Rollouts;
+
+/// <summary>
+/// Reads the candidate for a provider's layers. Watches only say when to read: a linearizable read sees all scopes of a rollout at one revision,
+/// and proves that the candidate still exists.
+/// </summary>
+internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeProvider clock)
+{
+    private readonly Channel<bool> _bell = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private (EtcdKey, long)[] _versions = [];
+    private Candidate? _known;
+
+    /// <summary>False if the latest read proves that the candidate before it was not committed.</summary>
+    public bool MayBeCommitted { get; private set; }
+
+    /// <summary>Ends the current or next <see cref="WaitAsync"/>. Any thread.</summary>
+    public void Ring() => _bell.Writer.TryWrite(true);
+
+    /// <summary>Watches for candidates, and passes checks on. If a watch fails, the next read finds the same cause, and reports it.</summary>
+    public Task WatchAsync(CheckResponder checks, CancellationToken cancellation) =>
+        Task.WhenAll(RolloutKeys.Outermost(layers.All).Select(async layer =>
+        {
+            await layers.WhenReadAsync(layer).WaitAsync(cancellation).ConfigureAwait(false);
+            await RetriedWatch.RunAsync(client, RolloutKeys.CandidatesOf(layer), batch => OnBatch(batch, checks), _ => Ring(), clock, cancellation)
+                .ConfigureAwait(false);
+        }));
+
+    public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        using var timer = new CancellationTokenSource(timeout, clock);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellation);
+        Task rung = _bell.Reader.ReadAsync(limit.Token).AsTask();
+        await rung.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A ring that was taken must not get lost.
+        if (!rung.IsCompletedSuccessfully)
+            cancellation.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>Returns the oldest rollout's candidate, with the changes of all its scopes; null if there is none.</summary>
+    /// <exception cref="EtcdException">The read failed.</exception>
+    public async Task<Candidate?> ReadAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        // Not recorded, because no user made this request.
+        using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
+        CandidateChange? witness = _known?.Changes.FirstOrDefault(change => layers.Current.Any(layer => RolloutKeys.Covers(layer, change.Key)));
+        EtcdKeyValue[] items = await ReadAsync(keysOnly: true, witness, timeout, cancellation).ConfigureAwait(false);
+        if (VersionsOf(items).SequenceEqual(_versions))
+            return _known;
+
+        items = items.Length == 0 ? [] : await ReadAsync(keysOnly: false, witness, timeout, cancellation).ConfigureAwait(false);
+        _versions = VersionsOf(items);
+        return _known = Candidate.Merge(
+            [.. items.OrderBy(static item => item.CreateRevision).Select(static item => Candidate.Parse(item, RolloutKeys.Candidate)).OfType<Candidate>()]);
+    }
+
+    private static (EtcdKey, long)[] VersionsOf(EtcdKeyValue[] items) => [.. items.Select(static item => (item.Key, item.ModRevision))];
+
+    private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
+    {
+        try
+        {
+            return await ReadExceptAsync(null, keysOnly, witness, timeout, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && layers.Optional is [_, ..] optional)
+        {
+            return await ReadExceptAsync(optional, keysOnly, witness, timeout, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<EtcdKeyValue[]> ReadExceptAsync(string[]? denied, bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
+    {
+        IEnumerable<EtcdRange> ranges = RolloutKeys.Outermost(layers.Current).Except(denied ?? []).Select(RolloutKeys.CandidatesOf);
+        EtcdOp<EtcdRangeResult>[] reads = [.. ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
+        // A commit changes all of a candidate's keys, so one of them tells it from an abort.
+        EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
+        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
+            .ConfigureAwait(false);
+        layers.WithoutRollouts = denied;
+        MayBeCommitted = witness is null || (result.ResultOf(stored[0]).Items is [var item] ? item.ModRevision : 0) != witness.BaseRevision;
+        return [.. reads.SelectMany(read => result.ResultOf(read).Items).Where(static found => !RolloutKeys.IsCheck(found.Key))];
+    }
+
+    private void OnBatch(EtcdWatchBatch batch, CheckResponder checks)
+    {
+        checks.OnBatch(batch);
+        // A check must not make a canary sample early.
+        if (batch.Events.Count == 0 || !batch.Events.All(static e => RolloutKeys.IsCheck(e.Key)))
+            Ring();
+    }
+}

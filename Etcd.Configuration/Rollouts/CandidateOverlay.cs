@@ -1,0 +1,60 @@
+using Etcd.Client;
+using Etcd.Configuration.Core;
+using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Formats;
+using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Validation;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Rollouts;
+
+/// <summary>A candidate's changes on top of one provider's stored settings.</summary>
+internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options, SettingsFactory factory, SettingsValidator validator, ILogger log) : IOverlay
+{
+    // Changes of keys that this provider does not read are none of its business.
+    private readonly CandidateChange[] _changes = [.. candidate.Changes.Where(change => options.Keys.Any(s => s.Range.Contains(change.Key)))];
+    private volatile Offer _outcome = new(CandidateState.Running);
+
+    /// <summary>Measures the host while the candidate is visible.</summary>
+    public HealthSampler? Sampler { private get; init; }
+
+    public string Id => candidate.Id;
+
+    public IEnumerable<string> Keys => _changes.Select(static change => change.Key);
+
+    /// <summary>Once it was shown: whether it still runs, or why not.</summary>
+    public Offer Outcome => _outcome;
+
+    public bool Fits(StoreView view) => _changes.All(change => (view.Find(change.Key)?.ModRevision ?? 0) == change.BaseRevision);
+
+    public async Task<SettingsSnapshot> BuildAsync(StoreView view, IReloadContext context)
+    {
+        // The newest key wins among those that differ in case only.
+        long newest = view.ContentRevision + 1;
+        StoreView changed = view.With(_changes.Select(change =>
+            (new EtcdKey(change.Key), change.Value is null ? null : new EtcdKeyValue(change.Key, SettingText.Encode(change.Value), newest, newest, 1))));
+        SettingsSnapshot next = await factory.BuildAsync(changed, context, stored: view).ConfigureAwait(false);
+        context.State.RequireComplete(next);
+        await validator.RequireWorkingAsync(next, context).ConfigureAwait(false);
+        return next;
+    }
+
+    public void OnShowing()
+    {
+        Sampler?.Switch();
+        ConfigurationLog.CandidateUsed(log, Id, options.Name);
+    }
+
+    public void OnEnded(string? refusal, long revision)
+    {
+        _outcome = new(refusal is null ? null : CandidateState.Refused, refusal);
+        Sampler?.SwitchBack();
+        ConfigurationLog.CandidateEnded(log, Id, revision);
+    }
+}
+
+/// <summary>What a provider has made of a candidate.</summary>
+/// <param name="State">Null if it does not fit the current settings, which may be older or newer than it.</param>
+/// <param name="Reason">Why it is refused.</param>
+/// <param name="Settings">The settings that it would have, if it is valid and not in use.</param>
+internal sealed record Offer(CandidateState? State, string? Reason = null, SettingsSnapshot? Settings = null);

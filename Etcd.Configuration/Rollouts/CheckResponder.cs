@@ -1,0 +1,146 @@
+using System.Diagnostics;
+using System.Threading.Channels;
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reporting;
+
+namespace Etcd.Configuration.Rollouts;
+
+/// <summary>
+/// A provider's part in checks: it validates each requested candidate, and reports the verdict. It never runs one, whatever the request says.
+/// It may drop any request, because a driver asks again.
+/// </summary>
+internal sealed class CheckResponder(
+    IEtcdClient client, ReadLayers layers, CandidateRunner runner, StatusReporter reporter, TimeProvider clock)
+{
+    private const int ChecksMax = 32;
+    private const int RefusalCharsMax = 4096;
+
+    // A validator that hangs keeps its thread. Further requests wait in the queue.
+    private const int RunningMax = 4;
+
+    // Then the verdicts go, so that they do not weigh on the reports of ordinary changes.
+    private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
+
+    private readonly string[] _layers = [.. RolloutKeys.Outermost(layers.All)];
+    private readonly Channel<EtcdKeyValue> _requests =
+        Channel.CreateBounded<EtcdKeyValue>(new BoundedChannelOptions(ChecksMax) { FullMode = BoundedChannelFullMode.DropOldest });
+
+    // The layers whose requests it may not read. Also the lock for reporting.
+    private readonly HashSet<string> _denied = [];
+    private volatile CheckVerdict[] _verdicts = [];
+
+    /// <summary>Whether it takes no requests, because all the checks that it may run hang.</summary>
+    public bool IsStuck { get; private set; }
+
+    /// <summary>A folder's requests arrive on the watch of its candidates. Only a single key needs a watch of its own.</summary>
+    public Task RunAsync(CancellationToken cancellation) =>
+        Task.WhenAll([RespondAsync(cancellation), .. _layers.Where(static layer => !layer.EndsWith('/')).Select(key => WatchAsync(key, cancellation))]);
+
+    /// <summary>Queues the requests in a batch. Any thread.</summary>
+    public void OnBatch(EtcdWatchBatch batch)
+    {
+        foreach (EtcdWatchEvent put in batch.Events.Where(static e => e.Type == EtcdEventType.Put && RolloutKeys.IsCheck(e.Key)))
+            _requests.Writer.TryWrite(put.KeyValue);
+    }
+
+    private static EtcdRange RequestsOf(string layer) => layer.EndsWith('/') ? RolloutKeys.CandidatesOf(layer) : EtcdRange.Single(RolloutKeys.Check(layer));
+
+    private Task WatchAsync(string layer, CancellationToken cancellation) => RetriedWatch.RunAsync(
+        client,
+        RequestsOf(layer),
+        batch =>
+        {
+            Report(() => _denied.Remove(layer));
+            OnBatch(batch);
+        },
+        failure => Report(() => _denied.UnionWith(failure is EtcdAuthException ? [layer] : [])),
+        clock,
+        cancellation);
+
+    private async Task RespondAsync(CancellationToken cancellation)
+    {
+        List<(string Id, Task Task)> running = [];
+        while (true)
+        {
+            if (running.Count == RunningMax)
+                await WaitForAnyAsync(Task.WhenAny(running.Select(static check => check.Task)), cancellation).ConfigureAwait(false);
+            EtcdKeyValue? request = await NextAsync(mayHaveVerdicts: running.Count + _verdicts.Length > 0, cancellation).ConfigureAwait(false);
+            running.RemoveAll(static check => check.Task.IsCompleted);
+            if (request is null)
+            {
+                Report(() => _verdicts = []);
+            }
+            else if (Candidate.Parse(request, RolloutKeys.Check) is { Id.Length: <= 64 } part
+                && !running.Exists(check => check.Id == part.Id) && !_verdicts.Any(known => known.Id == part.Id))
+            {
+                running.Add((part.Id, ReportVerdictAsync(part, request.ModRevision, cancellation)));
+            }
+        }
+    }
+
+    private async Task WaitForAnyAsync(Task ended, CancellationToken cancellation)
+    {
+        await ended.WaitAsync(IdleTime, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        IsStuck = !ended.IsCompleted;
+        await ended.ConfigureAwait(false);
+        IsStuck = false;
+    }
+
+    private async Task ReportVerdictAsync(Candidate part, long revision, CancellationToken cancellation)
+    {
+        if (await JudgeAsync(part, revision, cancellation).ConfigureAwait(false) is { } verdict)
+            Report(() => _verdicts = [.. _verdicts.TakeLast(ChecksMax - 1), verdict]);
+    }
+
+    /// <returns>Null if it may have verdicts, and has been idle for a while.</returns>
+    private async Task<EtcdKeyValue?> NextAsync(bool mayHaveVerdicts, CancellationToken cancellation)
+    {
+        using var idle = new CancellationTokenSource(mayHaveVerdicts ? IdleTime : Timeout.InfiniteTimeSpan, clock);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(idle.Token, cancellation);
+        await ((Task)_requests.Reader.WaitToReadAsync(limit.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellation.ThrowIfCancellationRequested();
+        return _requests.Reader.TryRead(out EtcdKeyValue? request) ? request : null;
+    }
+
+    private async Task<CheckVerdict?> JudgeAsync(Candidate part, long revision, CancellationToken cancellation)
+    {
+        try
+        {
+            Candidate candidate = await ReadAllScopesAsync(part, revision, cancellation).ConfigureAwait(false);
+            (CandidateState? state, string? reason, _) = await runner.CheckAsync(candidate, cancellation).ConfigureAwait(false);
+            return state is null ? null : new(part.Id, state == CandidateState.Refused ? string.Concat((reason ?? "").Take(RefusalCharsMax)) : null);
+        }
+        catch (EtcdException)
+        {
+            return null;
+        }
+        catch (Exception e) when (!cancellation.IsCancellationRequested)
+        {
+            return new(part.Id, $"Trying it failed with {e.GetType()}.");
+        }
+    }
+
+    // One txn wrote them, and another check may have overwritten them since.
+    private async Task<Candidate> ReadAllScopesAsync(Candidate part, long revision, CancellationToken cancellation)
+    {
+        // Not recorded, because no user made this request.
+        using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
+        var options = new EtcdRangeOptions { Revision = revision, MinModRevision = revision };
+        EtcdOp<EtcdRangeResult>[] reads =
+            [.. _layers.Intersect(layers.Current).Except(layers.WithoutRollouts ?? []).Select(layer => EtcdOp.Get(RequestsOf(layer), options))];
+        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), null, cancellation).ConfigureAwait(false);
+        IEnumerable<EtcdKeyValue> items = reads.SelectMany(read => result.ResultOf(read).Items);
+        return Candidate.Merge([part, .. items.Select(static item => Candidate.Parse(item, RolloutKeys.Check)).OfType<Candidate>()])!;
+    }
+
+    private void Report(Action change)
+    {
+        lock (_denied)
+        {
+            change();
+            reporter.Report(_denied.Count == 0 ? _verdicts : null);
+        }
+    }
+}

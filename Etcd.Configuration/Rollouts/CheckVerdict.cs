@@ -1,6 +1,0 @@
-namespace Etcd.Configuration.Rollouts;
-
-/// <summary>A provider's response to a check, in its status report.</summary>
-/// <param name="Id">The check.</param>
-/// <param name="Refusal">Why it rejects the candidate; null if it accepts it.</param>
-internal sealed record CheckVerdict(string Id, string? Refusal);

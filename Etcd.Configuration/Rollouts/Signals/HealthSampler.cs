@@ -1,0 +1,117 @@
+using Etcd.Configuration.Formats;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Etcd.Configuration.Rollouts;
+
+/// <summary>An instance's health during one rollout, before and with the candidate. One caller at a time.</summary>
+/// <param name="health">The host's health; null without a host.</param>
+internal sealed class HealthSampler(HostHealth? health)
+{
+    // Traffic also varies with the time of day.
+    private const int RateSamplesMax = 300;
+    private const int SymptomsMax = 8;
+
+    private readonly Split _signals = new(health?.Signals);
+    private readonly Split _details = new(health?.Details);
+    private readonly Dictionary<string, int> _running = health?.Work.ReadRunning() ?? [];
+    private Dictionary<(string, string), RouteSignals.Window> _routesBefore = health?.Routes.Read() ?? [];
+    private long _errorsSince = health?.Errors.Now ?? 0;
+    private Dictionary<string, long>? _steadyRates;
+    private Dictionary<string, int> _runningAtSwitch = [];
+    private int _rateSamples;
+    private string[] _failedBefore = [];
+    private Dictionary<string, HealthStatus> _before = [];
+
+    public HostHealth? Health => health;
+
+    /// <summary>A background service that has failed with the candidate; usually null.</summary>
+    public string? FailedWorker => _steadyRates is null ? null : health?.FailedWorkers.Except(_failedBefore).FirstOrDefault();
+
+    /// <summary>Records the state that later checks are compared with. Has no effect once the candidate runs.</summary>
+    public async Task TakeBaselineAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        if (health is not null && _steadyRates is null)
+            _before = await health.CheckAsync(timeout, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Call just before the candidate becomes visible.</summary>
+    public void Switch()
+    {
+        health?.IgnoreOpenRequests();
+        _signals.Switch();
+        _details.Switch();
+        (_routesBefore, _errorsSince) = (health?.Routes.Exchange([]) ?? [], health?.Errors.Now ?? 0);
+        _runningAtSwitch = health?.Work.ReadRunning() ?? [];
+        _failedBefore = health?.FailedWorkers ?? [];
+        _steadyRates = (health?.Signals.ReadSeconds() ?? []).Select(static s => (s.Key, Rate: SteadyRateOf(s.Value)))
+            .Where(static s => s.Rate > 0 && s.Key != SignalNames.SlowHttp).ToDictionary();
+    }
+
+    /// <summary>Call when the candidate is no longer visible. What it has caused says nothing about the settings that come now.</summary>
+    public void SwitchBack()
+    {
+        health?.IgnoreOpenRequests();
+        health?.Routes.Exchange(new(_routesBefore));
+        health?.Errors.ForgetSince(_errorsSince);
+    }
+
+    public RolloutReport WithSignals(RolloutReport report)
+    {
+        health?.Flush();
+        Dictionary<string, long[]>? seconds = health?.Signals.ReadSeconds();
+        return report with
+        {
+            WasUnhealthy = _before.Count > 0,
+            // The details first: they are counted after their requests, and must not outnumber them.
+            Details = ReadDetails(),
+            Signals = _signals.Read(),
+            Rates = _steadyRates is null || ++_rateSamples > RateSamplesMax ? null
+                : _steadyRates.ToDictionary(static rate => rate.Key, rate => new CallRate(rate.Value, seconds![rate.Key].Take(5).Average())),
+            Symptoms = health?.Errors.FindNewSince(_errorsSince).Concat(health.Routes.FindWorseThan(_routesBefore))
+                .GroupBy(static symptom => symptom.Effect).SelectMany(static same => same.Take(SymptomsMax)).ToArray() is [_, ..] symptoms ? symptoms : null,
+            Work = health?.Work.ReadRunning().ToDictionary(static work => work.Key, static work => work.Value > 0),
+            IsStopping = health?.IsStopping == true && FailedWorker is null,
+        };
+    }
+
+    public async Task<IReadOnlyList<string>> FindWorseChecksAsync(TimeSpan timeout, CancellationToken cancellation) => health is null ? [] :
+    [
+        // The enum counts from Unhealthy up to Healthy.
+        .. (await health.CheckAsync(timeout, cancellation).ConfigureAwait(false))
+            .Where(check => check.Value < _before.GetValueOrDefault(check.Key, HealthStatus.Healthy)).Select(static check => check.Key),
+    ];
+
+    // Neither a batch nor traffic that has just ended must continue. The time of about ten calls shows whether it has.
+    private static long SteadyRateOf(long[] newestFirst) => newestFirst.Order().ElementAt(newestFirst.Length / 2) is > 0 and var median
+        ? Math.Min(median, (long)(2 * newestFirst.Take((int)Math.Clamp(10 / median, 1, 5)).Average()))
+        : 0;
+
+    // A service that keeps running never has a result. It counts as one success, or a single restart would be a failure rate of 100%.
+    private Dictionary<string, SignalReport> ReadDetails()
+    {
+        Dictionary<string, SignalReport> details = _details.Read();
+        foreach ((string work, int count) in _running)
+        {
+            (Calls current, Calls candidate) = details.GetValueOrDefault(work);
+            details[work] = new(current + new Calls(count, 0), candidate + new Calls(_runningAtSwitch.GetValueOrDefault(work), 0));
+        }
+
+        return details;
+    }
+
+    /// <summary>Divides counts into those before and with the candidate.</summary>
+    private sealed class Split(EtcdRolloutSignals? signals)
+    {
+        private readonly Dictionary<string, (Calls All, Calls Recent)> _atStart = signals?.Read() ?? [];
+        private Dictionary<string, (Calls All, Calls Recent)>? _atSwitch;
+
+        public void Switch() => _atSwitch = signals?.Read() ?? [];
+
+        public Dictionary<string, SignalReport> Read() => (signals?.Read() ?? []).ToDictionary(static signal => signal.Key, signal =>
+        {
+            (Calls all, Calls recent) = _atStart.GetValueOrDefault(signal.Key);
+            Calls atSwitch = _atSwitch is null ? signal.Value.All : _atSwitch.GetValueOrDefault(signal.Key).All;
+            return new SignalReport(atSwitch - all + recent, signal.Value.All - atSwitch);
+        });
+    }
+}

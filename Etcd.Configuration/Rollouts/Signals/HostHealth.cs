@@ -1,0 +1,119 @@
+using Etcd.Configuration.Formats;
+using Etcd.Protocol.Hosting;
+using Etcd.Protocol.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace Etcd.Configuration.Rollouts;
+
+/// <summary>What a host is judged by: its health checks, its requests, its log, its own signals and its background work.</summary>
+internal sealed class HostHealth : IDisposable
+{
+    private readonly IServiceProvider _services;
+    private readonly IHostApplicationLifetime? _lifetime;
+    private readonly RequestSignals _requests;
+    private readonly TimeProvider _time;
+    private readonly Dictionary<string, Task<HealthStatus>> _running = [];
+    private BackgroundService[]? _workers;
+
+    public HostHealth(IServiceProvider services, EtcdRolloutSignals signals)
+    {
+        (_services, Signals, _lifetime) = (services, signals, services.GetService<IHostApplicationLifetime>());
+        Work = services.GetService<IWorkObserver>() as WorkSignals ?? new();
+        Errors = services.GetService<LoggedErrors>() ?? new(services.DeadlineClock);
+        _time = signals.Time = Details.Time = services.DeadlineClock;
+        _requests = new RequestSignals(services, signals, Details, _time);
+    }
+
+    public EtcdRolloutSignals Signals { get; }
+
+    /// <summary>See <see cref="RolloutReport.Details"/>.</summary>
+    public EtcdRolloutSignals Details => Work.Results;
+
+    public WorkSignals Work { get; }
+
+    public LoggedErrors Errors { get; }
+
+    public RouteSignals Routes => _requests.Routes;
+
+    public bool IsStopping => _lifetime?.ApplicationStopping.IsCancellationRequested == true;
+
+    /// <summary>The background services that have thrown. By default that stops the host, just as a scale-in does.</summary>
+    public string[] FailedWorkers
+    {
+        get
+        {
+            // Earlier, this would create them.
+            if (_lifetime?.ApplicationStarted.IsCancellationRequested == true && !IsStopping)
+                _workers ??= [.. _services.GetServices<IHostedService>().OfType<BackgroundService>()];
+            return [.. (_workers ?? []).Where(static worker => worker.ExecuteTask?.IsFaulted == true).Select(static worker => worker.GetType().Name)];
+        }
+    }
+
+    /// <summary>May be called again, for example after the application has cleared its logging providers.</summary>
+    public static void AddSignalsTo(IServiceCollection registrations)
+    {
+        registrations.TryAddSingleton<IWorkObserver, WorkSignals>();
+        registrations.TryAddSingleton<IOptions<HealthCheckServiceOptions>, Probes>();
+        registrations.TryAddSingleton(static services => new LoggedErrors(services.DeadlineClock));
+        registrations.TryAddEnumerable(ServiceDescriptor.Singleton<ILoggerProvider, LoggedErrors>(static services => services.GetRequiredService<LoggedErrors>()));
+    }
+
+    /// <summary>Counts the requests that have become slow.</summary>
+    public void Flush() => _requests.Slow.Flush();
+
+    /// <summary>Runs the health checks, and returns those that are not healthy. One that hangs or throws is unhealthy, and hides no other.</summary>
+    public async Task<Dictionary<string, HealthStatus>> CheckAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        IEnumerable<string> names = _services.GetService<IOptions<HealthCheckServiceOptions>>()?.Value.Registrations.Select(static r => r.Name).Distinct() ?? [];
+        (string Name, HealthStatus Status)[] results = await Task.WhenAll(names.Select(async name =>
+        {
+            Task<HealthStatus> check = Start(name, timeout);
+            await ((Task)check).WaitAsync(timeout, _time, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return (name, check.IsCompleted ? await check.ConfigureAwait(false) : HealthStatus.Unhealthy);
+        })).ConfigureAwait(false);
+        return results.Where(static r => r.Status != HealthStatus.Healthy).ToDictionary(static r => r.Name, static r => r.Status);
+    }
+
+    /// <summary>From now on, counts only requests that begin later.</summary>
+    public void IgnoreOpenRequests() => _requests.Slow.Restart();
+
+    /// <summary>
+    /// Call it around the change listeners. It starts the next rollout's baseline again: otherwise the failures of a value that was just taken back
+    /// would excuse it the next time.
+    /// </summary>
+    public IDisposable BeginChange(bool isCandidate)
+    {
+        Signals.ForgetRecent();
+        Details.ForgetRecent();
+        return Errors.BeginChange(isCandidate);
+    }
+
+    public void Dispose() => _requests.Dispose();
+
+    // A check that ignores its token is not started again, or each sample would block another thread.
+    private Task<HealthStatus> Start(string name, TimeSpan timeout)
+    {
+        lock (_running)
+            return _running.GetValueOrDefault(name) is { IsCompleted: false } check ? check : _running[name] = Task.Run(() => RunAsync(name, timeout));
+    }
+
+    private async Task<HealthStatus> RunAsync(string name, TimeSpan timeout)
+    {
+        RequestSignals.BeginOwnProbe();
+        using var limit = new CancellationTokenSource(timeout, _time);
+        try
+        {
+            return _services.GetService<HealthCheckService>() is not { } checks ? HealthStatus.Healthy
+                : (await checks.CheckHealthAsync(check => check.Name == name, limit.Token).ConfigureAwait(false)).Status;
+        }
+        catch (Exception)
+        {
+            return HealthStatus.Unhealthy;
+        }
+    }
+}

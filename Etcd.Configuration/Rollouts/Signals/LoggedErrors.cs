@@ -1,0 +1,126 @@
+using Etcd.Configuration.Formats;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Rollouts;
+
+/// <summary>
+/// Notices the errors that a host logs. A library that refuses a value often only does that, and keeps its old one. Errors are told apart by
+/// category and event ID; their text may quote values, and is never read. Thread-safe.
+/// </summary>
+internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
+{
+    private const int KindsMax = 1_024;
+
+    // Anything shorter is a spike, and anything older is over.
+    private const int SpanSecondsMin = 10;
+    private const int AgeSecondsMax = 60;
+    private const int SecondsMin = 3;
+    private const double ChanceMax = 0.001;
+
+    // Work that a listener starts inherits its flow, and may go on for good.
+    private const int ChangeSeconds = 10;
+
+    // A callback that was registered with its own context, as YARP's is, runs on the listeners' thread but outside their flow.
+    private static readonly AsyncLocal<Change?> Flow = new();
+
+    [ThreadStatic]
+    private static Change? _onThread;
+
+    private readonly long _start = time.GetTimestamp();
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Kind, (long First, long Last, int Seconds)> _kinds = [];
+    private Change? _stored;
+    private Change? _candidate;
+
+    /// <summary>The seconds since the host was built.</summary>
+    public long Now => (long)time.GetElapsedTime(_start).TotalSeconds;
+
+    public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
+
+    /// <summary>Attributes errors in this flow to a change of the settings, until the result is disposed of.</summary>
+    public IDisposable BeginChange(bool isCandidate)
+    {
+        lock (_gate)
+            return Flow.Value = _onThread = isCandidate ? _candidate = new(this, Now) : _stored = new(this, Now);
+    }
+
+    /// <summary>Forgets the errors that began with a candidate. Otherwise they would excuse it the next time.</summary>
+    public void ForgetSince(long second)
+    {
+        lock (_gate)
+        {
+            // If it was taken back, the listeners run again at once. Otherwise its response is now that to the stored settings.
+            (_stored, _candidate) = (_candidate ?? _stored, null);
+            foreach (Kind kind in _kinds.Where(pair => pair.Value.First >= second).Select(static pair => pair.Key).ToList())
+                _kinds.Remove(kind);
+        }
+    }
+
+    /// <summary>Finds the errors that respond to the candidate but did not to the stored settings, and those that are new and keep coming.</summary>
+    public Symptom[] FindNewSince(long second)
+    {
+        lock (_gate)
+        {
+            long now = Now;
+            double shareOfTime = (now - second + 1.0) / (now + 1);
+            return
+            [
+                .. from kind in _candidate?.Errors.Except(_stored?.Errors ?? []) ?? []
+                   select new Symptom(kind.Subject, SignalNames.Errors, "it logged an error when it got the candidate", IsObjection: true),
+                .. from pair in _kinds
+                   let seen = pair.Value
+                   where seen.First >= second && seen.Last - seen.First >= SpanSecondsMin && now - seen.Last <= AgeSecondsMax
+                   where seen.Seconds >= SecondsMin && Math.Pow(shareOfTime, seen.Seconds) < ChanceMax
+                   select new Symptom(pair.Key.Subject, SignalNames.Errors, "it keeps logging an error that it never logged before"),
+            ];
+        }
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private void Add(Kind kind)
+    {
+        lock (_gate)
+        {
+            long now = Now;
+            if ((_onThread ?? Flow.Value) is { Errors.Count: < KindsMax } change && change.Owner == this && now - change.Start <= ChangeSeconds)
+                change.Errors.Add(kind);
+            if (_kinds.TryGetValue(kind, out (long First, long Last, int Seconds) seen))
+                _kinds[kind] = (seen.First, now, seen.Seconds + (now > seen.Last ? 1 : 0));
+            else if (_kinds.Count < KindsMax)
+                _kinds[kind] = (now, now, 1);
+        }
+    }
+
+    private sealed record Kind(string Category, int EventId)
+    {
+        public string Subject => $"The logger {Category} (event {EventId})";
+    }
+
+    private sealed record Change(LoggedErrors Owner, long Start) : IDisposable
+    {
+        public HashSet<Kind> Errors { get; } = [];
+
+        public void Dispose() => Flow.Value = _onThread = null;
+    }
+
+    // Our own errors and those of health checks are judged by other signals.
+    private sealed class Logger(LoggedErrors errors, string category) : ILogger
+    {
+        private readonly bool _counts = !(category is "Etcd.Configuration" or "Etcd.Client" || category.StartsWith("Etcd.Client.", StringComparison.Ordinal)
+            || category.StartsWith("Microsoft.Extensions.Diagnostics.HealthChecks", StringComparison.Ordinal));
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => _counts && logLevel is LogLevel.Error or LogLevel.Critical;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (IsEnabled(logLevel))
+                errors.Add(new(category, eventId.Id));
+        }
+    }
+}

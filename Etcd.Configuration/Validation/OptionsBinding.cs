@@ -1,0 +1,126 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using Etcd.Configuration.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace Etcd.Configuration.Validation;
+
+/// <summary>The creation of an options instance, which tells whose reads these are.</summary>
+internal sealed class OptionsBinding(OptionsName instance, Reader reader)
+{
+    // Not thread-static: no hook runs if binding throws, and the thread's later work must not count as this binding.
+    private static readonly AsyncLocal<OptionsBinding?> Innermost = new();
+
+    private readonly int _thread = Environment.CurrentManagedThreadId;
+    private OptionsBinding? _outer;
+    private object? _options;
+
+    /// <summary>The binding that runs on this thread, if any.</summary>
+    public static OptionsBinding? Current =>
+        Innermost.Value is { _options: not null } binding && binding._thread == Environment.CurrentManagedThreadId ? binding : null;
+
+    public OptionsName Instance => instance;
+
+    public Reader Reader => reader;
+
+    /// <summary>
+    /// Ends a binding, since validators run after all other steps. Register it only after the application's own services, whose
+    /// <c>TryAdd</c> of an open generic validator would otherwise be skipped.
+    /// </summary>
+    public static ServiceDescriptor EndHook { get; } = ServiceDescriptor.Singleton(typeof(IValidateOptions<>), typeof(End<>));
+
+    public static void AddTo(IServiceCollection registrations) =>
+        registrations.Insert(0, ServiceDescriptor.Transient(typeof(IConfigureOptions<>), typeof(Begin<>)));
+
+    /// <summary>For a factory, where nothing can register <see cref="EndHook"/>.</summary>
+    public static IEnumerable<IValidateOptions<T>> WithEndHook<T>(IEnumerable<IValidateOptions<T>> validators)
+        where T : class => validators.FirstOrDefault() is End<T> ? validators : validators.Prepend(new End<T>());
+
+    public static bool IsHook(object validator) => validator.GetType().DeclaringType == typeof(OptionsBinding);
+
+    // Nothing else tells who calls a factory. The nearest cache counts, since options may depend on other options.
+    private static ReaderKind FindCaller()
+    {
+        string[] callers =
+        [
+            .. new StackTrace(fNeedFileInfo: false).GetFrames().Select(static frame => DiagnosticMethodInfo.Create(frame)?.DeclaringTypeName ?? "")
+                .SkipWhile(static type => Has(type, nameof(OptionsBinding)) || Has(type, "OptionsFactory")),
+        ];
+
+        // In optimized code, tail calls leave only the Lazy of a monitor's cache.
+        if (callers is ["System.Lazy`1", ..])
+            return ReaderKind.Monitor;
+        return Array.Find(callers, static type => Has(type, "Microsoft.Extensions.Options.") || Has(type, nameof(OptionsCaches))) switch
+        {
+            { } cache when Has(cache, "Unnamed") => ReaderKind.Options,
+
+            // A step of other options is no cache: the one in between was inlined.
+            { } cache when !Has(cache, "Configure") && !Has(cache, "OptionsFactory") => ReaderKind.Monitor,
+            _ => ReaderKind.Factory,
+        };
+
+        static bool Has(string type, string part) => type.Contains(part, StringComparison.Ordinal);
+    }
+
+    /// <summary>Transient like the factory, so each cache has its own, and the stack is inspected once for each singleton and never per request.</summary>
+    private sealed class Begin<T>(IServiceProvider services, HostValidation validation) : IConfigureNamedOptions<T>
+        where T : class
+    {
+        // A monitor may have a name for each tenant.
+        private const int NamesMax = 1_024;
+
+        private ConcurrentDictionary<string, Reader>? _readers;
+        private ReaderKind? _kind;
+
+        public void Configure(T options) => Configure(Options.DefaultName, options);
+
+        public void Configure(string? name, T options)
+        {
+            var instance = new OptionsName(typeof(T), name ?? Options.DefaultName);
+            if (!validation.SeesBindingsEnd)
+            {
+                Innermost.Value = Trial.IsRunning ? null : new OptionsBinding(instance, Reader.Of(ReaderKind.Factory)) { _options = options };
+                return;
+            }
+
+            // An open binding of the same type has thrown, and this one repeats it.
+            OptionsBinding? outer = Current is { _options: T } failed ? failed._outer : Current;
+            Reader reader = ReaderOf(instance.Name);
+            if (reader.Kind != ReaderKind.Snapshot || !Trial.IsRunning || Current is not null)
+                Innermost.Value = new OptionsBinding(instance, reader) { _options = options, _outer = outer };
+        }
+
+        private Reader ReaderOf(string name)
+        {
+            // With validation, OptionsCaches keeps nothing of a trial, and IOptions nothing of an overlay.
+            ReaderKind kind = validation.Rejects && Trial.IsRunning ? ReaderKind.Snapshot
+                : _kind ??= validation.IsRoot(services) ? FindCaller() : ReaderKind.Snapshot;
+            if (kind == ReaderKind.Options && validation is { Rejects: true, HasOverlay: true })
+                kind = ReaderKind.Snapshot;
+            if (kind is ReaderKind.Snapshot or ReaderKind.Factory)
+                return Reader.Of(kind);
+
+            ConcurrentDictionary<string, Reader> readers = LazyInitializer.EnsureInitialized(ref _readers, static () => new(concurrencyLevel: 1, capacity: 1));
+            if (!readers.TryGetValue(name, out Reader? reader) && readers.Count >= NamesMax)
+                return Reader.Of(ReaderKind.Factory);
+            reader ??= readers.GetOrAdd(name, new Reader(kind, typeof(T)));
+            reader.CreatedAt = SettingsVersion.Current;
+            return reader;
+        }
+    }
+
+    private sealed class End<T> : IValidateOptions<T>
+        where T : class
+    {
+        public ValidateOptionsResult Validate(string? name, T options)
+        {
+            OptionsBinding? binding = Innermost.Value;
+            while (binding is not null && binding._options != options)
+                binding = binding._outer;
+            if (binding is not null)
+                (binding._options, Innermost.Value) = (null, binding._outer);
+            return ValidateOptionsResult.Skip;
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using Etcd.Configuration.Core;
+
+namespace Etcd.Configuration.Validation;
+
+/// <summary>The ways in which an application gets a setting. They differ in how long it keeps the value.</summary>
+internal enum ReaderKind
+{
+    /// <summary>Code that runs before the host is built, or in an application without one.</summary>
+    Building,
+
+    /// <summary>Code that runs until the host has started.</summary>
+    Starting,
+
+    /// <summary>A change listener, outside options.</summary>
+    Listener,
+
+    /// <summary>Code that copies or dumps a section. The provider cannot tell which.</summary>
+    Enumerator,
+
+    /// <summary>Any other code outside options.</summary>
+    Direct,
+
+    /// <summary>Options that end with their scope or their use.</summary>
+    Snapshot,
+
+    /// <summary>An instance in a monitor's cache.</summary>
+    Monitor,
+
+    /// <summary>The instance of <c>IOptions</c>.</summary>
+    Options,
+
+    /// <summary>Options whose holder the stack does not show: the application itself, or a cache without stack trace data.</summary>
+    Factory,
+}
+
+/// <summary>Someone who reads settings. Each cached options instance is one; those of any other kind cannot be told apart, and are one together.</summary>
+internal sealed class Reader(ReaderKind kind, Type? options = null)
+{
+    private static readonly Reader[] ByKind = [.. Enum.GetValues<ReaderKind>().Select(static kind => new Reader(kind))];
+
+    public ReaderKind Kind => kind;
+
+    public Type? Options => options;
+
+    /// <summary>The <see cref="SettingsVersion"/> at which its options were last created.</summary>
+    public long CreatedAt { get; set; }
+
+    public static Reader Of(ReaderKind kind) => ByKind[(int)kind];
+}

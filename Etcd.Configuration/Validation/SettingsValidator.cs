@@ -1,0 +1,117 @@
+using System.Collections.Concurrent;
+using Etcd.Configuration.Core;
+using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Mapping;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Configuration.Validation;
+
+/// <summary>Returns the options that fail if a provider has the candidate's settings, among the host's usual ones and some further ones.</summary>
+internal delegate IReadOnlyList<OptionsFailure> OptionsCheck(IConfigurationProvider provider, SettingsSnapshot candidate, OptionsName[] further);
+
+/// <summary>Judges one provider's settings by comparing how the host's options fare with them and with earlier ones.</summary>
+/// <param name="provider">The provider.</param>
+/// <param name="findsFailures">Whether to look for options that fail with the settings in use, although no listener has thrown.</param>
+/// <param name="log">The log.</param>
+internal sealed class SettingsValidator(IConfigurationProvider provider, bool findsFailures, ILogger log) : ISettingsValidator
+{
+    // Applications may build the names of options and settings from requests.
+    private const int ReadsMax = 32_768;
+
+    private readonly ConcurrentDictionary<(OptionsName Options, string Path), bool> _reads = new();
+    private int _readCount;
+
+    /// <summary>With validation, checks a revision before it becomes visible. Null until the host is built.</summary>
+    public OptionsCheck? Strict { get; set; }
+
+    /// <summary>Without validation, checks settings before they are saved or tried in a rollout. Null until the host is built.</summary>
+    public OptionsCheck? Lenient { get; set; }
+
+    /// <summary>Notes a setting or a section that options have asked for, so that they are checked when it changes. Any thread.</summary>
+    public void OnRead(OptionsBinding? binding, string? path)
+    {
+        if (binding is not null && path is not null && _readCount < ReadsMax && !Trial.IsRunning && _reads.TryAdd((binding.Instance, path), true))
+            Interlocked.Increment(ref _readCount);
+    }
+
+    public Task RequireValidAsync(SettingsSnapshot next, IReloadContext context) => RequireAsync(Strict, next, context);
+
+    /// <summary>Also for applications that do not validate revisions: a rollout asks whether they would work.</summary>
+    public Task RequireWorkingAsync(SettingsSnapshot next, IReloadContext context) => RequireAsync(Strict ?? Lenient, next, context);
+
+    // A starting instance has no listener yet that could throw.
+    public async Task<EtcdConfigurationException?> FindFailureAsync(IReloadContext context)
+    {
+        if (!findsFailures || Lenient is not { } check)
+            return null;
+        try
+        {
+            IReadOnlyList<OptionsFailure> failures = await RunAsync(check, context.State.Settings, null, context).ConfigureAwait(false);
+            return await BlameAsync(check, [.. failures.Where(static f => !f.IsAdvisory)], SettingsSnapshot.Empty(), isStrict: false, context)
+                .ConfigureAwait(false);
+        }
+        catch (Exception e) when (!context.Cancellation.IsCancellationRequested)
+        {
+            // The application did not ask for this check, so it must fail neither a start nor a reload.
+            ConfigurationLog.LoadAttemptFailed(log, e);
+            return null;
+        }
+    }
+
+    // IOptionsMonitor binds on notification.
+    public EtcdConfigurationException? Explain(Exception listenerFailure, ReloadState state)
+    {
+        if (new AggregateException(listenerFailure).Flatten().InnerExceptions.FirstOrDefault(BrokenRule.IsFromOptions) is not { } thrown)
+            return null;
+        string rule = BrokenRule.Describe(thrown, []);
+        return state.Settings.DiffersFrom(state.LastAccepted)
+            ? new OptionsFailure("the application's options", thrown, rule, state.Settings, static _ => true).Describe(state.LastAccepted)
+            : new($"The settings are not valid for the application's options: {rule}");
+    }
+
+    /// <summary>Returns the failures with some settings. With a baseline, it also checks all options that were seen reading what has changed.</summary>
+    public async Task<IReadOnlyList<OptionsFailure>> RunAsync(OptionsCheck check, SettingsSnapshot settings, SettingsSnapshot? baseline, IReloadContext context)
+    {
+        OptionsName[] further = baseline is null ? [] : ReadersOf(settings.ChangedSince(baseline));
+        return [.. (await context.CallAsync("A validator", () => check(provider, settings, further)).ConfigureAwait(false)).Where(static f => !f.IsUnknown)];
+    }
+
+    /// <summary>Describes the first failure that the change from a baseline causes; see <see cref="OptionsFailure.IsCausedByChange"/>.</summary>
+    public async Task<EtcdConfigurationException?> BlameAsync(
+        OptionsCheck check, IReadOnlyList<OptionsFailure> failures, SettingsSnapshot baseline, bool isStrict, IReloadContext context)
+    {
+        // This one is to blame whatever the baseline's outcome is.
+        OptionsFailure? blamed = failures.FirstOrDefault(f => isStrict && !f.IsIncidental && f.ReadsChangeFrom(baseline));
+        if (blamed is null && failures.Count > 0)
+        {
+            OptionsName[] further = [.. failures.Where(static f => f.IsIncidental).Select(static f => f.Instance!).Distinct()];
+            IReadOnlyList<OptionsFailure> before = await context.CallAsync("A validator", () => check(provider, baseline, further)).ConfigureAwait(false);
+            blamed = failures.FirstOrDefault(f => f.IsCausedByChange(baseline, before, isStrict));
+        }
+
+        return blamed?.Describe(baseline);
+    }
+
+    private async Task RequireAsync(OptionsCheck? check, SettingsSnapshot next, IReloadContext context)
+    {
+        if (check is null)
+            return;
+        SettingsSnapshot current = context.State.Settings;
+        IReadOnlyList<OptionsFailure> failures = await RunAsync(check, next, current, context).ConfigureAwait(false);
+        if (await BlameAsync(check, failures, current, isStrict: check == Strict, context).ConfigureAwait(false) is { } invalid)
+            throw invalid;
+    }
+
+    private OptionsName[] ReadersOf(IEnumerable<string> changed)
+    {
+        var paths = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        foreach (string name in changed)
+        {
+            for (string? path = name; path is not null && paths.Add(path);)
+                path = ConfigurationPath.GetParentPath(path);
+        }
+
+        return [.. _reads.Where(read => paths.Contains(read.Key.Path)).Select(static read => read.Key.Options).Distinct()];
+    }
+}

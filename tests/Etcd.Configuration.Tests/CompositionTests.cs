@@ -1,0 +1,249 @@
+using Etcd.Client;
+using Etcd.Testing;
+using Etcd.TestKit;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Primitives;
+using ShopOptions = Etcd.Configuration.Tests.ValidationTests.ShopOptions;
+
+namespace Etcd.Configuration.Tests;
+
+/// <summary>Goal: however an application puts its configuration together, a feature works or says that it cannot.</summary>
+public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("etcd-composition-").FullName;
+
+    private string GoodFile => Path.Combine(_folder, "settings.json");
+
+    private EtcdSettingsStore Store => new(Client, Prefix);
+
+    public override async ValueTask DisposeAsync()
+    {
+        await base.DisposeAsync();
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    [Fact]
+    public async Task A_plain_provider_adds_no_service()
+    {
+        await PutAsync("Color", "blue");
+        IServiceCollection? services = null;
+        Build(b => services = b.Services);
+
+        Assert.DoesNotContain(services!, static r => r.ServiceType.Assembly == typeof(EtcdConfigurationSource).Assembly
+            || (r.ImplementationType ?? r.ImplementationFactory?.Method.DeclaringType)?.Assembly == typeof(EtcdConfigurationSource).Assembly);
+    }
+
+    [Fact]
+    public async Task A_plain_provider_interrupts_no_listener()
+    {
+        TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously), release = new();
+        TaskCompletionSource<Exception?> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        IConfigurationRoot root = Follow();
+        Record(root, () => entered.TrySetResult() && ended.TrySetResult(Xunit.Record.Exception(() => release.Task.Wait(Token))));
+        await PutAsync("Color", "red");
+        await entered.Task.WaitAsync(Token);
+
+        await ProviderOf(root).DisposeAsync();
+        release.SetResult();
+
+        Assert.Null(await ended.Task.WaitAsync(Token));
+    }
+
+    [Fact]
+    public async Task A_value_that_the_application_sets_stays_in_memory_until_the_next_load()
+    {
+        await PutAsync("Color", "blue");
+        WebApplicationBuilder builder = NewBuilder();
+        builder.AddEtcdConfiguration("etcd", null, Connect);
+        (builder.Configuration["ConnectionStrings:Db"], builder.Configuration["Color"]) = ("Password=hunter2", "hunter2");
+        WebApplication app = await StartAsync(builder);
+
+        Assert.Equal(("hunter2", 1), (app.Configuration["Color"], StatusOf(app).Count));
+        Assert.DoesNotMatch("hunter2|ConnectionStrings", await File.ReadAllTextAsync(GoodFile, Token));
+        Assert.Null(await ChangeAsync(app, ("Size", "1")));
+        Assert.Equal(("blue", "Password=hunter2"), (app.Configuration["Color"], app.Configuration.GetConnectionString("Db")));
+        Assert.DoesNotMatch("hunter2|ConnectionStrings", await File.ReadAllTextAsync(GoodFile, Token));
+    }
+
+    [Fact]
+    public async Task Validation_reports_and_the_file_work_within_a_source_that_wraps_the_provider()
+    {
+        await PutTogetherAsync(("Shop/Limit", "5"), ("Pool", "1"));
+        WebApplication app = await StartWrappedAsync(copies: false);
+        IOptionsMonitor<ShopOptions> shop = app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>();
+        Assert.Equal(5, shop.CurrentValue.Limit);
+
+        Assert.Contains("between 1 and 100", await ChangeAsync(app, ("Shop/Limit", "500")), StringComparison.Ordinal);
+        Assert.Equal(HealthStatus.Degraded, (await HealthOfAsync(app)).Status);
+        Assert.Null(await ChangeAsync(app, ("Shop/Limit", "6"), ("Pool", "2")));
+
+        Assert.Contains("\"Shop:Limit\":\"6\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
+        await UntilAsync(async () => (await Store.GetEffectsAsync([Prefix + "Pool", Prefix + "Shop/Limit"], Token)).Select(static e => e.Effect)
+            .SequenceEqual([EtcdSettingEffect.NeedsRestart, EtcdSettingEffect.InEffect]));
+    }
+
+    [Fact]
+    public async Task A_source_that_hides_the_provider_is_named_in_the_log_and_the_health_check()
+    {
+        await PutAsync("Shop/Limit", "5");
+
+        HealthReportEntry health = await HealthOfAsync(await StartWrappedAsync(copies: true));
+
+        Assert.Equal((HealthStatus.Degraded, Assert.Single(Logged(72))), (health.Status, health.Description));
+    }
+
+    [Fact]
+    public async Task A_configuration_that_was_built_to_read_a_value_neither_reports_nor_saves()
+    {
+        await PutTogetherAsync(("Shop/Limit", "5"), ("Shop/Name", "old"));
+        IConfigurationRoot? early = null;
+        using IHost host = new HostBuilder()
+            .ConfigureAppConfiguration(c => _ = (early = c.AddEtcd(Connect).Build())["Shop:Name"])
+            .ConfigureServices(static s => s.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations())
+            .Build();
+        Keep(ProviderOf(early!));
+        EtcdConfigurationProvider provider = Keep(host.Services.GetRequiredService<IConfiguration>().GetEtcdProviders().Single());
+        await host.StartAsync(Token);
+        _ = host.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
+        await UntilAsync(async () => await Store.GetInstancesAsync(Token) is [{ Rollout.Provider: var id }] && id == provider.Parts.Reporter!.ProviderId);
+
+        Assert.Null(await RollOutAsync("Shop:Limit", "6"));
+        Assert.Contains("keeps its old value", await RollOutAsync("Shop:Name", "new"), StringComparison.Ordinal);
+        await PutAsync("Shop/Limit", "500");
+        Assert.Equal((true, false), (await ProviderOf(early!).ReloadAsync(Token), await provider.ReloadAsync(Token)));
+        Assert.Contains("\"Shop:Limit\":\"6\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_denied_report_and_a_file_that_cannot_be_written_degrade_the_health_check()
+    {
+        EtcdTestServer server = Keep(await EtcdTestServer.StartAsync(new() { RootPassword = "secret" }, Token));
+        string user = await server.AddUserAsync("orders", "hunter2", EtcdRange.Prefix(Prefix), cancellationToken: Token);
+        Directory.CreateDirectory(GoodFile);
+        WebApplication app = Build(
+            static b => b.Services.AddHealthChecks().AddEtcdConfiguration(failureStatus: HealthStatus.Unhealthy),
+            source => (source.ConnectionString, source.ReportAs, source.LastKnownGoodFile) = (user, "shop", GoodFile));
+
+        await UntilAsync(async () => (await HealthOfAsync(app)).Description?.Contains("cannot be reported", StringComparison.Ordinal) == true);
+
+        HealthReportEntry health = await HealthOfAsync(app);
+        Assert.Equal(HealthStatus.Degraded, health.Status);
+        Assert.Matches("settings.json' cannot be written.*the user 'orders'", health.Description);
+    }
+
+    [Fact]
+    public async Task An_unknown_name_that_fails_the_binding_is_rejected_by_running_and_starting_instances()
+    {
+        static void Bind(WebApplicationBuilder b) =>
+            b.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop", static o => o.ErrorOnUnknownConfiguration = true);
+        await PutAsync("Shop/Limit", "5");
+
+        string? rejection = await ChangeAsync(Build(Bind), ("Shop/Limti", "6"), ("Shop/Name", "new"));
+
+        Assert.StartsWith($"The change to '{Prefix}Shop/Limti' is not valid for ShopOptions", rejection, StringComparison.Ordinal);
+        Assert.Equal(rejection, StatusOf(Build(Bind)).Problem?.Message);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_callback_that_reads_a_setting_rejects_it_only_if_it_works_with_the_earlier_value(bool isRepeatable)
+    {
+        int runs = 0;
+        await PutAsync("Limit", "5");
+        WebApplication app = Build(b => b.Services.ValidateEtcdConfiguration().Configure<List<int>>(list =>
+        {
+            list.Add(b.Configuration.GetValue<int>("Limit"));
+            ArgumentOutOfRangeException.ThrowIfGreaterThan(++runs, isRepeatable ? int.MaxValue : 1);
+        }));
+        _ = app.Services.GetRequiredService<IOptions<List<int>>>().Value;
+
+        Assert.Equal((null, 1), (await ChangeAsync(app, ("Other", "1")), runs));
+        Assert.Null(await ChangeAsync(app, ("Limit", "6")));
+        Assert.Equal(isRepeatable, await ChangeAsync(app, ("Limit", "many")) is not null);
+    }
+
+    private static async Task<HealthReportEntry> HealthOfAsync(WebApplication app) =>
+        (await app.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token)).Entries.Values.Single();
+
+    private void Connect(EtcdConfigurationSource source)
+    {
+        (source.ConnectionString, source.ReloadOnChange, source.LoadTimeout) = (Url, true, Patience);
+        (source.Selections, source.ReportAs, source.LastKnownGoodFile) = ([EtcdKeySelection.Prefix(Prefix)], "shop", GoodFile);
+    }
+
+    private async Task<string?> RollOutAsync(string name, string value) => (await Store.RollOutAsync(
+        await Store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token),
+        "ann",
+        null,
+        new() { Bake = TimeSpan.Zero, RequiresAllKeysTried = true },
+        Token)).AbortReason;
+
+    private WebApplicationBuilder NewBuilder()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false", "--urls=http://127.0.0.1:0"]);
+        builder.Logging.ClearProviders().AddProvider(new FakeLoggerProvider(Log));
+        return builder;
+    }
+
+    private async Task<WebApplication> StartAsync(WebApplicationBuilder builder)
+    {
+        foreach (EtcdConfigurationProvider provider in builder.Configuration.GetEtcdProviders())
+            Keep(provider);
+        WebApplication app = Keep(builder.Build());
+        await app.StartAsync(Token);
+        return app;
+    }
+
+    private Task<WebApplication> StartWrappedAsync(bool copies)
+    {
+        WebApplicationBuilder builder = NewBuilder();
+        builder.AddEtcdConfiguration("etcd", null, Connect);
+        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+        _ = builder.Configuration["Pool"];
+
+        IConfigurationBuilder configuration = builder.Configuration;
+        var wrapper = new Wrapper([.. configuration.Sources], copies);
+        configuration.Sources.Clear();
+        configuration.Add(wrapper);
+        return StartAsync(builder);
+    }
+
+    /// <summary>Takes over the earlier sources, as a placeholder resolver does.</summary>
+    private sealed class Wrapper(IConfigurationSource[] sources, bool copies) : IConfigurationSource, IConfigurationProvider, IDisposable
+    {
+        private IConfigurationRoot _inner = null!;
+        private IConfigurationRoot _shown = null!;
+
+        public IConfigurationProvider Build(IConfigurationBuilder builder)
+        {
+            var inner = new ConfigurationBuilder();
+            Array.ForEach(sources, source => inner.Add(source));
+            _inner = inner.Build();
+            _shown = copies ? new ConfigurationBuilder().AddInMemoryCollection(_inner.AsEnumerable()).Build() : _inner;
+            return this;
+        }
+
+        public bool TryGet(string key, out string? value) => (value = _shown[key]) is not null;
+
+        public void Set(string key, string? value) => _shown[key] = value;
+
+        public IChangeToken GetReloadToken() => _shown.GetReloadToken();
+
+        public void Load()
+        {
+        }
+
+        public IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) =>
+            (parentPath is null ? _shown : (IConfiguration)_shown.GetSection(parentPath)).GetChildren().Select(static child => child.Key).Concat(earlierKeys);
+
+        public void Dispose() => ((IDisposable)_inner).Dispose();
+    }
+}
