@@ -26,6 +26,11 @@ public sealed class SecretsTests
     [InlineData("ApiKey:WeatherProvider", "e93facc04764012d7bfb002500d5d1a6")]
     [InlineData("SecretKeys:PaymentProvider", "x")]
     [InlineData("MS_SQL_PASSWORD", "12345678")]
+    [InlineData("MS_SQL_PASS", "12345678")]
+    [InlineData("DbPass:Primary", "x")]
+    [InlineData("DBpass", "x")]
+    [InlineData("AUTHTOKENGITHUB", "x")]
+    [InlineData("app.env", "SMTPPASS=x")]
     [InlineData("HmacKeyBase64", "x")]
     [InlineData("SaltHex", "x")]
     [InlineData("TokenValue", "x")]
@@ -66,6 +71,36 @@ public sealed class SecretsTests
     public void A_secret_is_masked(string name, string value) => Assert.True(new EtcdSettingChange(name, null, value).IsSecret);
 
     [Theory]
+    [InlineData("password, pass word, passwd, passwrd, passw, pasword, passwort, pass, pwd, pw, psw, pswd, pswrd, pwrd, pword")]
+    [InlineData("pass phrase, pass code, pass key, pin, pin code, secret, client secret, credentials, creds, cred")]
+    [InlineData("key, api key, private key, token, auth token, access token, pat, sas, psk, hmac, salt, pepper, signature, sig")]
+    [InlineData("connection string, conn string, conn str, dsn, mnemonic, totp seed")]
+    public void A_secret_is_masked_in_every_spelling(string names) => Assert.Empty(
+        from name in names.Split(", ")
+        from owner in (string[])["", "db ", "smtp ", "my sql ", "admin ", "standby "]
+        from qualifier in (string[])["", " 2", " prod", " old"]
+        from spelling in Spellings(owner + name + qualifier)
+        where !EtcdSecrets.LooksSecret(spelling, "x")
+        select spelling);
+
+    [Fact]
+    public void A_name_that_ends_in_a_credential_is_masked_in_every_spelling() => Assert.Empty(
+        from name in "basic auth, auth header, session cookie, service jwt, access code, recovery codes, seed phrase".Split(", ")
+        from spelling in Spellings(name)
+        where !EtcdSecrets.LooksSecret(spelling, "x")
+        select spelling);
+
+    [Theory]
+    [InlineData("bypass, compass, overpass, lowpass, passenger, pass through, passport, passive, passes, passwordless, secretary")]
+    [InlineData("keycloak, keyboard, keyword, tokenizer, stopword, spin, ping, mapping, compat, path, pattern, signal, kansas, credit, author")]
+    public void An_ordinary_word_is_shown_in_every_spelling(string names) => Assert.Empty(
+        from name in names.Split(", ")
+        from spelling in Spellings(name).Concat(Spellings(name + " 2"))
+        from key in (string[])[spelling, $"Shop_{spelling}", $"{spelling}:Title"]
+        where EtcdSecrets.LooksSecret(key, "x")
+        select key);
+
+    [Theory]
     [InlineData("MaxTokens", "4096")]
     [InlineData("OpenAI:OutputTokens", "100")]
     [InlineData("PartitionKey", "tenant")]
@@ -91,6 +126,7 @@ public sealed class SecretsTests
     [InlineData("app.json", "{\"Auth\": {\"Realm\": \"shop\"}}")]
     [InlineData("ConnectionStrings:Db", "Server=db;Integrated Security=true")]
     [InlineData("ConnectionStrings:Cache", "cache:6379")]
+    [InlineData("ConnectionStrings:Compass", "cache:6379")]
     public void A_harmless_value_is_shown(string name, string value) => Assert.False(new EtcdSettingChange(name, null, value).IsSecret);
 
     [Theory]
@@ -142,4 +178,14 @@ public sealed class SecretsTests
     [InlineData("MaxTokens", false)]
     [InlineData("PasswordlessLogin", false)]
     public void A_name_can_be_judged_alone(string name, bool isSecret) => Assert.Equal(isSecret, EtcdSecrets.LooksSecret(name, null));
+
+    // For "db pass": dbpass, DBPASS, DbPass, dbPass and Dbpass, and the same with each separator.
+    private static IEnumerable<string> Spellings(string words) =>
+        from separator in (string[])["", "_", "-", "."]
+        let lower = words.Replace(" ", separator, StringComparison.Ordinal)
+        let pascal = string.Join(separator, words.Split(' ').Select(Capitalize))
+        from spelling in (string[])[lower, lower.ToUpperInvariant(), pascal, lower[0] + pascal[1..], Capitalize(lower)]
+        select spelling;
+
+    private static string Capitalize(string word) => char.ToUpperInvariant(word[0]) + word[1..];
 }

@@ -6,23 +6,33 @@ namespace Etcd.Configuration.Management;
 /// <summary>
 /// Judges a setting by the words of its name. A name that mentions a secret is one, unless it is known to describe it, as
 /// <c>PasswordLength</c> does: showing a secret costs more than masking a harmless value. The patterns match lowercase words with spaces.
+/// A name such as <c>DBPASS</c> is one word, so a secret's pattern may begin anywhere in a word, and its spaces are optional.
 /// </summary>
 internal static partial class SecretNames
 {
     private const RegexOptions Words = RegexOptions.ExplicitCapture;
 
-    private const string Strong = @"passw(or)?d(?!less)|passphrase|passcode|pwd|secret(?!ar)|credential|authorization|connection ?string|web ?hook";
+    // Short patterns must end their word, or Passport and Keycloak would match. A common qualifier may follow, as in DBPASSPROD.
+    private const string End = @"(prod|production|staging|dev|test|live|old|new|value|hash|hex|base)?\b";
+
+    private const string OrdinaryWord = @"\b((by|com|encom|sur|tres|over|under|low|high|band|multi)pass|spin|compat|(ar)?kansas|oauth)";
+
+    private const string Strong = @"pa?ss?w(o?r?d|ort)(?!less)|pass ?(phrase|code)|pwr?d|secret(?!ar)|credential|authorization"
+        + $@"|connection ?string|web ?hook|(pass(?! through)|p(a?ss?)?w|(?<!to)pword|creds?)(?<!{OrdinaryWord}){End}";
 
     [GeneratedRegex(@"[^\p{L}]+|(?<=\p{Ll})(?=\p{Lu})|(?<=\p{Lu})(?=\p{Lu}\p{Ll}{2})")]
     private static partial Regex WordBreak { get; }
 
     [GeneratedRegex(
-        $@"{Strong}|(keys?|tokens?|salt|pepper|dsn|signature)\b|(api|access|account|private|signing|encryption|license)key"
-            + @"|\b(pass|pin|sig|sas|pat|psk|hmac|mnemonic|conn ?str(ing)?|(otp|totp) seed|pw|pswd|creds)\b",
+        $"{Strong}|(api|access|account|private|signing|encryption|license)key|(api|access|auth|bearer|refresh)token"
+            + "|(keys?|tokens?|salt|pepper|dsn|signature|pin(code)?|sig|sas|pat|psk|hmac|mnemonic|conn ?str(ing)?|otp ?seed)"
+            + $"(?<!{OrdinaryWord}){End}",
         Words)]
     private static partial Regex Secret { get; }
 
-    [GeneratedRegex(@"\b(auth|auth header|authentication header|cookie|jwt|bearer|pfx|(access|auth|recovery|activation) codes?|seed phrase)$", Words)]
+    [GeneratedRegex(
+        $"(auth|auth(entication)? ?header|cookie|jwt|bearer|pfx|(access|auth|recovery|activation) ?codes?|seed ?phrase)(?<!{OrdinaryWord})$",
+        Words)]
     private static partial Regex SecretLeaf { get; }
 
     [GeneratedRegex($@"{Strong}|(keys?|tokens?)$", Words)]
