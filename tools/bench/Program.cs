@@ -38,6 +38,7 @@ var root = new RootCommand("Benchmarks for the server and the SDK.")
     SdkCommand.Create(),
     SettingsCommand.Create(),
     SharesCommand.Create(),
+    StartupCommand.Create(),
     TokensCommand.Create(),
 };
 root.SetAction(typed => new HelpAction().Invoke(typed));

@@ -38,6 +38,15 @@ internal static class OurServer
     public static string BuildNativeCtl(CancellationToken cancellationToken) =>
         Path.Combine(PublishNative("build-native-etcdctl", OutputFolder("native-etcdctl", s_ctlProject), s_ctlProject, cancellationToken), CtlName);
 
+    /// <summary>Builds an application as most users do: Release, without ReadyToRun code.</summary>
+    public static string BuildApplication(string name, string project, CancellationToken cancellationToken)
+    {
+        string output = OutputFolder(name, project);
+        return Dotnet(Publish($"build-{name}", output, project), cancellationToken) is string failure
+            ? throw new SetupException($"{project} does not build:\n{failure}")
+            : FindExecutable(output);
+    }
+
     private static string PublishNative(string buildFolder, string output, string project, CancellationToken cancellationToken) =>
         Dotnet([.. Publish(buildFolder, output, project), "--use-current-runtime", "-p:PublishAot=true"], cancellationToken) is string failure
             ? throw new SetupException($"{project} does not build as a native executable:\n{failure}")
