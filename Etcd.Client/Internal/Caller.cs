@@ -19,7 +19,6 @@ internal sealed class Caller
     private readonly EtcdClientOptions _options;
     private readonly ILogger _log;
     private readonly ClusterContact _contact;
-    private readonly ResiliencePipeline _retries;
     private readonly RecentPosition _position;
 
     public Caller(EndpointPool pool, TokenSource tokens, EtcdClientOptions options, ClusterContact contact, ILogger log)
@@ -30,8 +29,10 @@ internal sealed class Caller
         _contact = contact;
         _log = log;
         _position = new RecentPosition(options.TimeProvider);
-        _retries = options.Retry.MaxRetries == 0 ? ResiliencePipeline.Empty : BuildRetries(options);
     }
+
+    // Built on first use: Polly validates its options by reflection, which slows an application's startup. A race only builds it twice.
+    private ResiliencePipeline Retries => field ??= _options.Retry.MaxRetries == 0 ? ResiliencePipeline.Empty : BuildRetries(_options);
 
     private DateTime Now => _options.TimeProvider.DeadlineNow;
 
@@ -288,7 +289,7 @@ internal sealed class Caller
         context.Properties.Set(CallState.Key, state);
         try
         {
-            TResponse response = await _retries.ExecuteAsync(
+            TResponse response = await Retries.ExecuteAsync(
                 static (context, call) => call.Caller.AttemptAsync(call.State, call.RequireLeader, context.CancellationToken),
                 context,
                 (Caller: this, State: state, RequireLeader: requireLeader)).ConfigureAwait(false);

@@ -7,46 +7,49 @@ using Grpc.Core;
 
 namespace Etcd.Client;
 
-/// <summary>etcd's methods.</summary>
+/// <summary>
+/// etcd's methods. Each is created on first use, because loading all message types slows an application's startup.
+/// A race only creates an equivalent duplicate.
+/// </summary>
 internal static class Methods
 {
-    public static readonly Rpc<RangeRequest, RangeAnswer> Range =
+    public static Rpc<RangeRequest, RangeAnswer> Range => field ??=
         Rpc.Of(Rpc.Create(MethodType.Unary, "KV", "Range", RangeRequest.Parser, RangeAnswer.Read));
 
-    public static readonly WriteMethod<PutRequest, PutResponse> Put = new(
+    public static WriteMethod<PutRequest, PutResponse> Put => field ??= new(
         Rpc.Unary("KV", "Put", PutRequest.Parser, PutResponse.Parser),
         static request => new WriteRequest { Put = request },
         static response => response.Put);
 
-    public static readonly WriteMethod<DeleteRangeRequest, DeleteRangeResponse> DeleteRange = new(
+    public static WriteMethod<DeleteRangeRequest, DeleteRangeResponse> DeleteRange => field ??= new(
         Rpc.Unary("KV", "DeleteRange", DeleteRangeRequest.Parser, DeleteRangeResponse.Parser),
         static request => new WriteRequest { DeleteRange = request },
         static response => response.DeleteRange);
 
-    public static readonly WriteMethod<TxnRequest, TxnResponse> Txn = new(
+    public static WriteMethod<TxnRequest, TxnResponse> Txn => field ??= new(
         Rpc.Unary("KV", "Txn", TxnRequest.Parser, TxnResponse.Parser),
         static request => new WriteRequest { Txn = request },
         static response => response.Txn);
 
     /// <summary>A read-only transaction.</summary>
-    public static readonly Rpc<TxnRequest, TxnResponse> ReadTxn = Txn.Plain with { Repeatable = true };
+    public static Rpc<TxnRequest, TxnResponse> ReadTxn => field ??= Txn.Plain with { Repeatable = true };
 
     /// <summary>Not etcd's: see once.proto.</summary>
-    public static readonly Method<PositionRequest, PositionResponse> Position =
+    public static Method<PositionRequest, PositionResponse> Position => field ??=
         Rpc.Create(MethodType.Unary, "oncepb.KV", "Position", PositionRequest.Parser, PositionResponse.Parser);
 
     /// <summary>gRPC's health check, without its fields. It needs no credentials, leader or disk.</summary>
-    public static readonly Method<Empty, Empty> HealthCheck =
+    public static Method<Empty, Empty> HealthCheck => field ??=
         Rpc.Create(MethodType.Unary, "grpc.health.v1.Health", "Check", Empty.Parser, Empty.Parser);
 
-    public static readonly Rpc<CompactionRequest, CompactionResponse> Compact =
+    public static Rpc<CompactionRequest, CompactionResponse> Compact => field ??=
         Rpc.Unary("KV", "Compact", CompactionRequest.Parser, CompactionResponse.Parser);
 
     /// <summary>Not etcd's: other servers answer Unimplemented.</summary>
-    public static readonly Rpc<RevisionAtRequest, RevisionAtResponse> RevisionAt =
+    public static Rpc<RevisionAtRequest, RevisionAtResponse> RevisionAt => field ??=
         Rpc.Unary("historypb.History", "RevisionAt", RevisionAtRequest.Parser, RevisionAtResponse.Parser);
 
-    public static readonly Method<RangeRequest, RangeAnswer> RangeStream =
+    public static Method<RangeRequest, RangeAnswer> RangeStream => field ??=
         Rpc.Create(MethodType.ServerStreaming, "KV", "RangeStream", RangeRequest.Parser, RangeAnswer.ReadStreamed);
 
     /// <summary>Watch, with the caller's reader. A reader serves one stream at a time.</summary>
@@ -54,127 +57,127 @@ internal static class Methods
         Rpc.Create(MethodType.DuplexStreaming, "Watch", "Watch", WatchRequest.Parser, reader.Read);
 
     /// <summary>With an id that the caller has chosen: a retry would find the lease that the first attempt has created.</summary>
-    public static readonly Rpc<LeaseGrantRequest, LeaseGrantResponse> LeaseGrantWithId =
+    public static Rpc<LeaseGrantRequest, LeaseGrantResponse> LeaseGrantWithId => field ??=
         Rpc.Unary("Lease", "LeaseGrant", LeaseGrantRequest.Parser, LeaseGrantResponse.Parser);
 
     /// <summary>A retry may leave an unused lease behind, which expires.</summary>
-    public static readonly Rpc<LeaseGrantRequest, LeaseGrantResponse> LeaseGrant = LeaseGrantWithId with { Repeatable = true };
+    public static Rpc<LeaseGrantRequest, LeaseGrantResponse> LeaseGrant => field ??= LeaseGrantWithId with { Repeatable = true };
 
-    public static readonly Rpc<LeaseRevokeRequest, LeaseRevokeResponse> LeaseRevoke =
+    public static Rpc<LeaseRevokeRequest, LeaseRevokeResponse> LeaseRevoke => field ??=
         Rpc.Unary("Lease", "LeaseRevoke", LeaseRevokeRequest.Parser, LeaseRevokeResponse.Parser);
 
-    public static readonly Rpc<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse> LeaseTimeToLive =
+    public static Rpc<LeaseTimeToLiveRequest, LeaseTimeToLiveResponse> LeaseTimeToLive => field ??=
         Rpc.Unary("Lease", "LeaseTimeToLive", LeaseTimeToLiveRequest.Parser, LeaseTimeToLiveResponse.Parser);
 
-    public static readonly Rpc<LeaseLeasesRequest, LeaseLeasesResponse> LeaseLeases =
+    public static Rpc<LeaseLeasesRequest, LeaseLeasesResponse> LeaseLeases => field ??=
         Rpc.Unary("Lease", "LeaseLeases", LeaseLeasesRequest.Parser, LeaseLeasesResponse.Parser);
 
-    public static readonly Method<LeaseKeepAliveRequest, LeaseKeepAliveResponse> LeaseKeepAlive =
+    public static Method<LeaseKeepAliveRequest, LeaseKeepAliveResponse> LeaseKeepAlive => field ??=
         Rpc.Create(MethodType.DuplexStreaming, "Lease", "LeaseKeepAlive", LeaseKeepAliveRequest.Parser, LeaseKeepAliveResponse.Parser);
 
-    public static readonly Rpc<MemberListRequest, MemberListResponse> MemberList =
+    public static Rpc<MemberListRequest, MemberListResponse> MemberList => field ??=
         Rpc.Unary("Cluster", "MemberList", MemberListRequest.Parser, MemberListResponse.Parser);
 
-    public static readonly Rpc<MemberAddRequest, MemberAddResponse> MemberAdd =
+    public static Rpc<MemberAddRequest, MemberAddResponse> MemberAdd => field ??=
         Rpc.Unary("Cluster", "MemberAdd", MemberAddRequest.Parser, MemberAddResponse.Parser);
 
-    public static readonly Rpc<MemberRemoveRequest, MemberRemoveResponse> MemberRemove =
+    public static Rpc<MemberRemoveRequest, MemberRemoveResponse> MemberRemove => field ??=
         Rpc.Unary("Cluster", "MemberRemove", MemberRemoveRequest.Parser, MemberRemoveResponse.Parser);
 
-    public static readonly Rpc<MemberUpdateRequest, MemberUpdateResponse> MemberUpdate =
+    public static Rpc<MemberUpdateRequest, MemberUpdateResponse> MemberUpdate => field ??=
         Rpc.Unary("Cluster", "MemberUpdate", MemberUpdateRequest.Parser, MemberUpdateResponse.Parser);
 
-    public static readonly Rpc<MemberPromoteRequest, MemberPromoteResponse> MemberPromote =
+    public static Rpc<MemberPromoteRequest, MemberPromoteResponse> MemberPromote => field ??=
         Rpc.Unary("Cluster", "MemberPromote", MemberPromoteRequest.Parser, MemberPromoteResponse.Parser);
 
-    public static readonly Rpc<StatusRequest, StatusResponse> Status =
+    public static Rpc<StatusRequest, StatusResponse> Status => field ??=
         Rpc.Unary("Maintenance", "Status", StatusRequest.Parser, StatusResponse.Parser);
 
-    public static readonly Rpc<AuthenticateRequest, AuthenticateResponse> Authenticate =
+    public static Rpc<AuthenticateRequest, AuthenticateResponse> Authenticate => field ??=
         Rpc.Unary("Auth", "Authenticate", AuthenticateRequest.Parser, AuthenticateResponse.Parser);
 
-    public static readonly Rpc<DefragmentRequest, DefragmentResponse> Defragment =
+    public static Rpc<DefragmentRequest, DefragmentResponse> Defragment => field ??=
         Rpc.Unary("Maintenance", "Defragment", DefragmentRequest.Parser, DefragmentResponse.Parser);
 
-    public static readonly Rpc<HashRequest, HashResponse> Hash =
+    public static Rpc<HashRequest, HashResponse> Hash => field ??=
         Rpc.Unary("Maintenance", "Hash", HashRequest.Parser, HashResponse.Parser);
 
-    public static readonly Rpc<HashKVRequest, HashKVResponse> HashKv =
+    public static Rpc<HashKVRequest, HashKVResponse> HashKv => field ??=
         Rpc.Unary("Maintenance", "HashKV", HashKVRequest.Parser, HashKVResponse.Parser);
 
-    public static readonly Rpc<AlarmRequest, AlarmResponse> Alarm =
+    public static Rpc<AlarmRequest, AlarmResponse> Alarm => field ??=
         Rpc.Unary("Maintenance", "Alarm", AlarmRequest.Parser, AlarmResponse.Parser);
 
     /// <summary>An alarm request that only lists alarms.</summary>
-    public static readonly Rpc<AlarmRequest, AlarmResponse> AlarmList = Alarm with { Repeatable = true };
+    public static Rpc<AlarmRequest, AlarmResponse> AlarmList => field ??= Alarm with { Repeatable = true };
 
-    public static readonly Method<SnapshotRequest, SnapshotResponse> Snapshot =
+    public static Method<SnapshotRequest, SnapshotResponse> Snapshot => field ??=
         Rpc.Create(MethodType.ServerStreaming, "Maintenance", "Snapshot", SnapshotRequest.Parser, SnapshotResponse.Parser);
 
     /// <summary>Not etcd's, like the two after it: other servers answer Unimplemented.</summary>
-    public static readonly Method<PrepareRequest, PrepareResponse> PrepareRestore =
+    public static Method<PrepareRequest, PrepareResponse> PrepareRestore => field ??=
         Rpc.Create(MethodType.ClientStreaming, "restorepb.Restore", "Prepare", PrepareRequest.Parser, PrepareResponse.Parser);
 
-    public static readonly Rpc<SwitchRequest, SwitchResponse> SwitchRestore =
+    public static Rpc<SwitchRequest, SwitchResponse> SwitchRestore => field ??=
         Rpc.Unary("restorepb.Restore", "Switch", SwitchRequest.Parser, SwitchResponse.Parser) with { Operation = "switch_restore" };
 
-    public static readonly Rpc<SwitchRequest, SwitchResponse> SwitchRestoreKeepingLeases =
+    public static Rpc<SwitchRequest, SwitchResponse> SwitchRestoreKeepingLeases => field ??=
         Rpc.Unary("restorepb.Restore", "SwitchKeepingLeases", SwitchRequest.Parser, SwitchResponse.Parser) with { Operation = "switch_restore" };
 
-    public static readonly Rpc<DiscardRequest, DiscardResponse> DiscardRestore =
+    public static Rpc<DiscardRequest, DiscardResponse> DiscardRestore => field ??=
         Rpc.Unary("restorepb.Restore", "Discard", DiscardRequest.Parser, DiscardResponse.Parser) with { Operation = "discard_restore", Repeatable = true };
 
-    public static readonly Rpc<MoveLeaderRequest, MoveLeaderResponse> MoveLeader =
+    public static Rpc<MoveLeaderRequest, MoveLeaderResponse> MoveLeader => field ??=
         Rpc.Unary("Maintenance", "MoveLeader", MoveLeaderRequest.Parser, MoveLeaderResponse.Parser);
 
-    public static readonly Rpc<DowngradeRequest, DowngradeResponse> Downgrade =
+    public static Rpc<DowngradeRequest, DowngradeResponse> Downgrade => field ??=
         Rpc.Unary("Maintenance", "Downgrade", DowngradeRequest.Parser, DowngradeResponse.Parser);
 
-    public static readonly Rpc<AuthEnableRequest, AuthEnableResponse> AuthEnable =
+    public static Rpc<AuthEnableRequest, AuthEnableResponse> AuthEnable => field ??=
         Rpc.Unary("Auth", "AuthEnable", AuthEnableRequest.Parser, AuthEnableResponse.Parser);
 
-    public static readonly Rpc<AuthDisableRequest, AuthDisableResponse> AuthDisable =
+    public static Rpc<AuthDisableRequest, AuthDisableResponse> AuthDisable => field ??=
         Rpc.Unary("Auth", "AuthDisable", AuthDisableRequest.Parser, AuthDisableResponse.Parser);
 
-    public static readonly Rpc<AuthStatusRequest, AuthStatusResponse> AuthStatus =
+    public static Rpc<AuthStatusRequest, AuthStatusResponse> AuthStatus => field ??=
         Rpc.Unary("Auth", "AuthStatus", AuthStatusRequest.Parser, AuthStatusResponse.Parser);
 
-    public static readonly Rpc<AuthUserAddRequest, AuthUserAddResponse> UserAdd =
+    public static Rpc<AuthUserAddRequest, AuthUserAddResponse> UserAdd => field ??=
         Rpc.Unary("Auth", "UserAdd", AuthUserAddRequest.Parser, AuthUserAddResponse.Parser);
 
-    public static readonly Rpc<AuthUserGetRequest, AuthUserGetResponse> UserGet =
+    public static Rpc<AuthUserGetRequest, AuthUserGetResponse> UserGet => field ??=
         Rpc.Unary("Auth", "UserGet", AuthUserGetRequest.Parser, AuthUserGetResponse.Parser);
 
-    public static readonly Rpc<AuthUserListRequest, AuthUserListResponse> UserList =
+    public static Rpc<AuthUserListRequest, AuthUserListResponse> UserList => field ??=
         Rpc.Unary("Auth", "UserList", AuthUserListRequest.Parser, AuthUserListResponse.Parser);
 
-    public static readonly Rpc<AuthUserDeleteRequest, AuthUserDeleteResponse> UserDelete =
+    public static Rpc<AuthUserDeleteRequest, AuthUserDeleteResponse> UserDelete => field ??=
         Rpc.Unary("Auth", "UserDelete", AuthUserDeleteRequest.Parser, AuthUserDeleteResponse.Parser);
 
-    public static readonly Rpc<AuthUserChangePasswordRequest, AuthUserChangePasswordResponse> UserChangePassword =
+    public static Rpc<AuthUserChangePasswordRequest, AuthUserChangePasswordResponse> UserChangePassword => field ??=
         Rpc.Unary("Auth", "UserChangePassword", AuthUserChangePasswordRequest.Parser, AuthUserChangePasswordResponse.Parser);
 
-    public static readonly Rpc<AuthUserGrantRoleRequest, AuthUserGrantRoleResponse> UserGrantRole =
+    public static Rpc<AuthUserGrantRoleRequest, AuthUserGrantRoleResponse> UserGrantRole => field ??=
         Rpc.Unary("Auth", "UserGrantRole", AuthUserGrantRoleRequest.Parser, AuthUserGrantRoleResponse.Parser);
 
-    public static readonly Rpc<AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse> UserRevokeRole =
+    public static Rpc<AuthUserRevokeRoleRequest, AuthUserRevokeRoleResponse> UserRevokeRole => field ??=
         Rpc.Unary("Auth", "UserRevokeRole", AuthUserRevokeRoleRequest.Parser, AuthUserRevokeRoleResponse.Parser);
 
-    public static readonly Rpc<AuthRoleAddRequest, AuthRoleAddResponse> RoleAdd =
+    public static Rpc<AuthRoleAddRequest, AuthRoleAddResponse> RoleAdd => field ??=
         Rpc.Unary("Auth", "RoleAdd", AuthRoleAddRequest.Parser, AuthRoleAddResponse.Parser);
 
-    public static readonly Rpc<AuthRoleGetRequest, AuthRoleGetResponse> RoleGet =
+    public static Rpc<AuthRoleGetRequest, AuthRoleGetResponse> RoleGet => field ??=
         Rpc.Unary("Auth", "RoleGet", AuthRoleGetRequest.Parser, AuthRoleGetResponse.Parser);
 
-    public static readonly Rpc<AuthRoleListRequest, AuthRoleListResponse> RoleList =
+    public static Rpc<AuthRoleListRequest, AuthRoleListResponse> RoleList => field ??=
         Rpc.Unary("Auth", "RoleList", AuthRoleListRequest.Parser, AuthRoleListResponse.Parser);
 
-    public static readonly Rpc<AuthRoleDeleteRequest, AuthRoleDeleteResponse> RoleDelete =
+    public static Rpc<AuthRoleDeleteRequest, AuthRoleDeleteResponse> RoleDelete => field ??=
         Rpc.Unary("Auth", "RoleDelete", AuthRoleDeleteRequest.Parser, AuthRoleDeleteResponse.Parser);
 
-    public static readonly Rpc<AuthRoleGrantPermissionRequest, AuthRoleGrantPermissionResponse> RoleGrantPermission =
+    public static Rpc<AuthRoleGrantPermissionRequest, AuthRoleGrantPermissionResponse> RoleGrantPermission => field ??=
         Rpc.Unary("Auth", "RoleGrantPermission", AuthRoleGrantPermissionRequest.Parser, AuthRoleGrantPermissionResponse.Parser);
 
-    public static readonly Rpc<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse> RoleRevokePermission =
+    public static Rpc<AuthRoleRevokePermissionRequest, AuthRoleRevokePermissionResponse> RoleRevokePermission => field ??=
         Rpc.Unary("Auth", "RoleRevokePermission", AuthRoleRevokePermissionRequest.Parser, AuthRoleRevokePermissionResponse.Parser);
 }
