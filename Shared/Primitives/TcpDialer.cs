@@ -34,15 +34,16 @@ internal static class TcpDialer
     /// <summary>
     /// Orders a resolver's addresses so that the families alternate. 127.0.0.1 goes first: for <c>localhost</c>, etcd listens only there.
     /// </summary>
-    public static IPEndPoint[] Targets(IEnumerable<IPAddress> addresses, int port) =>
-    [
-        .. addresses.Select(Dialable).Distinct()
-            .OrderBy(static address => address.Equals(IPAddress.Loopback) ? 0 : 1)
-            .GroupBy(static address => address.AddressFamily)
-            .SelectMany(static family => family.Index())
-            .OrderBy(static ranked => ranked.Index)
-            .Select(ranked => new IPEndPoint(ranked.Item, port)),
-    ];
+    public static IPEndPoint[] Targets(IEnumerable<IPAddress> addresses, int port)
+    {
+        // Only reference types: .NET has no precompiled LINQ for others, and this runs during an application's startup.
+        List<IPAddress> all = [.. addresses.Select(Dialable).Distinct()];
+        if (all.Remove(IPAddress.Loopback))
+            all.Insert(0, IPAddress.Loopback);
+        IEnumerable<IPAddress> firstFamily = all.Where(address => address.AddressFamily == all[0].AddressFamily);
+        IEnumerable<IPAddress> pairs = firstFamily.Zip(all.Except(firstFamily), static (a, b) => new[] { a, b }).SelectMany(static pair => pair);
+        return [.. pairs.Union(all).Select(address => new IPEndPoint(address, port))];
+    }
 
     /// <summary>Starts the next attempt when one fails or takes long. If all fail, throws the first target's exception, as Go does.</summary>
     public static async Task<Socket> DialAsync(IPEndPoint[] targets, Connect connect, TimeProvider clock, CancellationToken cancellation)
