@@ -40,7 +40,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         var logging = new LateLoggerFactory(source.LoggerFactory);
         HostConnection? predecessor = previous?.IsContinuedIn(configuration) == true ? previous : null;
         _others = new OtherSources(this, source, configuration, logging);
-        Parts = new ProviderParts(this, source, _others, predecessor?.Reads, logging);
+        Parts = new ProviderParts(this, source, _others, predecessor?.Parts, logging);
         Host = new HostConnection(Parts, _others, logging, predecessor);
         _ended = new Lazy<Task>(EndAsync);
         Telemetry.Add(this);
@@ -118,7 +118,10 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         if (ProviderSearch.Notes(this))
             return false;
 
-        bool exists = Trial.Of(this) is { } trial ? trial.TryGet(key, out value) : base.TryGet(key, out value);
+        var trial = Trial.Of(this);
+        bool exists = trial?.TryGet(key, out value) == true;
+        if (ReadsData(trial))
+            exists = base.TryGet(key, out value);
         OptionsBinding? binding = OptionsBinding.Current;
         Parts.Validator.OnRead(binding, key);
         Parts.Reads?.OnRead(key, value, binding, isListener: _notifications > 0);
@@ -130,9 +133,12 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     {
         ArgumentNullException.ThrowIfNull(earlierKeys);
         long version = Version;
-        IEnumerable<string> children = Trial.Of(this) is { } trial
-            ? FlagOverrides.Children(parentPath, [.. earlierKeys], trial.Settings, trial.GetChildKeys)
-            : FlagOverrides.Children(parentPath, [.. earlierKeys], Data, base.GetChildKeys);
+        var trial = Trial.Of(this);
+        string[] earlier = [.. earlierKeys];
+        IEnumerable<string> children = trial is null ? [] : FlagOverrides.Children(parentPath, earlier, trial.Settings, trial.GetChildKeys);
+        if (ReadsData(trial))
+            children = FlagOverrides.Children(parentPath, earlier, Data, base.GetChildKeys);
+
         OptionsBinding? binding = OptionsBinding.Current;
         Parts.Validator.OnRead(binding, parentPath);
         Parts.Reads?.OnListed(parentPath, !children.Any(), version, binding, isListener: _notifications > 0);
@@ -149,6 +155,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
                 (Data, _hasAssignments) = (new Dictionary<string, string?>(Data, StringComparer.OrdinalIgnoreCase), true);
             Data[key] = value;
         }
+
+        Parts.Reads?.OnAssigned(key);
     }
 
     /// <summary>Describes the selected keys and whether they are required.</summary>
@@ -196,6 +204,9 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     }
 
     string IKeySource.KeyOf(string name) => Parts.Port.State.Visible.Keys.GetValueOrDefault(name) ?? Parts.Options.Name;
+
+    // A trial of the settings in use must see what the application has assigned. Any other settings would discard that.
+    private bool ReadsData(Trial? trial) => trial is null || (_hasAssignments && trial.Settings == Parts.Port.State.Visible.Values);
 
     private async Task EndAsync()
     {

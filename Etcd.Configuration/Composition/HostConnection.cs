@@ -1,6 +1,4 @@
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Reporting;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -36,7 +34,7 @@ internal sealed class HostConnection : IDisposable
     /// <summary>Whether it reports effects, but cannot tell which reads are those of options.</summary>
     public bool LacksOptions { get; private set; }
 
-    public ReadTracker? Reads => _parts.Reads;
+    public ProviderParts Parts => _parts;
 
     private bool IsDisposed => _parts.Stopping.IsCancellationRequested;
 
@@ -57,20 +55,11 @@ internal sealed class HostConnection : IDisposable
     /// <summary>Makes this the source's only provider that reports and saves. Nobody validates the settings of the others.</summary>
     public void Claim()
     {
-        if (Interlocked.Exchange(ref _predecessors, null) is not [_, ..] predecessors)
-            return;
-
-        // Newest first, so that the file is again as it was before any of them saved.
-        bool isProvisional = _parts.Port.State.IsProvisional;
-        Between(new Verdict(IsProvisional: true), () => _parts.Backup?.File.RestoreOriginal());
-        foreach (HostConnection earlier in predecessors)
+        foreach (HostConnection earlier in Interlocked.Exchange(ref _predecessors, null) ?? [])
         {
             earlier.Dispose();
-            earlier.Between(null, () => earlier._parts.Backup?.Stop());
             _ = earlier._parts.RetireAsync();
         }
-
-        Between(new Verdict(isProvisional));
     }
 
     /// <summary>The host starts, so its configuration has all sources.</summary>
@@ -84,13 +73,6 @@ internal sealed class HostConnection : IDisposable
     public Task OnStoppedAsync() => Task.WhenAll(_parts.StopReportingAsync(), _parts.Callbacks.InterruptAsync());
 
     public void Dispose() => Array.ForEach(_awaited, static awaited => awaited?.Dispose());
-
-    // Between two revisions, so that no save is in progress.
-    private void Between(Verdict? verdict, Action? step = null) => _parts.Examine(_ =>
-    {
-        step?.Invoke();
-        return Task.FromResult(verdict);
-    });
 
     private void Connect(IServiceProvider services, IConfiguration whole, ILoggerFactory logging)
     {

@@ -28,9 +28,10 @@ internal sealed class ProviderParts : IAsyncDisposable
     /// <param name="provider">The provider.</param>
     /// <param name="source">Its source.</param>
     /// <param name="others">The sources around it.</param>
-    /// <param name="reads">The reads of an earlier provider that this one continues; null for none.</param>
+    /// <param name="earlier">An earlier provider whose reads and file this one continues; null for none.</param>
     /// <param name="logging">The logging.</param>
-    public ProviderParts(EtcdConfigurationProvider provider, EtcdConfigurationSource source, OtherSources others, ReadTracker? reads, ILoggerFactory logging)
+    public ProviderParts(
+        EtcdConfigurationProvider provider, EtcdConfigurationSource source, OtherSources others, ProviderParts? earlier, ILoggerFactory logging)
     {
         (Source, Stopping) = (source, _stopping.Token);
         _participating = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
@@ -48,6 +49,7 @@ internal sealed class ProviderParts : IAsyncDisposable
         var factory = new SettingsFactory(Options, parsers, source.MapName, others.ReadFlags, sealing, log);
         Validator = new(provider, findsFailures: source.ReportAs is not null, log);
         Backup = source.LastKnownGoodFile is null ? null : new(source, Options.Keys, factory, sealing, Validator, log);
+        Backup?.File.Continue(earlier?.Backup?.File);
 
         _client = source.CreateClient(logging);
         EtcdRange[] roots = Roots.Of(Options.Keys);
@@ -61,7 +63,7 @@ internal sealed class ProviderParts : IAsyncDisposable
         List<IStateObserver> observers = [];
         if (source.ReportAs is not null)
         {
-            Reads = reads ?? new();
+            Reads = earlier?.Reads ?? new();
             var effects = new EffectReporter(Reads, others.FindNeighbors, log);
             Reporter = new(_client, source, layers, Callbacks, effects, DescribeSealing, log);
             Reads.Changed += Reporter.Reconsider;
@@ -144,9 +146,10 @@ internal sealed class ProviderParts : IAsyncDisposable
         await Reporter.DisposeAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Leaves reports and rollouts to a later provider of the same source.</summary>
+    /// <summary>Leaves the file, reports and rollouts to a later provider of the same source.</summary>
     public async Task RetireAsync()
     {
+        Backup?.Stop();
         await _participating.CancelAsync().ConfigureAwait(false);
         await Port.SendAsync(new ReloadEvent.HideOverlay(null), Stopping).ConfigureAwait(false);
         await StopReportingAsync().ConfigureAwait(false);

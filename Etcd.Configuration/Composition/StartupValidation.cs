@@ -9,6 +9,7 @@ namespace Etcd.Configuration.Composition;
 internal sealed class StartupValidation(ProviderParts parts, IApplication application, OptionsCheck check)
 {
     private readonly SettingsValidator _validator = parts.Validator;
+    private EtcdConfigurationException? _refusal;
 
     /// <summary>Without validation: keeps settings that the options fail with out of the last known good file, but leaves them in use.</summary>
     public void ProtectFile(bool isBuilt) => parts.Examine(async context =>
@@ -29,7 +30,13 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
     /// <summary>Confirms the loaded settings, and checks every later revision before it becomes visible.</summary>
     /// <returns>Whether the settings were replaced.</returns>
     /// <exception cref="EtcdConfigurationException">The loaded settings are invalid, and there is no fallback.</exception>
-    public bool StartValidating() => parts.Examine(async context =>
+    public bool StartValidating()
+    {
+        bool isReplaced = parts.Examine(ConfirmAsync);
+        return _refusal is null ? isReplaced : throw _refusal;
+    }
+
+    private async Task<Verdict?> ConfirmAsync(IReloadContext context)
     {
         var none = SettingsSnapshot.Empty();
         (IReadOnlyList<OptionsFailure> failures, (SettingsSnapshot, EtcdConfigurationException)? fallback) = await FindFallbackAsync(context).ConfigureAwait(false);
@@ -42,13 +49,18 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
         {
             RestoreFile();
             if (!await context.CallAsync("OnLoadException", () => application.Ignores(invalid, isReload: false, byDefault: false)).ConfigureAwait(false))
-                throw invalid;
+            {
+                // The provider may live on, and must then neither save nor report.
+                _refusal = invalid;
+                return new Verdict(IsProvisional: true);
+            }
+
             fallback = (none, invalid);
         }
 
         _validator.Strict = check;
         return new Verdict(IsProvisional: false, fallback);
-    });
+    }
 
     // A provider that cannot know whether a host will follow has saved its first settings unchecked.
     private void RestoreFile() => parts.Backup?.File.RestoreOriginal();

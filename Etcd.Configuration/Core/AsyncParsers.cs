@@ -23,8 +23,6 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, TimeS
     public async Task<ParsedValues> ParseAsync(StoreView view, bool refreshes, bool keeps, CancellationToken cancellation)
     {
         var values = new ParsedValues();
-        if (!Any)
-            return values;
         (SelectedKeys Selection, EtcdKeyValue Item)[] all =
             [.. from selection in selections where selection.AsyncParser is not null from item in view.In(selection.Range) select (selection, item)];
         using var timer = new CancellationTokenSource(timeout, clock.ForRetries);

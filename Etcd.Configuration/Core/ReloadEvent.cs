@@ -17,8 +17,8 @@ internal abstract record ReloadEvent
         public ParsedValues? Refreshed { get; init; }
     }
 
-    /// <summary>A load that the application asked for has failed.</summary>
-    public sealed record ReadFailed(Exception Failure, string Reason) : ReloadEvent;
+    /// <summary>A load that the application asked for has failed. It began when the state had the view <paramref name="Before"/>.</summary>
+    public sealed record ReadFailed(Exception Failure, string Reason, StoreView? Before) : ReloadEvent;
 
     /// <summary>A watch has led from one view to the next. The result is false if the state no longer has the first.</summary>
     /// <param name="From">The view that the change applies to.</param>

@@ -77,6 +77,9 @@ internal sealed class ReloadLoop(
         return await (e switch
         {
             ReloadEvent.Read read => OnReadAsync(read),
+
+            // etcd has responded since that outage.
+            ReloadEvent.ReadFailed failed when IsAbsence(failed.Failure) && State.View is { } view && view != failed.Before => Task.FromResult(false),
             ReloadEvent.ReadFailed failed => OnFailureAsync(failed.Failure, failed.Reason),
             ReloadEvent.Advanced advanced => OnAdvancedAsync(advanced),
             ReloadEvent.Confirmed confirmed => Become(State.Confirm(confirmed.Revision)),

@@ -24,6 +24,7 @@ internal sealed class SettingsFactory(
     /// <exception cref="EtcdConfigurationException">A value cannot be read.</exception>
     public async Task<SettingsSnapshot> BuildAsync(StoreView view, IReloadContext context, StoreView? stored = null)
     {
+        // Most applications have no parser, and need not compile its code at startup.
         ParsedValues parsed = parsers.Any
             ? await parsers.ParseAsync(view, refreshes: false, keeps: stored is null, context.Cancellation).ConfigureAwait(false)
             : new();

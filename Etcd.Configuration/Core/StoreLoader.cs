@@ -19,6 +19,7 @@ internal sealed class StoreLoader(
     public async Task<bool> LoadAsync(string span, CancellationToken cancellation)
     {
         using Activity? activity = Telemetry.Start(span);
+        StoreView? before = port.State.View;
         ReloadEvent outcome;
         try
         {
@@ -29,7 +30,7 @@ internal sealed class StoreLoader(
         }
         catch (Exception e) when (IsFailure(e))
         {
-            outcome = new ReloadEvent.ReadFailed(e, await DescribeAsync(e, cancellation).ConfigureAwait(false));
+            outcome = new ReloadEvent.ReadFailed(e, await DescribeAsync(e, cancellation).ConfigureAwait(false), before);
         }
 
         return await port.SendAsync(outcome, cancellation).ConfigureAwait(false);

@@ -75,12 +75,8 @@ internal sealed class FileBackup(
         }
     }
 
-    /// <summary>Undoes this provider's saves, and leaves the file to another one.</summary>
-    public void Stop()
-    {
-        _isStopped = true;
-        File.RestoreOriginal();
-    }
+    /// <summary>Leaves the file to another provider.</summary>
+    public void Stop() => _isStopped = true;
 
     // A file stays valid whether or not its writer read the optional layer.
     private static string Describe(EtcdConfigurationSource source) => string.Join(

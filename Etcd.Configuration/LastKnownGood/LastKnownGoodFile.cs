@@ -24,6 +24,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
     // What this provider saved last, and what the file held before its first save.
     private SettingsSnapshot? _saved;
     private SavedSettings? _original;
+    private LastKnownGoodFile? _earlier;
 
     /// <summary>Decides <see cref="SavedSettings.NeedsAllLayers"/>.</summary>
     public Func<SettingsSnapshot, bool> NeedsAllLayers { private get; init; } = static _ => false;
@@ -37,13 +38,18 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
     public SettingsSnapshot? Saved => _saved;
 
     /// <summary>A value that is encrypted anew gives the same settings, but the old one may no longer be readable.</summary>
-    public bool Holds(SettingsSnapshot settings) => _saved is not null && settings.Values == _saved.Values && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)))
+    public bool Holds(SettingsSnapshot settings) => _saved is not null && Failure is null && settings.Values == _saved.Values
+        && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)))
         && NeedsAllLayers(settings) == NeedsAllLayers(_saved)
         && settings.Encoded.SequenceEqual(_saved.Encoded);
 
+    /// <summary>Takes over from an earlier provider of the same source. Its saves were not checked, so the original is the one before them.</summary>
+    public void Continue(LastKnownGoodFile? earlier) =>
+        _earlier = earlier?._path != _path ? null : earlier.HasSaved ? earlier : earlier._earlier;
+
     public void Save(SettingsSnapshot settings)
     {
-        (_original, _saved) = (ReadOriginal(), settings);
+        (_original, _saved, _earlier) = ((_earlier ?? this).ReadOriginal(), settings, null);
         var values = new Dictionary<string, string?>(settings.Values, StringComparer.OrdinalIgnoreCase);
         foreach ((string name, string text) in settings.Encoded)
             values[name] = text;

@@ -42,12 +42,13 @@ internal sealed record OptionsFailure(string Options, Exception Error, string Ru
     /// </summary>
     /// <param name="baseline">The earlier settings.</param>
     /// <param name="before">Their failures.</param>
-    /// <param name="isStrict">If false, even such a change passes when the failure is the same, and does not mention it.</param>
+    /// <param name="isStrict">If false, even such a change passes unless the failure mentions it, or is a new advisory one.</param>
     public bool IsCausedByChange(SettingsSnapshot baseline, IReadOnlyList<OptionsFailure> before, bool isStrict)
     {
         if (!before.Any(other => (other.Options, other.Instance) == (Options, Instance) && (IsAdvisory || !other.IsAdvisory)))
             return Settings.DiffersFrom(baseline);
-        return !IsIncidental && Settings.ChangedSince(baseline).Where(Consulted).Any(name => isStrict || !before.Any(IsSameAs) || IsMentioned(name));
+        bool isAnyEnough = isStrict || (IsAdvisory && !before.Any(IsSameAs));
+        return !IsIncidental && Settings.ChangedSince(baseline).Where(Consulted).Any(name => isAnyEnough || IsMentioned(name));
     }
 
     /// <summary>Names the rule, and the changed keys that are most likely to break it.</summary>

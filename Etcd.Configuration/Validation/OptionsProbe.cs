@@ -50,7 +50,7 @@ internal abstract class OptionsProbe
                 // Resolved outside the trial, so that no singleton is constructed from the candidate.
                 factory = services.GetRequiredService<IOptionsFactory<T>>();
                 validators = [.. services.GetServices<IValidateOptions<T>>().Where(static validator => !OptionsBinding.IsHook(validator))];
-                names = hasOwnNames ? [.. NamesIn(services)] : [];
+                names = [.. NamesIn(services)];
             }
             catch (Exception e) when (e is not ObjectDisposedException)
             {
@@ -58,9 +58,11 @@ internal abstract class OptionsProbe
                 return [];
             }
 
-            return from name in names.Union(further.Where(static options => options.Type == typeof(T)).Select(static options => options.Name))
+            // A name that is only known at run time, such as a tenant's, may lose its settings on purpose.
+            string[] usual = hasOwnNames ? names : [];
+            return from name in usual.Union(names.Append(Options.DefaultName).Where(name => further.Contains(new(typeof(T), name))))
                    from failure in Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name))
-                   select failure with { Instance = new(typeof(T), name), IsIncidental = !names.Contains(name) };
+                   select failure with { Instance = new(typeof(T), name), IsIncidental = !usual.Contains(name) };
         }
 
         private static IEnumerable<string> NamesIn(IServiceProvider services) => services.GetServices<IConfigureOptions<T>>()

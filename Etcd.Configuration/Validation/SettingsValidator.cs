@@ -18,6 +18,7 @@ internal sealed class SettingsValidator(IConfigurationProvider provider, bool fi
 {
     // Applications may build the names of options and settings from requests.
     private const int ReadsMax = 32_768;
+    private const int PathLengthMax = 512;
 
     private readonly ConcurrentDictionary<(OptionsName Options, string Path), bool> _reads = new();
     private int _readCount;
@@ -31,7 +32,9 @@ internal sealed class SettingsValidator(IConfigurationProvider provider, bool fi
     /// <summary>Notes a setting or a section that options have asked for, so that they are checked when it changes. Any thread.</summary>
     public void OnRead(OptionsBinding? binding, string? path)
     {
-        if (binding is not null && path is not null && _readCount < ReadsMax && !Trial.IsRunning && _reads.TryAdd((binding.Instance, path), true))
+        if (binding is null || path is not { Length: <= PathLengthMax } || _readCount >= ReadsMax || Trial.IsRunning)
+            return;
+        if (!_reads.ContainsKey((binding.Instance, path)) && _reads.TryAdd((binding.Instance, path), true))
             Interlocked.Increment(ref _readCount);
     }
 

@@ -1,6 +1,5 @@
 using System.Collections;
 using System.Globalization;
-using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Values;
 

@@ -73,6 +73,46 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    public async Task A_value_that_the_application_sets_is_the_one_that_is_validated_and_its_key_is_unknown()
+    {
+        await PutAsync("Shop/Limit", "0");
+        WebApplicationBuilder builder = NewBuilder();
+        builder.AddEtcdConfiguration("etcd", null, Connect);
+        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+        builder.Configuration["Shop:Limit"] = "5";
+        WebApplication app = await StartAsync(builder);
+
+        Assert.Equal((5, null), (app.Services.GetRequiredService<IOptions<ShopOptions>>().Value.Limit, StatusOf(app).Problem));
+        await UntilAsync(async () => await Store.GetEffectsAsync([Prefix + "Shop/Limit"], Token) is [{ Detail: "the application also sets it in code" }]);
+    }
+
+    [Fact]
+    public async Task A_provider_that_is_built_again_still_finds_the_good_file()
+    {
+        await PutAsync("Shop/Limit", "5");
+        await ProviderOf(Build(Connect)).DisposeAsync();
+        await Client.Kv.CompactAsync(await PutAsync("Shop/Limit", "500"), cancellationToken: Token);
+        WebApplicationBuilder builder = NewBuilder();
+        builder.Configuration.AddEtcd(Connect).Sources.RemoveAt(0);
+        builder.Configuration["urls"] = "http://127.0.0.1:0";
+        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+
+        Assert.Equal("5", (await StartAsync(builder)).Configuration["Shop:Limit"]);
+    }
+
+    [Fact]
+    public async Task Options_with_a_name_from_run_time_may_lose_their_settings()
+    {
+        await PutAsync("Tenants/acme", "1");
+        WebApplication app = Build(static b => b.Services.ValidateEtcdConfiguration().ConfigureOptions<Tenants>());
+        _ = app.Services.GetRequiredService<IOptionsMonitor<List<string>>>().Get("acme");
+
+        await Client.Kv.DeleteAsync(Prefix + "Tenants/acme", Token);
+
+        Assert.Null(await ChangeAsync(app, ("Color", "red")));
+    }
+
+    [Fact]
     public async Task Validation_reports_and_the_file_work_within_a_source_that_wraps_the_provider()
     {
         await PutTogetherAsync(("Shop/Limit", "5"), ("Pool", "1"));
@@ -136,6 +176,9 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
         HealthReportEntry health = await HealthOfAsync(app);
         Assert.Equal(HealthStatus.Degraded, health.Status);
         Assert.Matches("settings.json' cannot be written.*the user 'orders'", health.Description);
+        Directory.Delete(GoodFile);
+        await app.Configuration.GetEtcdProviders().Single().ReloadAsync(Token);
+        Assert.DoesNotContain("settings.json", (await HealthOfAsync(app)).Description, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -214,6 +257,13 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
         configuration.Sources.Clear();
         configuration.Add(wrapper);
         return StartAsync(builder);
+    }
+
+    private sealed class Tenants(IConfiguration configuration) : IConfigureNamedOptions<List<string>>
+    {
+        public void Configure(List<string> options) => Configure("", options);
+
+        public void Configure(string? name, List<string> options) => options.Add(configuration[$"Tenants:{name}"] ?? throw new KeyNotFoundException());
     }
 
     /// <summary>Takes over the earlier sources, as a placeholder resolver does.</summary>

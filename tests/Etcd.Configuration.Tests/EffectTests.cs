@@ -136,6 +136,23 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    public async Task A_method_that_reads_once_is_noticed_beside_a_busy_one()
+    {
+        await PutAsync("Color", "red");
+        WebApplication app = await StartAsync();
+        Busy();
+        Once();
+
+        await ExpectAsync(("Color", "blue", NotAgain));
+        Busy();
+        await UntilAsync(async () => await EffectAsync("Color") != NotAgain);
+        Assert.Contains("Once", await EffectAsync("Color"), StringComparison.Ordinal);
+
+        void Busy() => _ = Enumerable.Range(0, 2_000).Count(_ => app.Configuration["Color"] is null);
+        void Once() => _ = app.Configuration["Color"];
+    }
+
+    [Fact]
     public async Task Validation_and_enumeration_are_not_reads()
     {
         WebApplication app = await StartAsync(static b => b.Services.ValidateEtcdConfiguration("hook", static context =>

@@ -77,6 +77,10 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
         if (neighbors.OverriderOf(name) is { } source)
             return new(EtcdSettingEffect.Overridden, source);
 
+        // A reload discards the application's value, but a restart brings it back.
+        if (reads[name].IsAssigned)
+            return Finding.Unknown("the application also sets it in code");
+
         var setting = new Setting(name, neighbors.ValueOf(name, contents.Settings), reads[name], content);
         Finding? worst = setting.Value is null ? null : OfReadersThatMissedIt(setting);
         foreach ((Reader reader, Read read) in setting.Usage.Reads)
@@ -94,8 +98,9 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
         return reader.Kind switch
         {
             ReaderKind.Factory => KeptBy(reader, setting),
-            ReaderKind.Listener => IsAsAtStartup(setting) ? null : ReadByListener,
-            ReaderKind.Enumerator => hasIt ? null : KeptBy(reader, setting),
+
+            // That such a reader has read the value does not show that it uses it.
+            ReaderKind.Listener or ReaderKind.Enumerator => hasIt ? null : KeptBy(reader, setting),
 
             // Each stands for many readers that run once, so a later read does not replace an earlier one.
             ReaderKind.Building or ReaderKind.Starting when read.HasDiffered && HasStarted => KeptBy(reader, setting),
@@ -160,7 +165,7 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
         if (worst?.Effect != EtcdSettingEffect.NeedsRestart && reads.MayHaveMissed(setting.Name) && (!setting.Usage.IsRead || setting.Content.ChangedAt > 0))
             return Finding.Unknown("the application reads too many names");
         if (setting.Usage.IsRead)
-            return worst ?? NotReadAgain;
+            return worst ?? (setting.Usage.IsReadBy(ReaderKind.Listener) ? ReadByListener : NotReadAgain);
         if (worst == SectionNotReadAgain && NearestName.Of(setting.Name, ReadNames) is not null)
             return NotRead;
         return worst ?? (neighbors.Later is null ? Finding.Unknown("not read, or overridden by a later source")
@@ -173,10 +178,6 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
         .FirstOrDefault(other => bool.TryParse(neighbors.ValueOf(other, contents.Settings), out bool isOn) && !isOn && reads[other].IsRead);
 
     private bool IsSame(Setting setting, string? read) => read == setting.Value || (read is null && neighbors.Inherited(setting.Name) == setting.Value);
-
-    // A listener reads everything again, also what has not changed.
-    private bool IsAsAtStartup(Setting setting) => setting.Usage.Reads.Any(pair =>
-        pair.Key.Kind is ReaderKind.Building or ReaderKind.Starting && !pair.Value.HasDiffered && IsSame(setting, pair.Value.Value));
 
     private bool IsUsedBy(Setting setting, ReaderKind kind) =>
         setting.Usage.IsReadBy(kind) || ((setting.Value is null || !setting.Usage.IsRead) && ListingOf(setting.Name, Reader.Of(kind)) is not null);

@@ -11,8 +11,11 @@ namespace Etcd.Configuration.Reporting;
 /// </summary>
 internal sealed class OneTimeReads
 {
-    private const int ReadsPerCompilation = 64;
-    private const int InspectionsPerValue = 256;
+    // Inspection ends after this many reads of methods that are known to repeat.
+    private const int KnownReadsMax = 16;
+
+    // Other reads are inspected only to find a method's second one, and a busy reader must not pay for that forever.
+    private const int SearchesPerValue = 256;
 
     [ThreadStatic]
     private static (long Compiled, int ReadsLeft) _thread;
@@ -22,13 +25,14 @@ internal sealed class OneTimeReads
     /// <returns>The reading method if this read is its first or second; otherwise null.</returns>
     public string? Add(string name, string? value)
     {
-        int readsLeft = JitInfo.GetCompiledMethodCount(currentThread: true) != _thread.Compiled ? ReadsPerCompilation : _thread.ReadsLeft;
-        if (!(_names.TryGetValue(name, out Sites? sites) && sites.HasSingles) && readsLeft == 0)
+        int readsLeft = JitInfo.GetCompiledMethodCount(currentThread: true) != _thread.Compiled ? KnownReadsMax : _thread.ReadsLeft;
+        if (readsLeft == 0 && !(_names.TryGetValue(name, out Sites? known) && known.Searches(value)))
             return null;
 
-        string? site = (sites ?? _names.GetOrAdd(name, static _ => new())).Add(value);
-        _thread = (JitInfo.GetCompiledMethodCount(currentThread: true), Math.Max(0, readsLeft - 1));
-        return site;
+        string site = FindSite();
+        bool isNews = _names.GetOrAdd(name, static _ => new()).Add(site, value);
+        _thread = (JitInfo.GetCompiledMethodCount(currentThread: true), isNews && readsLeft > 0 ? readsLeft : Math.Max(0, readsLeft - 1));
+        return isNews ? site : null;
     }
 
     /// <summary>The read was part of an enumeration.</summary>
@@ -52,23 +56,28 @@ internal sealed class OneTimeReads
     {
         private readonly Dictionary<string, string?> _singles = [];
         private readonly HashSet<string> _repeating = [];
-        private (string? Value, int Inspections) _latest;
+        private (string? Value, int Searches) _latest;
 
-        public bool HasSingles => _singles.Count > 0;
+        public bool Searches(string? value)
+        {
+            if (_singles.Count == 0)
+                return false;
+            lock (_singles)
+            {
+                _latest = (value, _latest.Value == value ? Math.Min(_latest.Searches, SearchesPerValue) + 1 : 1);
+                return _latest.Searches <= SearchesPerValue;
+            }
+        }
 
-        public string? Add(string? value)
+        public bool Add(string site, string? value)
         {
             lock (_singles)
             {
-                _latest = (value, _latest.Value == value ? Math.Min(_latest.Inspections, InspectionsPerValue) + 1 : 1);
-                if (_latest.Inspections > InspectionsPerValue)
-                    return null;
-                string site = FindSite();
                 if (_repeating.Contains(site))
-                    return null;
+                    return false;
                 if (!_singles.TryAdd(site, value) && _singles.Remove(site))
                     _repeating.Add(site);
-                return site;
+                return true;
             }
         }
 

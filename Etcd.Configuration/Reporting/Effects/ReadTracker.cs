@@ -77,6 +77,15 @@ internal sealed class ReadTracker
         }
     }
 
+    public void OnAssigned(string name)
+    {
+        while (Admit(name, MissingNamesMax) is { } before)
+        {
+            if (TryReplace(name, before, before.AfterAssignment()))
+                return;
+        }
+    }
+
     /// <returns>Null for a provider's own reads.</returns>
     private Reader? ReaderOf(OptionsBinding? binding, bool isListener)
     {

@@ -13,7 +13,7 @@ internal sealed record Read(string? Value, bool HasDiffered);
 internal sealed record Listing(bool WasEmpty, long Version);
 
 /// <summary>Who has used one name. Immutable. Each method returns the same instance if it has nothing new to record.</summary>
-internal sealed class Usage(ImmutableDictionary<Reader, Read> reads, ImmutableDictionary<Reader, Listing> listings)
+internal sealed class Usage(ImmutableDictionary<Reader, Read> reads, ImmutableDictionary<Reader, Listing> listings, bool isAssigned = false)
 {
     // Further ones count as options of an unknown holder.
     private const int ReadersMax = 64;
@@ -24,6 +24,8 @@ internal sealed class Usage(ImmutableDictionary<Reader, Read> reads, ImmutableDi
 
     public ImmutableDictionary<Reader, Listing> Listings => listings;
 
+    public bool IsAssigned => isAssigned;
+
     public bool IsRead => reads.Count > (IsReadBy(ReaderKind.Enumerator) ? 1 : 0);
 
     public bool IsReadBy(ReaderKind kind) => reads.ContainsKey(Reader.Of(kind));
@@ -31,12 +33,14 @@ internal sealed class Usage(ImmutableDictionary<Reader, Read> reads, ImmutableDi
     public Usage AfterRead(Reader reader, string? value) =>
         reads.TryGetValue(reader = Admit(reads, reader), out Read? last) && last.Value == value
             ? this
-            : new(reads.SetItem(reader, new(value, HasDiffered: last is not null)), listings);
+            : new(reads.SetItem(reader, new(value, HasDiffered: last is not null)), listings, isAssigned);
 
     public Usage AfterListing(Reader reader, bool isEmpty, long version) =>
         listings.GetValueOrDefault(reader = Admit(listings, reader)) is { } last && (last.WasEmpty, last.Version) == (isEmpty, version)
             ? this
-            : new(reads, listings.SetItem(reader, new(isEmpty, version)));
+            : new(reads, listings.SetItem(reader, new(isEmpty, version)), isAssigned);
+
+    public Usage AfterAssignment() => isAssigned ? this : new(reads, listings, isAssigned: true);
 
     private static Reader Admit<T>(ImmutableDictionary<Reader, T> known, Reader reader) =>
         reader.Options is null || known.Count < ReadersMax || known.ContainsKey(reader) ? reader : Reader.Of(ReaderKind.Factory);

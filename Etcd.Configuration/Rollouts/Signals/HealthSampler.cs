@@ -14,7 +14,7 @@ internal sealed class HealthSampler(HostHealth? health)
     private readonly Split _signals = new(health?.Signals);
     private readonly Split _details = new(health?.Details);
     private readonly Dictionary<string, int> _running = health?.Work.ReadRunning() ?? [];
-    private Dictionary<(string, string), RouteSignals.Window> _routesBefore = health?.Routes.Read() ?? [];
+    private RouteComparison _routes = new(health?.Routes.Read() ?? []);
     private long _errorsSince = health?.Errors.Now ?? 0;
     private Dictionary<string, long>? _steadyRates;
     private Dictionary<string, int> _runningAtSwitch = [];
@@ -40,7 +40,7 @@ internal sealed class HealthSampler(HostHealth? health)
         health?.IgnoreOpenRequests();
         _signals.Switch();
         _details.Switch();
-        (_routesBefore, _errorsSince) = (health?.Routes.Exchange([]) ?? [], health?.Errors.Now ?? 0);
+        (_routes, _errorsSince) = (new(health?.Routes.Exchange([]) ?? []), health?.Errors.Now ?? 0);
         _runningAtSwitch = health?.Work.ReadRunning() ?? [];
         _failedBefore = health?.FailedWorkers ?? [];
         _steadyRates = (health?.Signals.ReadSeconds() ?? []).Select(static s => (s.Key, Rate: SteadyRateOf(s.Value)))
@@ -51,7 +51,7 @@ internal sealed class HealthSampler(HostHealth? health)
     public void SwitchBack()
     {
         health?.IgnoreOpenRequests();
-        health?.Routes.Exchange(new(_routesBefore));
+        health?.Routes.Exchange(new(_routes.Past));
         health?.Errors.ForgetSince(_errorsSince);
     }
 
@@ -67,7 +67,7 @@ internal sealed class HealthSampler(HostHealth? health)
             Signals = _signals.Read(),
             Rates = _steadyRates is null || ++_rateSamples > RateSamplesMax ? null
                 : _steadyRates.ToDictionary(static rate => rate.Key, rate => new CallRate(rate.Value, seconds![rate.Key].Take(5).Average())),
-            Symptoms = health?.Errors.FindNewSince(_errorsSince).Concat(health.Routes.FindWorseThan(_routesBefore))
+            Symptoms = health?.Errors.FindNewSince(_errorsSince).Concat(_routes.FindWorse(health.Routes.Read(), health.Errors.Now))
                 .GroupBy(static symptom => symptom.Effect).SelectMany(static same => same.Take(SymptomsMax)).ToArray() is [_, ..] symptoms ? symptoms : null,
             Work = health?.Work.ReadRunning().ToDictionary(static work => work.Key, static work => work.Value > 0),
             IsStopping = health?.IsStopping == true && FailedWorker is null,

@@ -11,9 +11,8 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
 {
     private const int KindsMax = 1_024;
 
-    // Anything shorter is a spike, and anything older is over.
+    // Anything shorter is a spike.
     private const int SpanSecondsMin = 10;
-    private const int AgeSecondsMax = 60;
     private const int SecondsMin = 3;
     private const double ChanceMax = 0.001;
 
@@ -62,15 +61,18 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
         lock (_gate)
         {
             long now = Now;
+            IEnumerable<Kind> usual = _stored?.Errors ?? _kinds.Where(pair => pair.Value.First < second).Select(static pair => pair.Key);
             double shareOfTime = (now - second + 1.0) / (now + 1);
             return
             [
-                .. from kind in _candidate?.Errors.Except(_stored?.Errors ?? []) ?? []
+                .. from kind in _candidate?.Errors.Except(usual) ?? []
                    select new Symptom(kind.Subject, SignalNames.Errors, "it logged an error when it got the candidate", IsObjection: true),
                 .. from pair in _kinds
                    let seen = pair.Value
-                   where seen.First >= second && seen.Last - seen.First >= SpanSecondsMin && now - seen.Last <= AgeSecondsMax
+                   where seen.First >= second && seen.Last - seen.First >= SpanSecondsMin
                    where seen.Seconds >= SecondsMin && Math.Pow(shareOfTime, seen.Seconds) < ChanceMax
+                   let usualGap = (seen.Last - seen.First) / (seen.Seconds - 1.0)
+                   where now - seen.Last <= 2 * usualGap
                    select new Symptom(pair.Key.Subject, SignalNames.Errors, "it keeps logging an error that it never logged before"),
             ];
         }

@@ -155,8 +155,6 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
         }
 
         (int status, TimeSpan latency) = (StatusOf(tags), _time.GetElapsedTime(request.Started));
-        if (route is not null)
-            Routes.Add(Tag(tags, "http.request.method") as string ?? "", route, status, latency);
 
         // Connections are reused, so those that fail are compared with requests.
         _details.Record(SignalNames.Connections, succeeded: true);
@@ -166,6 +164,8 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
             return;
 
         _signals.Record(SignalNames.Http, status < ClientClosedRequest);
+        if (route is not null)
+            Routes.Add(Tag(tags, "http.request.method") as string ?? "", route, status, latency);
         if (status is >= 300 and < ClientClosedRequest and not 304)
             _details.Add(status < 400 ? SignalNames.Redirected : SignalNames.Refused, new Calls(0, 1));
         for (int i = 0; i < SignalNames.SlowerThan.Length && latency > SignalNames.SlowerThan[i].Limit; i++)

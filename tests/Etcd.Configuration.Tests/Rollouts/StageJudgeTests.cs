@@ -49,6 +49,32 @@ public sealed class StageJudgeTests
     public void A_change_that_harms_requests_is_rolled_back(string harm, double share, int leastOf100) =>
         Assert.InRange(Enumerable.Range(0, 100).Count(seed => Run(seed, harm, share) is not null), leastOf100, 100);
 
+    [Theory]
+    [InlineData(20, true)]
+    [InlineData(1, false)]
+    public void A_failing_route_counts_if_it_lasts_even_beside_one_that_always_fails(int seconds, bool counts)
+    {
+        const string Hook = "/hook/0123456789abcdef0123";
+        var routes = new RouteSignals();
+        for (int i = 0; i < 32; i++)
+        {
+            routes.Add("GET", "/broken", 500, default);
+            routes.Add("POST", Hook, 200, default);
+        }
+
+        var comparison = new RouteComparison(routes.Exchange([]));
+        List<Symptom> found = [];
+        for (int second = 0; second < 30; second++)
+        {
+            routes.Add("GET", "/broken", 500, default);
+            for (int i = 0; i < 6 && second < seconds; i++)
+                routes.Add("POST", Hook, 500, default);
+            found = comparison.FindWorse(routes.Read(), second);
+        }
+
+        Assert.Equal(counts ? ["Calls to POST /hook/..."] : [], found.Select(static symptom => symptom.Subject));
+    }
+
     [Fact]
     public void A_batch_that_fails_at_once_fails_the_stage()
     {
@@ -167,7 +193,7 @@ public sealed class StageJudgeTests
 
         private readonly FakeTimeProvider _clock = new();
         private readonly RouteSignals _routes = new();
-        private Dictionary<(string, string), RouteSignals.Window>? _past;
+        private RouteComparison? _past;
         private long _since;
 
         public Symptom[]? Found { get; private set; }
@@ -177,7 +203,7 @@ public sealed class StageJudgeTests
         public void Second(int total, int failed, int refused, double slowShare, bool isOutage, bool isCanary)
         {
             if (isCanary && _past is null)
-                (_past, _since) = (_routes.Exchange([]), Errors.Now);
+                (_past, _since) = (new(_routes.Exchange([])), Errors.Now);
             for (int i = 0; i < total; i++)
             {
                 int status = random.Next(total) is var call && call < failed ? 500 : call < failed + refused ? 404 : 200;
@@ -192,7 +218,7 @@ public sealed class StageJudgeTests
             }
 
             _clock.Advance(TimeSpan.FromSeconds(1));
-            Found = _past is null ? null : [.. Errors.FindNewSince(_since), .. _routes.FindWorseThan(_past)];
+            Found = _past is null ? null : [.. Errors.FindNewSince(_since), .. _past.FindWorse(_routes.Read(), Errors.Now)];
         }
     }
 

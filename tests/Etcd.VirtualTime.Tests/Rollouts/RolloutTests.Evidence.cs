@@ -41,7 +41,7 @@ public sealed partial class RolloutTests
         for (int i = 0; i < 6; i++)
             await SendAsync();
 
-        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(20));
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(30));
         while (!rollout.IsCompleted)
             await SendAsync();
 

@@ -51,7 +51,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
     {
         (_canaries, _bakedAt) = (canaries, hasBaked ? _bakedAt ?? now : null);
         Add(now, Advance(canaries), Advance(controls));
-        List<Doubt?> doubts = [JudgeChecks(controls), .. JudgeSymptoms(controls)];
+        List<Doubt?> doubts = [JudgeChecks(controls)];
         if (canaries.Any(static i => !i.IsOlder))
         {
             double repaired = FindRepairedShare();
@@ -60,6 +60,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
             doubts.Add(IsExpected(Signal.Traffic) || repaired >= 0.5 ? null : FindVanishedTraffic());
         }
 
+        doubts.AddRange(JudgeSymptoms(controls));
         if (hasBaked && Calls.Total < options.CallsMin)
             doubts.Add(new Doubt($"The canaries of {service} have had {Calls.Total} calls, and {options.CallsMin} are required."));
         Weigh(now, [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)]);

@@ -1,0 +1,75 @@
+using Etcd.Configuration.Formats;
+using Window = Etcd.Configuration.Rollouts.RouteSignals.Window;
+
+namespace Etcd.Configuration.Rollouts;
+
+/// <summary>Finds the routes that stay clearly worse than their own past. One caller at a time.</summary>
+/// <param name="past">The routes before the change.</param>
+internal sealed class RouteComparison(Dictionary<(string Method, string Route), Window> past)
+{
+    // Many routes are compared again and again, so only a large jump counts.
+    private const int FailuresMin = 5;
+    private const double Jump = 0.4;
+
+    // A window does not age, so a burst on a quiet route must not count until later calls confirm it.
+    private const int SpikeSeconds = 10;
+
+    private readonly Calls _errors = Calls.Sum(past.Values.Select(static window => window.CallsOf(window.Errors)));
+    private Dictionary<(string Method, string Route, string Effect), Suspicion> _suspicions = [];
+
+    public Dictionary<(string Method, string Route), Window> Past => past;
+
+    public List<Symptom> FindWorse(Dictionary<(string Method, string Route), Window> routes, long second)
+    {
+        Dictionary<(string, string, string), Suspicion> suspicions = [];
+        List<Symptom> symptoms = [];
+        foreach (((string method, string route), Window now) in routes)
+        {
+            foreach ((string effect, string evidence) in Compare(now, past.GetValueOrDefault((method, route))))
+            {
+                Suspicion last = _suspicions.GetValueOrDefault((method, route, effect)) ?? new(second, now.Total, IsConfirmed: false);
+                bool isConfirmed = last.IsConfirmed || (second - last.Since >= SpikeSeconds && now.Total > last.Calls);
+                suspicions[(method, route, effect)] = new(last.Since, now.Total, isConfirmed);
+                if (isConfirmed)
+                    symptoms.Add(new($"Calls to {method} {WithoutTokens(route)}", effect, evidence));
+            }
+        }
+
+        _suspicions = suspicions;
+        return symptoms;
+    }
+
+    // The path of a webhook is often its secret.
+    private static string WithoutTokens(string route) =>
+        string.Join('/', route.Split('/').Select(static part => part.Length >= 16 && part.Any(char.IsAsciiDigit) ? "..." : part));
+
+    private IEnumerable<(string Effect, string Evidence)> Compare(Window now, Window before)
+    {
+        (string Effect, string Verb, uint Now, uint Before)[] signals =
+        [
+            (SignalNames.Errors, "failed", now.Errors, before.Errors),
+            (SignalNames.Refused, "got 4xx", now.Refused, before.Refused),
+            (SignalNames.Redirected, "were redirected", now.Redirected, before.Redirected),
+
+            // The reference has half the limit, so that a latency close to it cannot cross it by a hair.
+            (SignalNames.Latency, "took over 1600 ms", now.VerySlow, before.Slow),
+        ];
+
+        // Without a past, only errors are never normal. Nor does it tell what is normal for calls that no longer fail.
+        bool hasPast = before.Total >= FailuresMin;
+        double repaired = Math.Max(0, before.CallsOf(before.Errors | before.Refused, last: 4).FailureRate - now.CallsOf(now.Errors | now.Refused).FailureRate);
+        foreach ((string effect, string verb, uint bits, uint earlier) in hasPast ? signals : signals[..1])
+        {
+            (Calls calls, Calls own) = (now.CallsOf(bits), before.CallsOf(earlier));
+            if (calls.Failed < FailuresMin || (effect != SignalNames.Errors && repaired >= Jump))
+                continue;
+
+            // A fault that began just before the rollout shows only in the last calls.
+            Calls usual = new[] { own, before.CallsOf(earlier, last: 4), hasPast ? default : _errors }.MaxBy(static reference => reference.FailureRate);
+            if (calls.Exceeds(usual.FailureRate, 2, Jump) && calls.DiffersFrom(usual))
+                yield return (effect, $"the last {calls} {verb}, against {own} before");
+        }
+    }
+
+    private sealed record Suspicion(long Since, long Calls, bool IsConfirmed);
+}
