@@ -169,6 +169,17 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <summary>As <see cref="Dispose"/>, but waits until the watch and the client have ended.</summary>
     public ValueTask DisposeAsync() => new(_ended.Value);
 
+    /// <summary>Only for names that etcd has, so that no message can mention another one.</summary>
+    internal SettingsSnapshot WithAssignments(SettingsSnapshot stored)
+    {
+        lock (_data)
+        {
+            return _hasAssignments && Parts.Port.State.Overlay is null
+                ? stored with { Values = Data.Where(pair => stored.Values.ContainsKey(pair.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase) }
+                : stored;
+        }
+    }
+
     long IApplication.Show(SettingsSnapshot settings)
     {
         lock (_data)

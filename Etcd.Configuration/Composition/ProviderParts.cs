@@ -47,7 +47,7 @@ internal sealed class ProviderParts : IAsyncDisposable
         var sealing = new SealedSettings(Keys);
         var parsers = new AsyncParsers(Options.Keys, source.LoadTimeout, clock);
         var factory = new SettingsFactory(Options, parsers, source.MapName, others.ReadFlags, sealing, log);
-        Validator = new(provider, findsFailures: source.ReportAs is not null, log);
+        Validator = new(provider, provider.WithAssignments, findsFailures: source.ReportAs is not null, log);
         Backup = source.LastKnownGoodFile is null ? null : new(source, Options.Keys, factory, sealing, Validator, log);
         Backup?.File.Continue(earlier?.Backup?.File);
 

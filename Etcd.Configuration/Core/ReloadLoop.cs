@@ -79,7 +79,8 @@ internal sealed class ReloadLoop(
             ReloadEvent.Read read => OnReadAsync(read),
 
             // etcd has responded since that outage.
-            ReloadEvent.ReadFailed failed when IsAbsence(failed.Failure) && State.View is { } view && view != failed.Before => Task.FromResult(false),
+            ReloadEvent.ReadFailed failed when IsAbsence(failed.Failure) && State.View is { } view && view != failed.Before =>
+                Task.FromResult(State.Problem is null),
             ReloadEvent.ReadFailed failed => OnFailureAsync(failed.Failure, failed.Reason),
             ReloadEvent.Advanced advanced => OnAdvancedAsync(advanced),
             ReloadEvent.Confirmed confirmed => Become(State.Confirm(confirmed.Revision)),

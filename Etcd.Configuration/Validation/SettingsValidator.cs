@@ -12,9 +12,11 @@ internal delegate IReadOnlyList<OptionsFailure> OptionsCheck(IConfigurationProvi
 
 /// <summary>Judges one provider's settings by comparing how the host's options fare with them and with earlier ones.</summary>
 /// <param name="provider">The provider.</param>
+/// <param name="withAssignments">Returns the settings in use with the values that the application has assigned to them.</param>
 /// <param name="findsFailures">Whether to look for options that fail with the settings in use, although no listener has thrown.</param>
 /// <param name="log">The log.</param>
-internal sealed class SettingsValidator(IConfigurationProvider provider, bool findsFailures, ILogger log) : ISettingsValidator
+internal sealed class SettingsValidator(
+    IConfigurationProvider provider, Func<SettingsSnapshot, SettingsSnapshot> withAssignments, bool findsFailures, ILogger log) : ISettingsValidator
 {
     // Applications may build the names of options and settings from requests.
     private const int ReadsMax = 32_768;
@@ -100,7 +102,9 @@ internal sealed class SettingsValidator(IConfigurationProvider provider, bool fi
     {
         if (check is null)
             return;
-        SettingsSnapshot current = context.State.Settings;
+
+        // Other settings discard the assignments, which is a change too.
+        SettingsSnapshot current = withAssignments(context.State.Settings);
         IReadOnlyList<OptionsFailure> failures = await RunAsync(check, next, current, context).ConfigureAwait(false);
         if (await BlameAsync(check, failures, current, isStrict: check == Strict, context).ConfigureAwait(false) is { } invalid)
             throw invalid;

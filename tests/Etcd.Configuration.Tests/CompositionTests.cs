@@ -84,6 +84,8 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
 
         Assert.Equal((5, null), (app.Services.GetRequiredService<IOptions<ShopOptions>>().Value.Limit, StatusOf(app).Problem));
         await UntilAsync(async () => await Store.GetEffectsAsync([Prefix + "Shop/Limit"], Token) is [{ Detail: "the application also sets it in code" }]);
+        Assert.False(await app.Configuration.GetEtcdProviders().Single().ReloadAsync(Token));
+        Assert.StartsWith($"The change to '{Prefix}Shop/Limit'", await ChangeAsync(app, ("Color", "red")), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -226,7 +228,7 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
         await Store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token),
         "ann",
         null,
-        new() { Bake = TimeSpan.Zero, RequiresAllKeysTried = true },
+        new() { Bake = TimeSpan.Zero, RequiresAllKeysTried = true, CheckTimeout = Patience, Patience = Patience },
         Token)).AbortReason;
 
     private WebApplicationBuilder NewBuilder()

@@ -1,3 +1,4 @@
+using System.Numerics;
 using Etcd.Configuration.Formats;
 using Window = Etcd.Configuration.Rollouts.RouteSignals.Window;
 
@@ -11,7 +12,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
     private const int FailuresMin = 5;
     private const double Jump = 0.4;
 
-    // A window does not age, so a burst on a quiet route must not count until later calls confirm it.
+    // A window does not age. So a burst on a quiet route holds a stage only this long, unless later calls go wrong too.
     private const int SpikeSeconds = 10;
 
     private readonly Calls _errors = Calls.Sum(past.Values.Select(static window => window.CallsOf(window.Errors)));
@@ -25,12 +26,13 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
         List<Symptom> symptoms = [];
         foreach (((string method, string route), Window now) in routes)
         {
-            foreach ((string effect, string evidence) in Compare(now, past.GetValueOrDefault((method, route))))
+            foreach ((string effect, uint bits, string evidence) in Compare(now, past.GetValueOrDefault((method, route))))
             {
                 Suspicion last = _suspicions.GetValueOrDefault((method, route, effect)) ?? new(second, now.Total, IsConfirmed: false);
-                bool isConfirmed = last.IsConfirmed || (second - last.Since >= SpikeSeconds && now.Total > last.Calls);
+                bool isRecent = second - last.Since < SpikeSeconds;
+                bool isConfirmed = last.IsConfirmed || (!isRecent && BitOperations.TrailingZeroCount(bits) < now.Total - last.Calls);
                 suspicions[(method, route, effect)] = new(last.Since, now.Total, isConfirmed);
-                if (isConfirmed)
+                if (isRecent || isConfirmed)
                     symptoms.Add(new($"Calls to {method} {WithoutTokens(route)}", effect, evidence));
             }
         }
@@ -43,7 +45,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
     private static string WithoutTokens(string route) =>
         string.Join('/', route.Split('/').Select(static part => part.Length >= 16 && part.Any(char.IsAsciiDigit) ? "..." : part));
 
-    private IEnumerable<(string Effect, string Evidence)> Compare(Window now, Window before)
+    private IEnumerable<(string Effect, uint Bits, string Evidence)> Compare(Window now, Window before)
     {
         (string Effect, string Verb, uint Now, uint Before)[] signals =
         [
@@ -67,7 +69,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
             // A fault that began just before the rollout shows only in the last calls.
             Calls usual = new[] { own, before.CallsOf(earlier, last: 4), hasPast ? default : _errors }.MaxBy(static reference => reference.FailureRate);
             if (calls.Exceeds(usual.FailureRate, 2, Jump) && calls.DiffersFrom(usual))
-                yield return (effect, $"the last {calls} {verb}, against {own} before");
+                yield return (effect, bits, $"the last {calls} {verb}, against {own} before");
         }
     }
 

@@ -27,6 +27,7 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
         Bake = TimeSpan.Zero,
         RequiresAllKeysTried = true,
         CheckTimeout = Patience,
+        Patience = Patience,
         // Several whole visits, however slow the machine is.
         CallsMin = 8,
         // A busy machine causes these.

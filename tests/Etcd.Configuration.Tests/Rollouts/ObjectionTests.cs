@@ -32,6 +32,6 @@ public sealed class ObjectionTests(OurEtcd etcd) : ApplicationSuite(etcd)
         await Store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token),
         "ann",
         null,
-        new() { Bake = TimeSpan.Zero, ExpectedEffects = expected },
+        new() { Bake = TimeSpan.Zero, ExpectedEffects = expected, CheckTimeout = Patience, Patience = Patience },
         Token)).AbortReason;
 }

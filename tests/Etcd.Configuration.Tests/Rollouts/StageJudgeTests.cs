@@ -69,6 +69,8 @@ public sealed class StageJudgeTests
             routes.Add("GET", "/broken", 500, default);
             for (int i = 0; i < 6 && second < seconds; i++)
                 routes.Add("POST", Hook, 500, default);
+            if (second == 15)
+                routes.Add("POST", Hook, 200, default);
             found = comparison.FindWorse(routes.Read(), second);
         }
 
