@@ -46,6 +46,8 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
     private static string?[] LimitationsOf(EtcdConfigurationProvider provider) =>
     [
         provider.Parts.KeyLoss is { } loss ? $"this instance could not start again. {loss}" : null,
+        provider.Parts.Outage.Refusal is { } reason ? $"changes are not followed: {reason}" : null,
+        provider.Parts.Port.State is { HasFailedListener: true, OptionsFailure: null } ? "a change listener has thrown, so others may have missed the change" : null,
         provider.Parts.Backup?.File.Failure,
         provider.Parts.Reporter?.Refusal is { } refusal ? $"its status cannot be reported: {refusal}" : null,
         provider.Host.LacksOptions ? ConfigurationLog.OptionsNotTrackedText : null,

@@ -55,7 +55,7 @@ internal sealed class ProviderParts : IAsyncDisposable
         EtcdRange[] roots = Roots.Of(Options.Keys);
         var reader = new StoreReader(_client, roots, source.LoadTimeout, clock.ForRetries) { MaySkip = MaySkip };
         var layers = new ReadLayers(Options.Keys);
-        var outage = new OutageLog(log);
+        OutageLog outage = Outage = new(log);
         Feed = new(_client, roots, source.StaleAfter, clock) { IsHeldUp = () => Callbacks.IsRunning };
         Loader = new(Port, Options, reader, Feed, layers, parsers, log);
         Earlier = new(Options, reader, factory, Backup, log);
@@ -95,6 +95,8 @@ internal sealed class ProviderParts : IAsyncDisposable
     public UserCallbackRunner Callbacks { get; }
 
     public ChangeFeed Feed { get; }
+
+    public OutageLog Outage { get; }
 
     public EarlierSettings Earlier { get; }
 

@@ -19,6 +19,23 @@ internal sealed class ReloadPort(ReloadState initial, TimeProvider clock)
     /// <summary>Completes once the loop has handled the event. Cancelling ends only the wait.</summary>
     public Task<bool> SendAsync(ReloadEvent e, CancellationToken cancellation) => Post(e, null).WaitAsync(cancellation);
 
+    /// <summary>
+    /// As <see cref="SendAsync"/>, but first runs the application's code on this thread for as long as the loop has some ready. With many providers
+    /// in a process, changing threads makes each change a quarter slower.
+    /// </summary>
+    public Task<bool> SendAndServeAsync(ReloadEvent e, CancellationToken cancellation)
+    {
+        var calls = Channel.CreateUnbounded<Action>(new() { SingleReader = true });
+        Task<bool> result = Post(e, calls.Writer);
+        do
+        {
+            while (calls.Reader.TryRead(out Action? call))
+                call();
+        }
+        while (calls.Writer.TryComplete());
+        return result.WaitAsync(cancellation);
+    }
+
     public async Task SendLaterAsync(ReloadEvent e, TimeSpan delay, CancellationToken cancellation)
     {
         await Task.Delay(delay, clock.ForRetries, cancellation).ConfigureAwait(false);

@@ -114,7 +114,7 @@ internal sealed class WatchLoop(
 
             // Otherwise a provider that selects all keys would respond to its own report with another one.
             bool hasSettings = !feed.IsSingle || !batch.Events.All(static e => BookkeepingKeys.Contains(e.Key));
-            if (await port.SendAsync(new ReloadEvent.Advanced(view, next, hasSettings), cancellation).ConfigureAwait(false))
+            if (await port.SendAndServeAsync(new ReloadEvent.Advanced(view, next, hasSettings), cancellation).ConfigureAwait(false))
                 return;
         }
     }

@@ -7,6 +7,9 @@ internal sealed class OutageLog(ILogger log)
 {
     private string? _reason;
 
+    /// <summary>Why etcd refuses the watch; null if it works, or is only away.</summary>
+    public string? Refusal => Volatile.Read(ref _reason) is { Length: > 0 } reason ? reason : null;
+
     /// <summary>Records a failure. Returns whether it is news: the first of an outage, or for another reason than the last one.</summary>
     /// <param name="reason">What tells one reason from another.</param>
     public bool Begin(string reason) => Interlocked.Exchange(ref _reason, reason) != reason;

@@ -1,6 +1,5 @@
 using Etcd.Client;
 using Etcd.Testing;
-using Etcd.TestKit;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -181,6 +180,32 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Directory.Delete(GoodFile);
         await app.Configuration.GetEtcdProviders().Single().ReloadAsync(Token);
         Assert.DoesNotContain("settings.json", (await HealthOfAsync(app)).Description, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_listener_that_throws_degrades_the_health_check_until_a_change_succeeds()
+    {
+        WebApplication app = Build(static b => b.Services.AddHealthChecks().AddEtcdConfiguration());
+        Record(app.Configuration, () => app.Configuration["Color"] == "red" ? throw new IOException() : 0);
+
+        await ChangeAsync(app, ("Color", "red"));
+        Assert.Contains("a change listener has thrown", (await HealthOfAsync(app)).Description, StringComparison.Ordinal);
+        await ChangeAsync(app, ("Color", "blue"));
+        Assert.Equal(HealthStatus.Healthy, (await HealthOfAsync(app)).Status);
+    }
+
+    [Fact]
+    public async Task A_watch_that_is_refused_degrades_the_health_check()
+    {
+        EtcdTestServer server = Keep(await EtcdTestServer.StartAsync(new() { RootPassword = "secret" }, Token));
+        string user = await server.AddUserAsync("orders", "hunter2", EtcdRange.Prefix(Prefix), cancellationToken: Token);
+        EtcdClient root = Keep(server.CreateClient());
+        WebApplication app = Build(static b => b.Services.AddHealthChecks().AddEtcdConfiguration(), source => source.ConnectionString = user);
+
+        await root.Auth.RevokeRoleAsync("orders", "orders", cancellationToken: Token);
+        await root.Kv.PutAsync(Prefix + "Color", "red", null, Token);
+
+        await UntilAsync(async () => (await HealthOfAsync(app)).Description?.Contains("permission denied", StringComparison.Ordinal) == true);
     }
 
     [Fact]

@@ -149,7 +149,18 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
         Assert.Contains("Once", await EffectAsync("Color"), StringComparison.Ordinal);
 
         void Busy() => _ = Enumerable.Range(0, 2_000).Count(_ => app.Configuration["Color"] is null);
-        void Once() => _ = app.Configuration["Color"];
+        void Once() => _ = app.Configuration["Color"] is null ? "" : app.Configuration["Color"];
+    }
+
+    [Fact]
+    public async Task A_worker_that_polls_is_no_startup_code()
+    {
+        await PutAsync("Color", "red");
+        await StartAsync(static b => b.Services.AddHostedService<Poller>());
+
+        await PutAsync("Color", "blue");
+
+        await UntilEffectAsync("Color", InEffect);
     }
 
     [Fact]
@@ -374,6 +385,21 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     private async Task<string> EffectAsync(string key) => Assert.Single(await Store.GetEffectsAsync([Prefix + key], Token)).Description;
 
     private Task UntilEffectAsync(string key, string effect) => UntilAsync(async () => await EffectAsync(key) == effect);
+
+    /// <summary>It holds up the host's start until it has read.</summary>
+    private sealed class Poller(IConfiguration configuration) : BackgroundService
+    {
+        private readonly TaskCompletionSource _hasRead = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override Task StartAsync(CancellationToken cancellationToken) => Task.WhenAll(base.StartAsync(cancellationToken), _hasRead.Task);
+
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            using var ticks = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+            while (configuration["Color"] is not null && await ticks.WaitForNextTickAsync(stoppingToken))
+                _hasRead.TrySetResult();
+        }
+    }
 
     public sealed class RefusesByName<T> : IValidateOptions<T>
         where T : class

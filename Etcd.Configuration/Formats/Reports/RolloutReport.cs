@@ -87,7 +87,8 @@ internal readonly record struct SignalReport(Calls Current, Calls Candidate);
 /// <param name="Effect">The expected effect that would accept it.</param>
 /// <param name="Evidence">The rest of the sentence.</param>
 /// <param name="IsObjection">Whether it is the application's response to the change itself.</param>
-internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false);
+/// <param name="IsTentative">Whether it may still be a spike, so that it only keeps a stage from ending.</param>
+internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false);
 
 internal readonly record struct CallRate(double Before, double Now);
 

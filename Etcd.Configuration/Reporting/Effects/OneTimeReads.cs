@@ -14,15 +14,18 @@ internal sealed class OneTimeReads
     // Inspection ends after this many reads of methods that are known to repeat.
     private const int KnownReadsMax = 16;
 
-    // Other reads are inspected only to find a method's second one, and a busy reader must not pay for that forever.
+    // Other reads are inspected only to see a method read again, and a busy reader must not pay for that forever.
     private const int SearchesPerValue = 256;
+
+    // One run of a method may test a value and then read it.
+    private const int ReadsPerRunMax = 3;
 
     [ThreadStatic]
     private static (long Compiled, int ReadsLeft) _thread;
 
     private readonly ConcurrentDictionary<string, Sites> _names = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <returns>The reading method if this read is its first or second; otherwise null.</returns>
+    /// <returns>The reading method if it was not known to repeat; otherwise null.</returns>
     public string? Add(string name, string? value)
     {
         int readsLeft = JitInfo.GetCompiledMethodCount(currentThread: true) != _thread.Compiled ? KnownReadsMax : _thread.ReadsLeft;
@@ -34,6 +37,10 @@ internal sealed class OneTimeReads
         _thread = (JitInfo.GetCompiledMethodCount(currentThread: true), isNews && readsLeft > 0 ? readsLeft : Math.Max(0, readsLeft - 1));
         return isNews ? site : null;
     }
+
+    /// <summary>Whether a background service is reading. It starts on the pool, before or after the host has started.</summary>
+    public static bool IsInWorker() => Thread.CurrentThread.IsThreadPoolThread && new StackTrace(fNeedFileInfo: false).GetFrames()
+        .Any(static frame => DiagnosticMethodInfo.Create(frame)?.DeclaringTypeName?.Contains("+<ExecuteAsync>", StringComparison.Ordinal) == true);
 
     /// <summary>The read was part of an enumeration.</summary>
     public void TakeBack(string name, string site) => _names[name].Remove(site);
@@ -54,7 +61,7 @@ internal sealed class OneTimeReads
 
     private sealed class Sites
     {
-        private readonly Dictionary<string, string?> _singles = [];
+        private readonly Dictionary<string, (string? Value, int Reads)> _singles = [];
         private readonly HashSet<string> _repeating = [];
         private (string? Value, int Searches) _latest;
 
@@ -75,7 +82,10 @@ internal sealed class OneTimeReads
             {
                 if (_repeating.Contains(site))
                     return false;
-                if (!_singles.TryAdd(site, value) && _singles.Remove(site))
+                _singles.Remove(site, out (string? Value, int Reads) earlier);
+                if (earlier.Reads == 0 || (earlier.Value == value && earlier.Reads < ReadsPerRunMax))
+                    _singles[site] = (value, earlier.Reads + 1);
+                else
                     _repeating.Add(site);
                 return true;
             }
@@ -90,7 +100,7 @@ internal sealed class OneTimeReads
         public string? FindOutdated(Func<string?, bool> isCurrent)
         {
             lock (_singles)
-                return _singles.Where(single => !isCurrent(single.Value)).Select(static single => single.Key).Min(StringComparer.Ordinal);
+                return _singles.Where(single => !isCurrent(single.Value.Value)).Select(static single => single.Key).Min(StringComparer.Ordinal);
         }
     }
 }

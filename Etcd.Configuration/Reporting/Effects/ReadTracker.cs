@@ -92,7 +92,8 @@ internal sealed class ReadTracker
         // Options that a validator depends on may be kept, although a trial has created them.
         if (OwnReads.AreRunning || ((Trial.IsRunning || UserCallbackRunner.IsDetached) && binding?.Reader.Kind is null or ReaderKind.Snapshot))
             return null;
-        return binding?.Reader ?? Reader.Of(isListener ? ReaderKind.Listener : Phase);
+        return binding?.Reader ?? Reader.Of(
+            isListener ? ReaderKind.Listener : Phase == ReaderKind.Starting && OneTimeReads.IsInWorker() ? ReaderKind.Direct : Phase);
     }
 
     private bool TakeBackIfEnumerated(string? section)

@@ -11,9 +11,9 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
 {
     private const int KindsMax = 1_024;
 
-    // Anything shorter is a spike.
-    private const int SpanSecondsMin = 10;
-    private const int SecondsMin = 3;
+    // Errors within a few seconds are one occurrence, so that a few short outages are no lasting fault.
+    private const int OccurrenceSeconds = 6;
+    private const int OccurrencesMin = 4;
     private const double ChanceMax = 0.001;
 
     // Work that a listener starts inherits its flow, and may go on for good.
@@ -27,7 +27,7 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
 
     private readonly long _start = time.GetTimestamp();
     private readonly Lock _gate = new();
-    private readonly Dictionary<Kind, (long First, long Last, int Seconds)> _kinds = [];
+    private readonly Dictionary<Kind, Seen> _kinds = [];
     private Change? _stored;
     private Change? _candidate;
 
@@ -69,8 +69,7 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
                    select new Symptom(kind.Subject, SignalNames.Errors, "it logged an error when it got the candidate", IsObjection: true),
                 .. from pair in _kinds
                    let seen = pair.Value
-                   where seen.First >= second && seen.Last - seen.First >= SpanSecondsMin
-                   where seen.Seconds >= SecondsMin && Math.Pow(shareOfTime, seen.Seconds) < ChanceMax
+                   where seen.First >= second && seen.Occurrences >= OccurrencesMin && Math.Pow(shareOfTime, seen.Seconds) < ChanceMax
                    let usualGap = (seen.Last - seen.First) / (seen.Seconds - 1.0)
                    where now - seen.Last <= 2 * usualGap
                    select new Symptom(pair.Key.Subject, SignalNames.Errors, "it keeps logging an error that it never logged before"),
@@ -89,11 +88,18 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
             long now = Now;
             if ((_onThread ?? Flow.Value) is { Errors.Count: < KindsMax } change && change.Owner == this && now - change.Start <= ChangeSeconds)
                 change.Errors.Add(kind);
-            if (_kinds.TryGetValue(kind, out (long First, long Last, int Seconds) seen))
-                _kinds[kind] = (seen.First, now, seen.Seconds + (now > seen.Last ? 1 : 0));
+            if (_kinds.TryGetValue(kind, out Seen? seen))
+                _kinds[kind] = seen.Again(now);
             else if (_kinds.Count < KindsMax)
-                _kinds[kind] = (now, now, 1);
+                _kinds[kind] = new(First: now, Last: now, Seconds: 1, Occurrences: 1, LastOccurrence: now);
         }
+    }
+
+    private sealed record Seen(long First, long Last, int Seconds, int Occurrences, long LastOccurrence)
+    {
+        public Seen Again(long now) => now == Last ? this
+            : now - LastOccurrence < OccurrenceSeconds ? this with { Last = now, Seconds = Seconds + 1 }
+            : new(First, now, Seconds + 1, Occurrences + 1, now);
     }
 
     private sealed record Kind(string Category, int EventId)

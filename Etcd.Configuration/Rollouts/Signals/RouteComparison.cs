@@ -14,6 +14,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
 
     // A window does not age. So a burst on a quiet route holds a stage only this long, unless later calls go wrong too.
     private const int SpikeSeconds = 10;
+    private const int ConfirmingCalls = 2;
 
     private readonly Calls _errors = Calls.Sum(past.Values.Select(static window => window.CallsOf(window.Errors)));
     private Dictionary<(string Method, string Route, string Effect), Suspicion> _suspicions = [];
@@ -30,10 +31,13 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
             {
                 Suspicion last = _suspicions.GetValueOrDefault((method, route, effect)) ?? new(second, now.Total, IsConfirmed: false);
                 bool isRecent = second - last.Since < SpikeSeconds;
-                bool isConfirmed = last.IsConfirmed || (!isRecent && BitOperations.TrailingZeroCount(bits) < now.Total - last.Calls);
-                suspicions[(method, route, effect)] = new(last.Since, now.Total, isConfirmed);
-                if (isRecent || isConfirmed)
-                    symptoms.Add(new($"Calls to {method} {WithoutTokens(route)}", effect, evidence));
+                bool isConfirmed = last.IsConfirmed
+                    || (!isRecent && BitOperations.TrailingZeroCount(~bits) >= ConfirmingCalls && now.Total >= last.Calls + ConfirmingCalls);
+                suspicions[(method, route, effect)] = new(last.Since, isRecent ? now.Total : last.Calls, isConfirmed);
+
+                // A route without any good call since the change has not recovered, however rarely it is called.
+                if (isRecent || isConfirmed || now.CallsOf(bits).FailureRate == 1)
+                    symptoms.Add(new($"Calls to {method} {WithoutTokens(route)}", effect, evidence, IsTentative: !isConfirmed));
             }
         }
 
@@ -63,7 +67,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
         foreach ((string effect, string verb, uint bits, uint earlier) in hasPast ? signals : signals[..1])
         {
             (Calls calls, Calls own) = (now.CallsOf(bits), before.CallsOf(earlier));
-            if (calls.Failed < FailuresMin || (effect != SignalNames.Errors && repaired >= Jump))
+            if (calls.Failed < FailuresMin || now.CallsOf(bits, last: 4).Failed < 2 || (effect != SignalNames.Errors && repaired >= Jump))
                 continue;
 
             // A fault that began just before the rollout shows only in the last calls.

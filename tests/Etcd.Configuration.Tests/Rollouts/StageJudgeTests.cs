@@ -78,6 +78,17 @@ public sealed class StageJudgeTests
     }
 
     [Fact]
+    public void A_rare_route_without_a_good_call_keeps_holding_the_stage()
+    {
+        var routes = new RouteSignals();
+        var comparison = new RouteComparison([]);
+        for (int i = 0; i < 5; i++)
+            routes.Add("POST", "/checkout", 500, default);
+
+        Assert.All([0, 11, 60], second => Assert.True(Assert.Single(comparison.FindWorse(routes.Read(), second)).IsTentative));
+    }
+
+    [Fact]
     public void A_batch_that_fails_at_once_fails_the_stage()
     {
         var judge = new SignalJudge();

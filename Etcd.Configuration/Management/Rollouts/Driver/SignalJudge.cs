@@ -21,6 +21,7 @@ internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
     // A healthy window forgives a strike. It then starts anew, so that it does not dilute a fault that begins late.
     private const int WindowCallsMin = 100;
     private const int WindowSamplesMax = 20;
+    private const int CleanWindowSamplesMax = 4;
 
     private (Calls Canaries, Calls Controls) _stage;
     private (Calls Canaries, Calls Controls, int Samples) _window;
@@ -35,9 +36,15 @@ internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
         _worstSample = canaries.Failed > _worstSample.Failed ? canaries : _worstSample;
         _window = (_window.Canaries + canaries, _window.Controls + controls, _window.Samples + 1);
         if (IsWorse(_window.Canaries, _window.Controls, before))
+        {
             (_strikes, _window) = (_strikes + 1, default);
-        else if (_window.Samples >= WindowSamplesMax && _window.Canaries.Total >= WindowCallsMin)
+        }
+        else if (_window.Canaries.Total >= WindowCallsMin
+            && _window.Samples >= (IsHigher(_window.Canaries, _window.Controls, before) ? WindowSamplesMax : CleanWindowSamplesMax))
+        {
             (_strikes, _window) = (Math.Max(0, _strikes - 1), default);
+        }
+
         return _strikes >= StrikesMax ? Evidence(before) : null;
     }
 
@@ -45,9 +52,11 @@ internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
     public string? Conclude(Calls before) =>
         IsWorse(_stage.Canaries - _worstSample is { Total: >= RestMin } rest ? rest : _stage.Canaries, _stage.Controls, before) ? Evidence(before) : null;
 
+    private static bool IsHigher(Calls canaries, Calls controls, Calls before) =>
+        canaries.Exceeds(Math.Max(before.FailureRate, controls.FailureRate), RatioMin, ExcessMin);
+
     private bool IsWorse(Calls canaries, Calls controls, Calls before) => canaries.Failed >= (canaries.FailureRate >= 0.5 ? FailuresMin : failuresMin)
-        && canaries.Exceeds(Math.Max(before.FailureRate, controls.FailureRate), RatioMin, ExcessMin)
-        && canaries.DiffersFrom(before + controls);
+        && IsHigher(canaries, controls, before) && canaries.DiffersFrom(before + controls);
 
     private string Evidence(Calls before) =>
         $"{_stage.Canaries} failed with the candidate, against {before} before" + (_stage.Controls.Total == 0 ? "" : $" and {_stage.Controls} on unchanged instances");

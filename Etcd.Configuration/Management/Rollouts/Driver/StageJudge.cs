@@ -24,6 +24,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
 
     private readonly Dictionary<(string, string), (Signal Signal, SignalJudge Judge, SignalTrend Trend)> _signals = [];
     private readonly Dictionary<string, RolloutReport> _last = atStart.Select(static i => i.Health!).ToDictionary(static health => health.Provider);
+    private readonly bool _isFirstStage = !atStart.Any();
     private readonly Dictionary<string, int> _badSamples = [];
     private Dictionary<(string?, bool), TimeSpan> _doubtedSince = [];
     private TimeSpan? _bakedAt;
@@ -63,7 +64,9 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
         doubts.AddRange(JudgeSymptoms(controls));
         if (hasBaked && Calls.Total < options.CallsMin)
             doubts.Add(new Doubt($"The canaries of {service} have had {Calls.Total} calls, and {options.CallsMin} are required."));
-        Weigh(now, [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)]);
+
+        // Without controls, a jump may be a shared spike. After a stage that has passed, that is the likelier cause.
+        Weigh(now, mayEndEarly: controls.Length > 0 || _isFirstStage, [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)]);
 
         foreach ((Signal signal, SignalJudge judge, _) in hasBaked ? Judged : [])
             FailOn(signal, judge.Conclude(BeforeSwitch(signal)));
@@ -76,7 +79,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
     private bool IsExpected(string effect) => options.ExpectedEffects.Contains(effect, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>A spike passes within the time of its doubt. Once the stage has baked, changing doubts do not extend it either.</summary>
-    private void Weigh(TimeSpan now, Doubt[] doubts)
+    private void Weigh(TimeSpan now, bool mayEndEarly, Doubt[] doubts)
     {
         Doubt = doubts.FirstOrDefault();
         _doubtedSince = doubts.SelectMany(static d => new[] { (d.Effect, d.IsAttributed), (d.Effect, false) }).Distinct()
@@ -84,7 +87,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
         foreach (Doubt doubt in doubts)
         {
             bool isOver = now - _bakedAt >= options.DoubtTimeout || now - _doubtedSince[(doubt.Effect, false)] >= options.DoubtTimeout
-                || (doubt.IsAttributed && _bakedAt is null && now - _doubtedSince[(doubt.Effect, true)] >= options.DoubtTimeout / 2);
+                || (doubt.IsAttributed && mayEndEarly && _bakedAt is null && now - _doubtedSince[(doubt.Effect, true)] >= options.DoubtTimeout / 2);
             if (isOver)
                 throw Failure(doubt);
         }
@@ -133,7 +136,7 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
         IEnumerable<IGrouping<(string, string, bool), (FleetInstance Instance, Symptom Symptom)>> found =
             from instance in _canaries
             from symptom in instance.Health!.Symptoms ?? []
-            where symptom is not null && !IsExpected(symptom.Effect)
+            where symptom is not null && !IsExpected(symptom.Effect) && (!symptom.IsTentative || _bakedAt is not null)
             group (instance, symptom) by (symptom.Subject, symptom.Effect, symptom.IsObjection);
         foreach ((FleetInstance instance, Symptom symptom) in found.Where(same => same.Count() >= BadShareMin * _canaries.Length).Select(Enumerable.First))
         {
