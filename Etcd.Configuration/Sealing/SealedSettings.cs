@@ -13,7 +13,9 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
         [.. state.Settings.Encoded.Union(state.Visible.Encoded).Select(static value => SealedValue.TryParse(value.Text)!.KeyId).Distinct()];
 
     public Task<SettingsSnapshot> DecodeAsync(SettingsSnapshot mapped, StoreView? stored, IReloadContext context) =>
-        mapped.Stored.Any(static setting => setting.SealedNames is not null) ? OpenAsync(mapped, FindSealed(mapped, stored, context), context) : Task.FromResult(mapped);
+        mapped.Stored.Any(static setting => setting.SealedNames is not null)
+            ? OpenAsync(mapped, FindSealed(mapped, stored, context), context)
+            : Task.FromResult(mapped);
 
     // Only the first failure is named, and a stored fault must not hide one that an overlay adds.
     private static (string Setting, string[]? Names)[] FindSealed(SettingsSnapshot mapped, StoreView? stored, IReloadContext context)

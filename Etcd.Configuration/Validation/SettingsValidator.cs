@@ -78,20 +78,22 @@ internal sealed class SettingsValidator(
     /// <summary>Returns the failures with some settings. With a baseline, it also checks all options that were seen reading what has changed.</summary>
     public async Task<IReadOnlyList<OptionsFailure>> RunAsync(OptionsCheck check, SettingsSnapshot settings, SettingsSnapshot? baseline, IReloadContext context)
     {
-        OptionsName[] further = baseline is null ? [] : ReadersOf(settings.ChangedSince(baseline));
+        OptionsName[] further = baseline is null ? [] : ReadersOf(settings.ChangedSince(BaselineOf(baseline, context)));
         return [.. (await context.CallAsync("A validator", () => check(provider, settings, further)).ConfigureAwait(false)).Where(static f => !f.IsUnknown)];
     }
 
     /// <summary>Describes the first failure that the change from a baseline causes; see <see cref="OptionsFailure.IsCausedByChange"/>.</summary>
     public async Task<EtcdConfigurationException?> BlameAsync(
-        OptionsCheck check, IReadOnlyList<OptionsFailure> failures, SettingsSnapshot baseline, bool isStrict, IReloadContext context)
+        OptionsCheck check, IReadOnlyList<OptionsFailure> failures, SettingsSnapshot earlier, bool isStrict, IReloadContext context)
     {
+        SettingsSnapshot baseline = BaselineOf(earlier, context);
+
         // This one is to blame whatever the baseline's outcome is.
         OptionsFailure? blamed = failures.FirstOrDefault(f => isStrict && !f.IsIncidental && f.ReadsChangeFrom(baseline));
         if (blamed is null && failures.Count > 0)
         {
             OptionsName[] further = [.. failures.Where(static f => f.IsIncidental).Select(static f => f.Instance!).Distinct()];
-            IReadOnlyList<OptionsFailure> before = await context.CallAsync("A validator", () => check(provider, baseline, further)).ConfigureAwait(false);
+            IReadOnlyList<OptionsFailure> before = await context.CallAsync("A validator", () => check(provider, earlier, further)).ConfigureAwait(false);
             blamed = failures.FirstOrDefault(f => f.IsCausedByChange(baseline, before, isStrict));
         }
 
@@ -103,12 +105,15 @@ internal sealed class SettingsValidator(
         if (check is null)
             return;
 
-        // Other settings discard the assignments, which is a change too.
-        SettingsSnapshot current = withAssignments(context.State.Settings);
+        SettingsSnapshot current = context.State.Settings;
         IReadOnlyList<OptionsFailure> failures = await RunAsync(check, next, current, context).ConfigureAwait(false);
         if (await BlameAsync(check, failures, current, isStrict: check == Strict, context).ConfigureAwait(false) is { } invalid)
             throw invalid;
     }
+
+    // Other settings discard the assignments, which is a change too.
+    private SettingsSnapshot BaselineOf(SettingsSnapshot earlier, IReloadContext context) =>
+        ReferenceEquals(earlier, context.State.Settings) ? withAssignments(earlier) : earlier;
 
     private OptionsName[] ReadersOf(IEnumerable<string> changed)
     {

@@ -43,27 +43,29 @@ internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeig
     /// <param name="report">The report.</param>
     /// <param name="keys">The candidate's keys.</param>
     /// <param name="unused">Its settings; null if it is visible.</param>
-    public RolloutReport DescribeCandidate(RolloutReport report, IEnumerable<string> keys, SettingsSnapshot? unused) => Describe(report with { Untried = null }, (state, contents, neighbors) =>
-    {
-        if ((unused ?? state.Overlay?.Settings) is not { } next)
-            return report with { Untried = null };
-
-        var judge = new EffectJudge(unused is null ? contents : new KeyContents(next, long.MaxValue, contents), reads, neighbors);
-        KeyValuePair<string, EtcdSettingEffect>[] untried =
-        [
-            .. from key in keys
-               where unused is null || judge.IsOverridden(key)
-               let effect = unused is null ? judge.Of(key).Effect : EtcdSettingEffect.Overridden
-               where effect != EtcdSettingEffect.InEffect
-               select KeyValuePair.Create(key, effect),
-        ];
-        return report with
+    public RolloutReport DescribeCandidate(RolloutReport report, IEnumerable<string> keys, SettingsSnapshot? unused) =>
+        Describe(report with { Untried = null }, (state, contents, neighbors) =>
         {
-            IsUnaffected = next.ChangedSince(state.Settings)
-                .All(name => neighbors.OverriderOf(name) is not null || (neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings))),
-            Untried = (untried.Length <= KeysMax ? untried : untried.Take(KeysMax).Append(new("", EtcdSettingEffect.Unknown))).ToDictionary(),
-        };
-    });
+            if ((unused ?? state.Overlay?.Settings) is not { } next)
+                return report with { Untried = null };
+
+            var judge = new EffectJudge(unused is null ? contents : new KeyContents(next, long.MaxValue, contents), reads, neighbors);
+            KeyValuePair<string, EtcdSettingEffect>[] untried =
+            [
+                .. from key in keys
+                   where unused is null || judge.IsOverridden(key)
+                   let effect = unused is null ? judge.Of(key).Effect : EtcdSettingEffect.Overridden
+                   where effect != EtcdSettingEffect.InEffect
+                   select KeyValuePair.Create(key, effect),
+            ];
+            return report with
+            {
+                IsUnaffected = next.ChangedSince(state.Settings)
+                    .All(name => neighbors.OverriderOf(name) is not null
+                        || (neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings))),
+                Untried = (untried.Length <= KeysMax ? untried : untried.Take(KeysMax).Append(new("", EtcdSettingEffect.Unknown))).ToDictionary(),
+            };
+        });
 
     /// <summary>First the keys that wait for a restart, then the newest.</summary>
     private static List<KeyFinding> FindNotInEffect(ReloadState state, KeyContents contents, EffectJudge judge)

@@ -27,7 +27,7 @@ internal sealed class ReadTracker
     /// <summary>Raised when something new is recorded.</summary>
     public event Action? Changed;
 
-    /// <summary>Who reads outside options now: <see cref="ReaderKind.Building"/>, then <see cref="ReaderKind.Starting"/>, then <see cref="ReaderKind.Direct"/>.</summary>
+    /// <summary>Who reads outside options now: Building, then Starting, then Direct.</summary>
     public ReaderKind Phase { get; set; }
 
     public OneTimeReads OneTime { get; } = new();

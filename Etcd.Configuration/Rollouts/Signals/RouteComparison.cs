@@ -15,6 +15,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
     // A window does not age. So a burst on a quiet route holds a stage only this long, unless later calls go wrong too.
     private const int SpikeSeconds = 10;
     private const int ConfirmingCalls = 2;
+    private const int RecoveryCalls = 5;
 
     private readonly Calls _errors = Calls.Sum(past.Values.Select(static window => window.CallsOf(window.Errors)));
     private Dictionary<(string Method, string Route, string Effect), Suspicion> _suspicions = [];
@@ -67,7 +68,8 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
         foreach ((string effect, string verb, uint bits, uint earlier) in hasPast ? signals : signals[..1])
         {
             (Calls calls, Calls own) = (now.CallsOf(bits), before.CallsOf(earlier));
-            if (calls.Failed < FailuresMin || now.CallsOf(bits, last: 4).Failed < 2 || (effect != SignalNames.Errors && repaired >= Jump))
+            bool hasRecovered = now.CallsOf(bits, last: RecoveryCalls).Failed == 0;
+            if (calls.Failed < FailuresMin || hasRecovered || (effect != SignalNames.Errors && repaired >= Jump))
                 continue;
 
             // A fault that began just before the rollout shows only in the last calls.

@@ -1,7 +1,6 @@
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Rollouts;
-using Etcd.TestKit;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Tests.Rollouts;
@@ -33,7 +32,7 @@ public sealed class StageJudgeTests
     [Trait("Category", "Slow")]
     public void Single_routes_and_logged_errors_do_not_roll_back_more()
     {
-        string[] aborts = [.. Enumerable.Range(Seeded.First, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
+        string[] aborts = [.. Enumerable.Range(920_001, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of 1000 were rolled back.\n{string.Join('\n', aborts)}");
         Assert.InRange(aborts.Length, 0, 9);
@@ -86,6 +85,19 @@ public sealed class StageJudgeTests
             routes.Add("POST", "/checkout", 500, default);
 
         Assert.All([0, 11, 60], second => Assert.True(Assert.Single(comparison.FindWorse(routes.Read(), second)).IsTentative));
+    }
+
+    [Fact]
+    public void A_route_that_fails_two_calls_of_three_stays_confirmed()
+    {
+        var routes = new RouteSignals();
+        var comparison = new RouteComparison([]);
+        for (int second = 0; second < 60; second++)
+        {
+            routes.Add("POST", "/checkout", second % 9 < 6 ? 500 : 200, default);
+            List<Symptom> found = comparison.FindWorse(routes.Read(), second);
+            Assert.True(second < 25 || found is [{ IsTentative: false }], $"after {second} s");
+        }
     }
 
     [Fact]

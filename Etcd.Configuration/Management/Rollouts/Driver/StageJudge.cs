@@ -138,12 +138,14 @@ internal sealed class StageJudge(string service, IEnumerable<FleetInstance> atSt
             from symptom in instance.Health!.Symptoms ?? []
             where symptom is not null && !IsExpected(symptom.Effect) && (!symptom.IsTentative || _bakedAt is not null)
             group (instance, symptom) by (symptom.Subject, symptom.Effect, symptom.IsObjection);
-        foreach ((FleetInstance instance, Symptom symptom) in found.Where(same => same.Count() >= BadShareMin * _canaries.Length).Select(Enumerable.First))
+        foreach ((FleetInstance instance, Symptom symptom) in found.Where(same => same.Count() >= BadShareMin * _canaries.Length)
+            .Select(static same => same.MinBy(static one => one.Symptom.IsTentative)))
         {
             var doubt = new Doubt(
                 $"{symptom.Subject} of {instance}: {symptom.Evidence}.",
                 symptom.Effect,
-                IsAttributed: !controls.Any(i => i.Health!.Symptoms?.Any(other => (other?.Subject, other?.Effect) == (symptom.Subject, symptom.Effect)) == true));
+                IsAttributed: !symptom.IsTentative
+                    && !controls.Any(i => i.Health!.Symptoms?.Any(other => (other?.Subject, other?.Effect) == (symptom.Subject, symptom.Effect)) == true));
             yield return symptom.IsObjection ? throw Failure(doubt with { IsAttributed = true }) : doubt;
         }
     }
