@@ -42,8 +42,8 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
         // The values in use need no key, so a vault's outage does not hold up other changes.
         ReloadState state = context.State;
         ILookup<string, string> known = (from inUse in new[] { state.Settings, state.Visible }
-                                          from value in inUse.Encoded
-                                          select (value.Text, Secret: inUse.Values[value.Name]!)).ToLookup(static v => v.Text, static v => v.Secret);
+                                         from value in inUse.Encoded
+                                         select (value.Text, Secret: inUse.Values[value.Name]!)).ToLookup(static v => v.Text, static v => v.Secret);
         var values = new Dictionary<string, string?>(settings.Values, StringComparer.OrdinalIgnoreCase);
         foreach ((string name, string[]? names) in wanted)
         {
