@@ -6,6 +6,7 @@ usage: etcd3_talk.py HOST PORT SECTION
 """
 
 import io
+import os
 import sys
 import threading
 
@@ -283,9 +284,10 @@ def defragment(client):
 
 def main():
     host, port, section = sys.argv[1:]
-    with etcd3.client(host=host, port=int(port), timeout=PATIENCE) as client:
-        globals()[section](client)
-    print("done")
+    globals()[section](etcd3.client(host=host, port=int(port), timeout=PATIENCE))
+    print("done", flush=True)
+    # Closing the client races with the library's watch thread, and can hang.
+    os._exit(0)
 
 
 main()
