@@ -1,3 +1,4 @@
+using Etcd.Protocol.Testing;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 
@@ -14,7 +15,7 @@ namespace Etcd.Client;
 /// Console.WriteLine((await client.Kv.GetAsync("greeting"))?.Value);
 /// </code>
 /// </example>
-public sealed class EtcdClient : IEtcdClient
+public sealed class EtcdClient : IEtcdClient, IDisposable
 {
     private readonly EtcdConnection _connection;
     private readonly ClientView _view;
@@ -74,4 +75,7 @@ public sealed class EtcdClient : IEtcdClient
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _connection.DisposeAsync();
+
+    /// <summary>Blocks until <see cref="DisposeAsync"/> has ended, for a container that is disposed of synchronously.</summary>
+    public void Dispose() => _connection.Time.Block(DisposeAsync());
 }

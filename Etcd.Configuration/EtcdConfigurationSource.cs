@@ -9,6 +9,7 @@ using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -82,13 +83,13 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// The timeout for a load, including all retries. The default is 10 seconds, or the environment variable
     /// <c>ETCD_CONFIGURATION_DEFAULT_LOAD_TIMEOUT</c>, which an Aspire AppHost sets to one minute.
     /// </summary>
-    public TimeSpan LoadTimeout { get; set; } = DefaultLoadTimeout();
+    public TimeSpan LoadTimeout { get; set => field = value.ForTimer(); } = DefaultLoadTimeout();
 
     /// <summary>
     /// With <see cref="ReloadOnChange"/>: how long etcd may be silent before the health check fails and the watch is restarted. The provider sends a
     /// probe four times in this period. The default is one minute.
     /// </summary>
-    public TimeSpan StaleAfter { get; set; } = TimeSpan.FromMinutes(1);
+    public TimeSpan StaleAfter { get; set => field = value.ForTimer(); } = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// A file for the last known good settings; null (the default) for none. It is written after every valid change, and read if the application starts

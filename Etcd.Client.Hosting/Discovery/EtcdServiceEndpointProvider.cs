@@ -1,3 +1,4 @@
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.ServiceDiscovery;
 
@@ -19,7 +20,7 @@ internal sealed class EtcdServiceEndpointProvider(FollowedService service, Endpo
         // Endpoints of an earlier provider take precedence.
         if (endpoints.Endpoints.Count != 0)
             return;
-        await service.Known.WaitAsync(timeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await service.Known.WaitAsync(timeout.ForTimer(), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         endpoints.AddChangeToken(service.Changed);
         IReadOnlyList<EtcdServiceEndpoint> all = service.Endpoints;

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 
@@ -21,7 +22,7 @@ internal sealed class FollowedService : IDisposable
     {
         _service = service;
         _log = log;
-        _ = Task.Run(FollowAsync);
+        _ = Background.Run(FollowAsync);
     }
 
     public EtcdKey Target => _service.Target;

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry;
@@ -24,7 +25,7 @@ internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, ISe
         {
             if (isFirst)
                 onUnhealthy(reason);
-            await Task.Delay(options.HealthCheckInterval, _time, cancellation).ConfigureAwait(false);
+            await Task.Delay(options.HealthCheckInterval.ForTimer(), _time, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -33,7 +34,7 @@ internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, ISe
     {
         while (true)
         {
-            await Task.Delay(options.HealthCheckInterval, _time, cancellation).ConfigureAwait(false);
+            await Task.Delay(options.HealthCheckInterval.ForTimer(), _time, cancellation).ConfigureAwait(false);
             if (await CheckAsync(cancellation).ConfigureAwait(false) is { } reason)
                 return reason;
         }

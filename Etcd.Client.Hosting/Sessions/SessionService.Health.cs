@@ -71,7 +71,8 @@ internal abstract partial class SessionService : IHealthCheck
     protected void Report(Exception error)
     {
         bool isOutage = error is EtcdException { IsTransient: true } or EtcdSessionLostException;
-        string kind = isOutage ? Outage : error.Message;
+        // The message of a denial names a key, which differs with each lease.
+        string kind = isOutage ? Outage : (error as EtcdException)?.ErrorId?.ToString() ?? error.Message;
         lock (Gate)
             _hindrance = (kind, LogFailure(error, isOutage, isRepeat: kind == _hindrance?.Kind));
     }

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -65,7 +66,7 @@ public sealed partial class EtcdCache : IAsyncDisposable
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HistoryRevisions, 1, nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.HistoryBytes, 1, nameof(options));
         var cache = new EtcdCache(client, range, options);
-        cache._running = Task.Run(cache.RunAsync, CancellationToken.None);
+        cache._running = Background.Run(cache.RunAsync);
         try
         {
             await cache.GetAtLeastAsync(1, cancellationToken).ConfigureAwait(false);

@@ -97,8 +97,16 @@ public static class EtcdClientServiceCollectionExtensions
                     configure(provider, options);
                 else
                     SharedClient.Configure(options, key, own => configure(provider, own));
-            })
-            .ValidateOnStart();
+            });
+
+        // Creating the client validates its options. Those of a client that a test has replaced are never read.
+        services.AddOptions<StartupCheck>(key).Configure<IServiceProvider>((_, provider) => CreateAtStartup(services, provider, key)).ValidateOnStart();
+    }
+
+    private static void CreateAtStartup(IServiceCollection services, IServiceProvider provider, string? key)
+    {
+        if (services.LastOrDefault(service => service.ServiceType == typeof(IEtcdClient) && Equals(service.ServiceKey, key)) is { Lifetime: ServiceLifetime.Singleton })
+            _ = key is null ? provider.GetService<IEtcdClient>() : provider.GetKeyedService<IEtcdClient>(key);
     }
 
     // A scoped clock cannot be resolved here.
@@ -113,4 +121,6 @@ public static class EtcdClientServiceCollectionExtensions
     private static EtcdLocks CreateLocks(IServiceProvider provider, string name) => new(
         name == Options.Options.DefaultName ? provider.GetRequiredService<IEtcdClient>() : provider.GetRequiredKeyedService<IEtcdClient>(name),
         provider.GetRequiredService<IOptionsMonitor<EtcdLocksOptions>>().Get(name));
+
+    private sealed class StartupCheck;
 }

@@ -85,7 +85,7 @@ internal static class Telemetry
 
         AddServer(activity, endpoint);
         activity?.SetTag("error.type", type);
-        activity?.SetStatus(ActivityStatusCode.Error, failure.Message);
+        activity?.SetStatus(ActivityStatusCode.Error, failure.MessageWithoutKeys);
     }
 
     public static void Retried(string operation) => Retries.Add(1, new KeyValuePair<string, object?>("db.operation.name", operation));

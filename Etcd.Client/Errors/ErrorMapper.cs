@@ -107,6 +107,9 @@ internal static class ErrorMapper
         OutcomeUnknown = changes,
     });
 
+    /// <summary>Creates the exception for a wait that the client has given up.</summary>
+    public static EtcdException Overdue(string message) => Make(new Failure { Message = message, Code = StatusCode.Unavailable, IsTransient = true });
+
     /// <summary>Creates the exception type that users catch.</summary>
     public static EtcdException Make(Failure failure) => failure.ErrorId switch
     {

@@ -48,6 +48,7 @@ public class EtcdException : Exception
     internal EtcdException(Failure failure)
         : base(failure.Message, failure.Cause)
     {
+        MessageWithoutKeys = failure.MessageWithoutKeys ?? failure.Message;
         Code = failure.Code;
         ErrorId = failure.ErrorId;
         IsTransient = failure.IsTransient;
@@ -83,6 +84,9 @@ public class EtcdException : Exception
 
     /// <summary>How long the member asked to wait before a retry; null if it did not say. The client waits by itself if the call's timeout allows.</summary>
     public TimeSpan? RetryAfter { get; }
+
+    /// <summary>The message for spans and the client's own log.</summary>
+    internal string MessageWithoutKeys { get => field ?? Message; private init; }
 
     internal RetryAdvice Advice { get; }
 

@@ -78,7 +78,7 @@ public sealed class EtcdTimeoutException : EtcdException
     }
 }
 
-/// <summary>The client could not sign in, or lacks permission for the request.</summary>
+/// <summary>The client could not sign in, or lacks permission for the request. The message of a denial names the operation, the user and the keys.</summary>
 public sealed class EtcdAuthException : EtcdException
 {
     internal EtcdAuthException(Failure failure)

@@ -8,6 +8,9 @@ internal readonly record struct Failure
 {
     public required string Message { get; init; }
 
+    /// <summary>Null if the message has no keys.</summary>
+    public string? MessageWithoutKeys { get; init; }
+
     public required StatusCode Code { get; init; }
 
     public EtcdErrorId? ErrorId { get; init; }
@@ -29,6 +32,7 @@ internal readonly record struct Failure
     public static Failure Of(EtcdException exception) => new()
     {
         Message = exception.Message,
+        MessageWithoutKeys = exception.MessageWithoutKeys == exception.Message ? null : exception.MessageWithoutKeys,
         Code = exception.Code,
         ErrorId = exception.ErrorId,
         Cause = exception.InnerException,

@@ -21,6 +21,9 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
 
     public string Operation { get; } = operation;
 
+    /// <summary>The request, if it has keys that a denial should name.</summary>
+    public virtual object? Request => null;
+
     public bool Repeatable { get; } = repeatable;
 
     /// <summary>Whether an attempt is cancelled when its endpoint hangs.</summary>
@@ -109,6 +112,8 @@ internal sealed class UnaryState<TRequest, TResponse>(Rpc<TRequest, TResponse> r
     where TRequest : class
     where TResponse : class
 {
+    public override object Request => request;
+
     public override ValueTask<TResponse> SendAsync(Endpoint endpoint, CallOptions options) =>
         new(endpoint.Invoker.AsyncUnaryCall(rpc.Method, null, options, request).ResponseAsync);
 }

@@ -155,9 +155,10 @@ internal sealed class Caller
         }
         catch (Exception e) when (Translate(e, endpoint, !rpc.Repeatable, cancellation) is { } translated)
         {
-            if (translated is EtcdException failure)
-                Telemetry.Failed(rpc.Operation, endpoint, started, activity, failure);
-            throw translated;
+            if (translated is not EtcdException failure)
+                throw translated;
+            Telemetry.Failed(rpc.Operation, endpoint, started, activity, failure);
+            throw Explain(failure, rpc.Operation, request);
         }
         finally
         {
@@ -181,6 +182,10 @@ internal sealed class Caller
         DateTime now = Now;
         return timeout == Timeout.InfiniteTimeSpan || timeout >= DateTime.MaxValue - now ? DateTime.MaxValue : now + timeout;
     }
+
+    /// <summary>Names the operation, the user and the keys if the failure is a denial.</summary>
+    public EtcdException Explain(EtcdException failure, string operation, object? request) =>
+        Denials.Explain(failure, operation, request, _options, _tokens.Current?.Token);
 
     /// <summary>Records that an endpoint has answered.</summary>
     /// <param name="endpoint">The endpoint.</param>
@@ -280,7 +285,7 @@ internal sealed class Caller
         if (state.LastFailure is { } first && (_options.Retry.MaxRetries == 0 || !state.MayRetry(first, _tokens, _pool, Now)))
         {
             Telemetry.Failed(state.Operation, state.LastEndpoint, started, activity, first);
-            throw first;
+            throw Explain(first, state.Operation, state.Request);
         }
 
         if (state.LastFailure is not null)
@@ -335,7 +340,7 @@ internal sealed class Caller
             if (translated is EtcdException failure)
             {
                 NoteFailure(failure, endpoint, headers);
-                translated = state.Failed(failure);
+                translated = Explain(state.Failed(failure), state.Operation, state.Request);
             }
 
             throw translated;

@@ -107,7 +107,7 @@ internal sealed class ClientCallInvoker(EtcdConnection connection, string? endpo
     private static Status StatusOf(Task response) => response.Status switch
     {
         TaskStatus.RanToCompletion => Status.DefaultSuccess,
-        TaskStatus.Faulted => response.Exception!.InnerException is EtcdException e ? new Status(e.Code, e.Message) : new Status(StatusCode.Unknown, response.Exception.InnerException!.Message),
+        TaskStatus.Faulted => response.Exception!.InnerException is EtcdException e ? new Status(e.Code, e.MessageWithoutKeys) : new Status(StatusCode.Unknown, response.Exception.InnerException!.Message),
         TaskStatus.Canceled => Status.DefaultCancelled,
         _ => throw new InvalidOperationException("The call has not ended."),
     };

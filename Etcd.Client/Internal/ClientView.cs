@@ -1,7 +1,7 @@
 namespace Etcd.Client;
 
 /// <summary>A client for one namespace, on a connection that it does not own.</summary>
-internal sealed class ClientView : IEtcdClient
+internal sealed class ClientView : IEtcdClient, IDisposable
 {
     private readonly EtcdConnection _connection;
     private readonly EtcdKey _prefix;
@@ -34,4 +34,9 @@ internal sealed class ClientView : IEtcdClient
     public IEtcdClient WithNamespace(EtcdKey prefix) => new ClientView(_connection, _prefix.Append(prefix));
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
+
+    // A container that is disposed of synchronously refuses a service without this.
+    public void Dispose()
+    {
+    }
 }

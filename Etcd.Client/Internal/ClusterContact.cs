@@ -14,10 +14,15 @@ internal sealed class ClusterContact(ILogger log)
     private const int WithoutLeader = 2;
 
     private int _state;
+    private volatile EtcdException? _reason;
+
+    /// <summary>Why the cluster is unavailable; null unless it is known to be.</summary>
+    public EtcdException? Outage => Volatile.Read(ref _state) == Available ? null : _reason;
 
     /// <summary>Notes that no endpoint works.</summary>
     public void Lost(EtcdException reason)
     {
+        _reason = reason;
         int state = reason.ErrorId is EtcdErrorId.NoLeader or EtcdErrorId.MemberStalled ? WithoutLeader : Unreachable;
         if (Interlocked.CompareExchange(ref _state, state, Available) == Available)
             ClientLog.ClusterLost(log, reason.Message);

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client;
@@ -127,8 +128,7 @@ internal sealed class EndpointPool : IDisposable
     {
         if (!endpoint.IsDown || !_sendsProbes || endpoints.Except(tried ?? []).All(static other => other.HasFailed || other.IsHung))
             return false;
-        // Unsafe: the probe must not inherit the caller's trace or logging scope.
-        ThreadPool.UnsafeQueueUserWorkItem(static down => _ = down.ProbeAsync(), endpoint, preferLocal: false);
+        _ = Background.Run(endpoint.ProbeAsync);
         return true;
     }
 

@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -29,13 +30,13 @@ internal sealed class EtcdConnection : IAsyncDisposable
         Log = (loggers ?? NullLoggerFactory.Instance).CreateLogger("Etcd.Client");
         Pool = new EndpointPool(Options, Log);
         Tokens = CreateTokens();
-        var contact = new ClusterContact(Log);
-        _anonymous = new Caller(Pool, new TokenSource(new CallHeaders(null), null), Options, contact, Log);
-        Caller = new Caller(Pool, Tokens, Options, contact, Log);
+        Contact = new ClusterContact(Log);
+        _anonymous = new Caller(Pool, new TokenSource(new CallHeaders(null), null), Options, Contact, Log);
+        Caller = new Caller(Pool, Tokens, Options, Contact, Log);
         WatchHubs = new WatchHubs(this);
         Lines = new LineWatches(this);
         Leases = new KeepAliveHub(this);
-        _syncing = Options.EndpointSyncInterval is { } interval ? SyncAsync(interval, _ending.Token) : Task.CompletedTask;
+        _syncing = Options.EndpointSyncInterval is { } interval ? StartSync(interval.ForTimer()) : Task.CompletedTask;
     }
 
     public EtcdClientOptions Options { get; }
@@ -47,6 +48,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
     public EndpointPool Pool { get; }
 
     public TokenSource Tokens { get; }
+
+    public ClusterContact Contact { get; }
 
     public Caller Caller { get; }
 
@@ -179,9 +182,19 @@ internal sealed class EtcdConnection : IAsyncDisposable
         }
     }
 
-    private async Task SyncAsync(TimeSpan interval, CancellationToken cancellation)
+    // The interval counts from now, not from when the thread pool starts the loop.
+    private Task StartSync(TimeSpan interval)
     {
-        using var timer = new PeriodicTimer(interval, Time);
+        var timer = new PeriodicTimer(interval, Time);
+        return Background.Run(async () =>
+        {
+            using (timer)
+                await SyncAsync(timer, _ending.Token).ConfigureAwait(false);
+        });
+    }
+
+    private async Task SyncAsync(PeriodicTimer timer, CancellationToken cancellation)
+    {
         bool fails = false;
         while (await timer.WaitForNextTickAsync(cancellation).ConfigureAwait(false))
         {

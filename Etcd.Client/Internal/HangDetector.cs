@@ -1,4 +1,5 @@
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client;
@@ -21,9 +22,8 @@ internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options,
     {
         if (Volatile.Read(ref _isRunning) || pool.Count == 1 || options.HangTimeout == Timeout.InfiniteTimeSpan)
             return;
-        // Unsafe: the loop must not inherit the caller's trace or logging scope.
         if (!Interlocked.Exchange(ref _isRunning, true))
-            ThreadPool.UnsafeQueueUserWorkItem(static detector => _ = detector.RunAsync(), this, preferLocal: false);
+            _ = Background.Run(RunAsync);
     }
 
     private async Task RunAsync()

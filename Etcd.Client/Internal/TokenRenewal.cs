@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -28,8 +28,6 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
     /// <summary>Runs until the token is replaced or has expired. After that, a refused call asks for the next one. Never faults.</summary>
     public async Task RunAsync(CallHeaders held, TokenLife life)
     {
-        // It outlives the call that has started it.
-        Activity.Current = null;
         TimeSpan whole = life.Expires - (life.Issued ?? Clock.GetUtcNow());
         var interval = TimeSpan.FromTicks(Math.Clamp(whole.Ticks / 40, IntervalMin.Ticks, IntervalMax.Ticks));
         string? reported = null;
@@ -54,7 +52,7 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
     {
         Task hurried;
         lock (_gate)
-            hurried = _hurried.IsCompleted ? _hurried = TryRenewAsync(refused, isOverdue: true, isUrgent: true) : _hurried;
+            hurried = _hurried.IsCompleted ? _hurried = Background.Run(() => TryRenewAsync(refused, isOverdue: true, isUrgent: true)) : _hurried;
         await hurried.WaitAsync(RefusedWaitMax, Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellation.ThrowIfCancellationRequested();
     }

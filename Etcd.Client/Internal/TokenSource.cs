@@ -1,4 +1,5 @@
 using Etcd.Protocol.Errors;
+using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -90,8 +91,8 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
         if (next == old)
             return next;
         old?.MarkReplaced();
-        if (next.Life is { } life)
-            _ = Renewal?.RunAsync(next, life);
+        if (next.Life is { } life && Renewal is { } renewal)
+            _ = Background.Run(() => renewal.RunAsync(next, life));
         return next;
     }
 

@@ -4,7 +4,7 @@ namespace Etcd.Client;
 
 /// <summary>
 /// A transaction condition: compares a property of one key, or of every key in a range, with a number or value. A missing key has version and
-/// revisions 0.
+/// revisions 0. Conditions that compare the same thing are equal, so a test can look for one in <see cref="EtcdTxn.Conditions"/>.
 /// </summary>
 /// <example>
 /// <code>
@@ -12,7 +12,7 @@ namespace Etcd.Client;
 /// EtcdCompare unchanged = EtcdCompare.ModRevision("config/color").EqualTo(seen.ModRevision);
 /// </code>
 /// </example>
-public sealed class EtcdCompare
+public sealed class EtcdCompare : IEquatable<EtcdCompare>
 {
     private readonly EtcdRange _range;
     private readonly Compare.Types.CompareTarget _target;
@@ -30,6 +30,9 @@ public sealed class EtcdCompare
         _number = number;
         _value = value;
     }
+
+    /// <summary>The key or keys that it is about, without the client's namespace.</summary>
+    public EtcdRange Range => _range;
 
     /// <summary>The key exists.</summary>
     public static EtcdCompare Exists(EtcdKey key) => CreateRevision(key).NotEqualTo(0);
@@ -66,6 +69,20 @@ public sealed class EtcdCompare
 
     /// <summary>The same for every key in a range.</summary>
     public static EtcdValueCompare Value(EtcdRange range) => new(range);
+
+    /// <inheritdoc/>
+    public bool Equals(EtcdCompare? other) =>
+        other is not null && (_range, _target, _result, _number, _value) == (other._range, other._target, other._result, other._number, other._value);
+
+    /// <inheritdoc/>
+    public override bool Equals(object? obj) => Equals(obj as EtcdCompare);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(_range, _target, _result, _number, _value);
+
+    /// <summary>The comparison for display, such as <c>Mod(config/color) Equal 7</c>. It gives only the length of a value.</summary>
+    public override string ToString() =>
+        $"{_target}({_range}) {_result} " + (_target == Compare.Types.CompareTarget.Value ? $"{_value.Length} bytes" : $"{_number}");
 
     internal static EtcdCompare Make(EtcdRange range, Compare.Types.CompareTarget target, Compare.Types.CompareResult result, long number) =>
         new(range, target, result, number, default);

@@ -20,57 +20,62 @@ public abstract class EtcdOp
     {
     }
 
-    internal abstract bool OnlyReads { get; }
+    /// <summary>What it does.</summary>
+    public EtcdOpKind Kind { get; private init; }
+
+    /// <summary>Its key or keys, without the client's namespace. Empty for a nested transaction.</summary>
+    public EtcdRange Range { get; private init; }
+
+    /// <summary>The value of a put; empty for other operations.</summary>
+    public EtcdValue Value { get; private init; }
+
+    /// <summary>The options that it was created with, such as the <see cref="EtcdPutOptions"/> of a put; null for none.</summary>
+    public EtcdCallOptions? Options { get; private init; }
+
+    /// <summary>The nested transaction; null for other operations.</summary>
+    public EtcdTxn? Transaction { get; private init; }
+
+    internal bool OnlyReads => Kind == EtcdOpKind.Get || Transaction is { OnlyReads: true };
 
     /// <summary>Reads one key.</summary>
     public static EtcdOp<EtcdRangeResult> Get(EtcdKey key, EtcdRangeOptions? options = null) => Get(EtcdRange.Single(key), options);
 
     /// <summary>Reads a range.</summary>
-    public static EtcdOp<EtcdRangeResult> Get(EtcdRange range, EtcdRangeOptions? options = null) => new GetOp(range, options);
+    public static EtcdOp<EtcdRangeResult> Get(EtcdRange range, EtcdRangeOptions? options = null) =>
+        new GetOp { Kind = EtcdOpKind.Get, Range = Checked(range), Options = options };
 
     /// <summary>Writes a key.</summary>
-    public static EtcdOp<EtcdPutResult> Put(EtcdKey key, EtcdValue value, EtcdPutOptions? options = null) => new PutOp(key, value, options);
+    public static EtcdOp<EtcdPutResult> Put(EtcdKey key, EtcdValue value, EtcdPutOptions? options = null) =>
+        new PutOp { Kind = EtcdOpKind.Put, Range = Checked(EtcdRange.Single(key)), Value = value, Options = options };
 
     /// <summary>Deletes one key.</summary>
     public static EtcdOp<EtcdDeleteResult> Delete(EtcdKey key, EtcdDeleteOptions? options = null) => Delete(EtcdRange.Single(key), options);
 
     /// <summary>Deletes the keys of a range.</summary>
-    public static EtcdOp<EtcdDeleteResult> Delete(EtcdRange range, EtcdDeleteOptions? options = null) => new DeleteOp(range, options);
+    public static EtcdOp<EtcdDeleteResult> Delete(EtcdRange range, EtcdDeleteOptions? options = null) =>
+        new DeleteOp { Kind = EtcdOpKind.Delete, Range = Checked(range), Options = options };
 
     /// <summary>Runs a nested transaction.</summary>
     public static EtcdOp<EtcdTxnResult> Txn(EtcdTxn transaction)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        return new TxnOp(transaction);
+        return new TxnOp { Kind = EtcdOpKind.Txn, Transaction = transaction };
     }
+
+    /// <summary>The kind and the keys, without the value.</summary>
+    public override string ToString() => Transaction is null ? $"{Kind} {Range}" : $"{Kind}";
 
     /// <summary>Creates the message. A nested transaction's plan is kept to read its result.</summary>
     internal abstract RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested);
 
-    private static void CheckKey(EtcdKey key)
-    {
-        if (key.IsEmpty)
-            throw new ArgumentException("A key must not be empty.", nameof(key));
-    }
+    private static EtcdRange Checked(EtcdRange key) => key.Start.IsEmpty ? throw new ArgumentException("A key must not be empty.", nameof(key)) : key;
 
     private sealed class GetOp : EtcdOp<EtcdRangeResult>
     {
-        private readonly EtcdRange _range;
-        private readonly EtcdRangeOptions? _options;
-
-        public GetOp(EtcdRange range, EtcdRangeOptions? options)
-        {
-            CheckKey(range.Start);
-            _range = range;
-            _options = options;
-        }
-
-        internal override bool OnlyReads => true;
-
         internal override RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested)
         {
             nested = null;
-            return new RequestOp { RequestRange = Requests.Range(_range.Below(prefix), _options) };
+            return new RequestOp { RequestRange = Requests.Range(Range.Below(prefix), (EtcdRangeOptions?)Options) };
         }
 
         internal override EtcdRangeResult Read(ResponseOp response, EtcdTxnPlan? nested, int prefixLength) =>
@@ -79,24 +84,10 @@ public abstract class EtcdOp
 
     private sealed class PutOp : EtcdOp<EtcdPutResult>
     {
-        private readonly EtcdKey _key;
-        private readonly EtcdValue _value;
-        private readonly EtcdPutOptions? _options;
-
-        public PutOp(EtcdKey key, EtcdValue value, EtcdPutOptions? options)
-        {
-            CheckKey(key);
-            _key = key;
-            _value = value;
-            _options = options;
-        }
-
-        internal override bool OnlyReads => false;
-
         internal override RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested)
         {
             nested = null;
-            return new RequestOp { RequestPut = Requests.Put(prefix.Append(_key), _value, _options) };
+            return new RequestOp { RequestPut = Requests.Put(prefix.Append(Range.Start), Value, (EtcdPutOptions?)Options) };
         }
 
         internal override EtcdPutResult Read(ResponseOp response, EtcdTxnPlan? nested, int prefixLength) =>
@@ -105,22 +96,10 @@ public abstract class EtcdOp
 
     private sealed class DeleteOp : EtcdOp<EtcdDeleteResult>
     {
-        private readonly EtcdRange _range;
-        private readonly EtcdDeleteOptions? _options;
-
-        public DeleteOp(EtcdRange range, EtcdDeleteOptions? options)
-        {
-            CheckKey(range.Start);
-            _range = range;
-            _options = options;
-        }
-
-        internal override bool OnlyReads => false;
-
         internal override RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested)
         {
             nested = null;
-            return new RequestOp { RequestDeleteRange = Requests.Delete(_range.Below(prefix), _options) };
+            return new RequestOp { RequestDeleteRange = Requests.Delete(Range.Below(prefix), (EtcdDeleteOptions?)Options) };
         }
 
         internal override EtcdDeleteResult Read(ResponseOp response, EtcdTxnPlan? nested, int prefixLength)
@@ -130,13 +109,11 @@ public abstract class EtcdOp
         }
     }
 
-    private sealed class TxnOp(EtcdTxn transaction) : EtcdOp<EtcdTxnResult>
+    private sealed class TxnOp : EtcdOp<EtcdTxnResult>
     {
-        internal override bool OnlyReads => transaction.OnlyReads;
-
         internal override RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested)
         {
-            nested = transaction.ToPlan(prefix);
+            nested = Transaction!.ToPlan(prefix);
             return new RequestOp { RequestTxn = nested.Request };
         }
 
@@ -153,4 +130,20 @@ public abstract class EtcdOp<TResult> : EtcdOp
     }
 
     internal abstract TResult Read(ResponseOp response, EtcdTxnPlan? nested, int prefixLength);
+}
+
+/// <summary>What an operation in a transaction does.</summary>
+public enum EtcdOpKind
+{
+    /// <summary>It reads keys.</summary>
+    Get,
+
+    /// <summary>It writes a key.</summary>
+    Put,
+
+    /// <summary>It deletes keys.</summary>
+    Delete,
+
+    /// <summary>It runs a nested transaction.</summary>
+    Txn,
 }

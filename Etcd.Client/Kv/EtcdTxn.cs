@@ -24,6 +24,15 @@ public sealed class EtcdTxn
     private readonly List<EtcdOp> _else = [];
     private bool _isLinearizable;
 
+    /// <summary>The conditions, for tests and decorators.</summary>
+    public IReadOnlyList<EtcdCompare> Conditions => _conditions.AsReadOnly();
+
+    /// <summary>The operations that run if all conditions hold.</summary>
+    public IReadOnlyList<EtcdOp> ThenOperations => _then.AsReadOnly();
+
+    /// <summary>The operations that run if a condition fails.</summary>
+    public IReadOnlyList<EtcdOp> ElseOperations => _else.AsReadOnly();
+
     internal bool OnlyReads => _then.TrueForAll(op => op.OnlyReads) && _else.TrueForAll(op => op.OnlyReads);
 
     /// <summary>Adds conditions. Without any, the Then operations run.</summary>

@@ -1,5 +1,6 @@
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -50,7 +51,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
     /// <exception cref="EtcdException">The read failed and should not be retried.</exception>
     public async ValueTask<RangeStep> NextAsync(CancellationToken cancellation)
     {
-        _waited.CancelAfter(_options.Timeout ?? _connection.Options.Timeout);
+        _waited.CancelAfter((_options.Timeout ?? _connection.Options.Timeout).ForTimer());
         try
         {
             if (_call is null && !await OpenAsync(cancellation).ConfigureAwait(false))
@@ -75,7 +76,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
             _connection.Caller.NoteFailure(failure, _endpoint, _headers);
             if (ErrorMapper.IsAnswerTooLong(failure))
                 return RangeStep.TooLong;
-            return failure.Advice != RetryAdvice.No ? RangeStep.Broken : throw failure;
+            return failure.Advice != RetryAdvice.No ? RangeStep.Broken : throw _connection.Caller.Explain(failure, "range", _request);
         }
         finally
         {

@@ -50,9 +50,6 @@ public sealed class EtcdSession : IAsyncDisposable
     /// </summary>
     public CancellationToken LostToken => _keeper.LostToken;
 
-    /// <summary>Whether <see cref="EtcdLocks"/> opened it, for many locks.</summary>
-    internal bool IsShared { get; set; }
-
     internal LossSignal Loss => _keeper.Loss;
 
     internal TimeProvider Time => Connection.Time;
@@ -67,7 +64,7 @@ public sealed class EtcdSession : IAsyncDisposable
     /// <summary>Whether the session was disposed of, or left to another one.</summary>
     internal bool HasEnded => Volatile.Read(ref _ended) != 0;
 
-    private EtcdConnection Connection => _connection ?? throw new NotSupportedException(
+    internal EtcdConnection Connection => _connection ?? throw new NotSupportedException(
         "A session from EtcdModelFactory cannot lock, campaign or enter a barrier. Mock IEtcdLocks or IEtcdLeaderElection, or use Etcd.Testing.");
 
     /// <summary>Stops the renewals and leaves the lease to expire, or to another session that resumes it.</summary>
@@ -113,9 +110,10 @@ public sealed class EtcdSession : IAsyncDisposable
         Connection.Lines.WaitAsync(_prefix, line, own, cancellation);
 
     /// <summary>Waits until no other caller with this lease uses the key.</summary>
-    internal ValueTask<IDisposable> EnterAsync(EtcdKey key, CancellationToken cancellation) =>
-        Connection.LocalLocks.EnterAsync(LeaseId, _prefix.Append(key), cancellation);
+    internal async ValueTask<LocalLocks.Hold> EnterAsync(EtcdKey key, CancellationToken cancellation) =>
+        (await TryEnterAsync(key, CancellationToken.None, cancellation).ConfigureAwait(false))!;
 
-    /// <summary>Takes the key's local lock if no other caller with this lease uses the key; otherwise returns null.</summary>
-    internal IDisposable? TryEnter(EtcdKey key) => Connection.LocalLocks.TryEnter(LeaseId, _prefix.Append(key));
+    /// <inheritdoc cref="LocalLocks.EnterAsync"/>
+    internal ValueTask<LocalLocks.Hold?> TryEnterAsync(EtcdKey key, CancellationToken elapsed, CancellationToken cancellation) =>
+        Connection.LocalLocks.EnterAsync(LeaseId, _prefix.Append(key), elapsed, cancellation);
 }

@@ -1,4 +1,5 @@
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -30,7 +31,7 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
         foreach (Endpoint endpoint in connection.Pool.All)
         {
             if (!endpoint.IsHung && (mayOverlap || !_running.Exists(running => running.Endpoint == endpoint)) && endpoint.TryEnter())
-                _running.Add((endpoint, Task.Run(() => RenewAsync(endpoint, leases, now, timeout < TimeoutMax ? timeout : TimeoutMax))));
+                _running.Add((endpoint, Background.Run(() => RenewAsync(endpoint, leases, now, timeout < TimeoutMax ? timeout : TimeoutMax))));
         }
     }
 

@@ -2,6 +2,7 @@ using System.Threading.Channels;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 
@@ -47,7 +48,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         _hedges = new HedgedRenewals(connection, TakeHedged);
         _timer = _time == TimeProvider.System
             ? new LeaseTimer(Work)
-            : _time.CreateTimer(static hub => ((KeepAliveHub)hub!).Work(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            : Background.CreateTimer(_time, static hub => ((KeepAliveHub)hub!).Work(), this, Timeout.InfiniteTimeSpan);
         _clockHold = _time.Control?.HoldWhile(IsRenewing);
     }
 
@@ -79,7 +80,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             if (!_loops)
             {
                 _loops = true;
-                _loop = Task.Run(RunAsync);
+                _loop = Background.Run(RunAsync);
             }
         }
 

@@ -117,7 +117,7 @@ public sealed class EtcdSnapshotStream : Stream
         catch (EtcdException e)
         {
             caller.NoteFailure(e, _endpoint, headers);
-            throw;
+            throw caller.Explain(e, "snapshot", null);
         }
     }
 

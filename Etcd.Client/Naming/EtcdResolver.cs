@@ -1,3 +1,4 @@
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 using Grpc.Net.Client.Balancer;
 using Microsoft.Extensions.Logging;
@@ -14,7 +15,7 @@ internal sealed class EtcdResolver(EtcdEndpointManager service, int defaultPort,
 
     private readonly CancellationTokenSource _ending = new();
 
-    public override void Start(Action<ResolverResult> listener) => _ = Task.Run(() => FollowAsync(listener, _ending.Token));
+    public override void Start(Action<ResolverResult> listener) => _ = Background.Run(() => FollowAsync(listener, _ending.Token));
 
     protected override void Dispose(bool disposing)
     {

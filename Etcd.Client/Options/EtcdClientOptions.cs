@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -193,7 +194,11 @@ public sealed class EtcdClientOptions
     {
         var copy = (EtcdClientOptions)MemberwiseClone();
         copy.Endpoints = [.. Endpoints];
+        copy.ConnectTimeout = ConnectTimeout.ForInt32();
+        copy.KeepAliveInterval = KeepAliveInterval.ForInt32();
+        copy.KeepAliveTimeout = KeepAliveTimeout.ForInt32();
         copy.Retry = Retry.Copy();
+        copy.Retry.AttemptTimeout = Retry.AttemptTimeout.ForTimer();
         copy.Tls = Tls?.Copy();
         return copy;
     }

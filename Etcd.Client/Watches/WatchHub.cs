@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -59,7 +60,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             else if (!_loops)
             {
                 _loops = true;
-                _loop = Task.Run(RunAsync);
+                _loop = Background.Run(RunAsync);
             }
         }
     }
@@ -383,7 +384,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         if (session.Doubted.Count != 1)
             return;
         CancellationToken ending = connection.Ending;
-        _ = Task.Run(() => AskAsync(session, ending), CancellationToken.None);
+        _ = Background.Run(() => AskAsync(session, ending));
     }
 
     private async Task AskAsync(WatchSession session, CancellationToken ending)
@@ -470,7 +471,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     {
         session.Forget(substream);
         Drop(substream);
-        substream.End(reason);
+        substream.End(connection.Caller.Explain(reason, Operation, substream.ToRequest()));
         CloseIfUnused();
     }
 

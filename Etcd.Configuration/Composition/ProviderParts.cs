@@ -10,6 +10,7 @@ using Etcd.Configuration.Rollouts;
 using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Composition;
@@ -72,10 +73,11 @@ internal sealed class ProviderParts : IAsyncDisposable
                 observers.Add(Rollouts = new(_client, layers, new(Port, Options, reader, factory, Validator, Callbacks, log), Reporter, effects, source, log));
         }
 
-        _loop = new ReloadLoop(Port, Options, factory, Earlier, provider, Callbacks, new(Validator, Backup, observers), outage, log, Stopping).RunAsync();
+        var loop = new ReloadLoop(Port, Options, factory, Earlier, provider, Callbacks, new(Validator, Backup, observers), outage, log, Stopping);
+        _loop = Background.Run(loop.RunAsync);
 
         Func<Exception, int, TimeSpan>? askForPause = source.OnWatchException is { } ask ? (e, failures) => ask(new(provider, e, failures)) : null;
-        _following = new(() => Task.Run(() => Task.WhenAll(
+        _following = new(() => Background.Run(() => Task.WhenAll(
             new WatchLoop(Port, Options, reader, Feed, Loader, askForPause, outage, log).RunAsync(Stopping),
             parsers.Any ? Loader.RefreshParsersAsync(source.ParserRefreshInterval, Stopping) : Task.CompletedTask,
             Keys.CanChange ? Keys.FollowAsync(UsedKeyIds, () => Reporter?.Reconsider(), Stopping) : Task.CompletedTask,

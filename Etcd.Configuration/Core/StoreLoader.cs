@@ -63,7 +63,7 @@ internal sealed class StoreLoader(
         }
     }
 
-    // etcd's "permission denied" names neither the user nor the range.
+    // A denial names all keys of its request, of which only some may be refused.
     public async Task<string> DescribeAsync(Exception failure, CancellationToken cancellation)
     {
         if (failure is not EtcdException { ErrorId: EtcdErrorId.PermissionDenied })
@@ -77,7 +77,7 @@ internal sealed class StoreLoader(
         }
 
         string names = string.Join("', '", denied.Count != 0 ? denied : layers.All);
-        return $"{failure.Message}: {options.User()} may not read '{names}'. Grant read permission with 'etcdctl role grant-permission'.";
+        return $"{EtcdErrors.PermissionDenied.Text}: {options.User()} may not read '{names}'. Grant read permission with 'etcdctl role grant-permission'.";
     }
 
     private async Task<string?> FindOtherSpellingAsync(CancellationToken cancellation)

@@ -6,6 +6,7 @@ using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
 using static Etcd.Configuration.Reading.LoadFailures;
 
@@ -155,7 +156,7 @@ internal sealed class WatchLoop(
         if (!IsReplacement(failure) && outage.Begin(ReasonOf(failure)))
             ConfigurationLog.WatchFailed(log, await loader.DescribeAsync(failure, cancellation).ConfigureAwait(false));
         ConfigurationLog.WatchAttemptFailed(log, failure, pause);
-        await Task.Delay(pause, options.TimeProvider.ForRetries, cancellation).ConfigureAwait(false);
+        await Task.Delay(pause.ForTimer(), options.TimeProvider.ForRetries, cancellation).ConfigureAwait(false);
     }
 
     private async Task<TimeSpan> AskForPauseAsync(Exception failure, int failures, CancellationToken cancellation)

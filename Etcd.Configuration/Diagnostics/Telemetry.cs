@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Etcd.Client;
+using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Diagnostics;
 
@@ -52,8 +54,11 @@ internal static class Telemetry
     public static void Failed(Exception failure)
     {
         Count("failed");
-        Span?.SetTag("error.type", failure.GetType().FullName).SetStatus(ActivityStatusCode.Error, failure.Message);
+        Span?.SetTag("error.type", failure.GetType().FullName).SetStatus(ActivityStatusCode.Error, MessageWithoutKeys(failure));
     }
+
+    public static string MessageWithoutKeys(Exception failure) =>
+        failure is EtcdException { ErrorId: EtcdErrorId.PermissionDenied } ? EtcdErrors.PermissionDenied.Text : failure.Message;
 
     private static bool IsInvalid(EtcdConfigurationStatus status) => status.State is EtcdConfigurationState.Rejected or EtcdConfigurationState.Failing;
 

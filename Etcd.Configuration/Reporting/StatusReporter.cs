@@ -6,6 +6,7 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Reading;
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Reporting;
@@ -59,7 +60,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
             Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "reloading is off" },
             Checks = [],
         };
-        _running = source.TimeProvider.Track(() => RunAsync(_stopping.Token));
+        _running = Background.Run(() => source.TimeProvider.Track(() => RunAsync(_stopping.Token)));
     }
 
     public string ProviderId { get; } = Guid.NewGuid().ToString("N")[..8];
@@ -150,7 +151,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
                         continue;
                     }
 
-                    Refusal = e is EtcdAuthException ? $"{e.Message} for {_source.User}" : null;
+                    Refusal = e is EtcdAuthException ? $"{Telemetry.MessageWithoutKeys(e)} for {_source.User}" : null;
                     if (++failures == 1)
                         ConfigurationLog.ReportFailed(_log, _key, Refusal ?? e.Message);
                     await Task.Delay(Backoff.After(failures), _source.TimeProvider, cancellation).ConfigureAwait(false);

@@ -62,6 +62,14 @@ internal static class ControlledClocks
         /// <inheritdoc cref="IControlledClock.Track"/>
         public Task Track(Func<Task> start) => time.Control?.Track(start) ?? start();
 
+        /// <summary>Blocks on work that never returns to the caller's synchronization context.</summary>
+        public void Block(ValueTask work)
+        {
+            Task task = work.AsTask();
+            time.Control?.BeforeBlocking(task);
+            task.GetAwaiter().GetResult();
+        }
+
         /// <summary>The present, to be compared with a deadline.</summary>
         public DateTime DeadlineNow => time.ForDeadlines.GetUtcNow().UtcDateTime;
     }

@@ -22,20 +22,22 @@ public sealed class LoadingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
     public async Task Watches_that_start_together_reread_each_prefix_once()
     {
         await PutAsync("Color", "blue");
-        using Activity test = new Activity("test").Start();
+        FaultProxy own = NewProxy();
+        object port = new Uri(own.Url).Port;
         int reads = 0;
         using var listener = new ActivityListener
         {
             ShouldListenTo = source => source.Name == "Etcd.Client",
-            Sample = (ref span) => span.Parent.TraceId == test.TraceId ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
-            ActivityStopped = span =>
-                Interlocked.Add(ref reads, span.TraceId == test.TraceId && span.OperationName == "range" ? 1 : 0),
+            Sample = (ref span) => span.Name == "range" ? ActivitySamplingResult.AllData : ActivitySamplingResult.None,
+            ActivityStopped = span => Interlocked.Add(ref reads, port.Equals(span.GetTagItem("server.port")) && span.OperationName == "range" ? 1 : 0),
         };
+
         ActivitySource.AddActivityListener(listener);
         var clock = new FakeTimeProvider();
 
         IConfigurationRoot root = Follow(source =>
         {
+            source.ConnectionString = own.Url;
             source.AddPrefix("second").AddPrefix("third").TimeProvider = clock;
             // Ages the load, so that the age returns to zero only when every watch has started.
             source.MapName = name =>

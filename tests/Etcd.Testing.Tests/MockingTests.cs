@@ -162,7 +162,7 @@ public sealed class MockingTests
     private static bool CanCreate(Type type, Type[] pending)
     {
         IEnumerable<MethodBase> factories = new[] { type, typeof(EtcdModelFactory), typeof(EtcdWorkFakes) }
-            .SelectMany(owner => owner.GetMethods(BindingFlags.Public | BindingFlags.Static)).Where(method => method.ReturnType == type);
+            .SelectMany(owner => owner.GetMethods(BindingFlags.Public | BindingFlags.Static)).Where(method => method.ReturnType.IsAssignableTo(type));
         return type.IsInterface || type.IsEnum || (!pending.Contains(type)
             && factories.Concat(type.GetConstructors()).Any(way => ArgumentsOf(way).All(argument => CanCreate(argument, [.. pending, type]))));
     }

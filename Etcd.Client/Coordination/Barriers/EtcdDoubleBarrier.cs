@@ -60,7 +60,7 @@ public sealed class EtcdDoubleBarrier
     {
         if (_own is not null)
             throw new InvalidOperationException("This participant has already entered.");
-        await SessionCalls.RunAsync(_session, Timeout.InfiniteTimeSpan, EnterCoreAsync, cancellationToken).ConfigureAwait(false);
+        await SessionCalls.RunAsync(_session, EnterCoreAsync, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Waits until all participants are leaving or gone.</summary>
@@ -71,7 +71,7 @@ public sealed class EtcdDoubleBarrier
         LineKey own = Own;
         try
         {
-            await SessionCalls.RunAsync(_session, Timeout.InfiniteTimeSpan, LeaveCoreAsync, cancellationToken).ConfigureAwait(false);
+            await SessionCalls.RunAsync(_session, LeaveCoreAsync, cancellationToken).ConfigureAwait(false);
         }
         catch (EtcdSessionLostException)
         {

@@ -88,9 +88,8 @@ public sealed class EtcdElection
     /// <param name="cancellationToken">Cancels the wait and withdraws the candidacy.</param>
     /// <returns>The leadership. It lasts until it is disposed of, or its key or session is lost.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the election was won.</exception>
-    public async ValueTask<EtcdLeadership> CampaignAsync(EtcdValue value, CancellationToken cancellationToken = default) =>
-        (await SessionCalls.RunAsync<EtcdLeadership>(
-            _session, Timeout.InfiniteTimeSpan, token => RunAsync(value, token)!, cancellationToken).ConfigureAwait(false))!;
+    public ValueTask<EtcdLeadership> CampaignAsync(EtcdValue value, CancellationToken cancellationToken = default) =>
+        SessionCalls.RunAsync(_session, token => RunAsync(value, token), cancellationToken);
 
     /// <summary>Gets the leader's key and proclamation; null if there is no leader.</summary>
     public ValueTask<EtcdKeyValue?> GetLeaderAsync(CancellationToken cancellationToken = default) =>

@@ -1,3 +1,5 @@
+using Etcd.Protocol.Threading;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -23,7 +25,7 @@ internal sealed class KeyMonitor : IDisposable
         _session = session;
         _own = own;
         _heldIn = heldIn;
-        _start = session.Time.CreateTimer(static monitor => _ = ((KeyMonitor)monitor!).RunAsync(), this, StartDelay, Timeout.InfiniteTimeSpan);
+        _start = Background.CreateTimer(session.Time, static monitor => _ = ((KeyMonitor)monitor!).RunAsync(), this, StartDelay);
     }
 
     public void Dispose()
@@ -44,7 +46,7 @@ internal sealed class KeyMonitor : IDisposable
         {
             // Nothing watches the key from here on, so it cannot be trusted. A client that is disposed of reports its own losses.
             if (!ending.IsCancellationRequested && !_session.ClientEnding.IsCancellationRequested)
-                _own.Lose("its key cannot be read: " + e.Message);
+                _own.Lose("its key cannot be read: " + ((e as EtcdException)?.MessageWithoutKeys ?? e.Message));
         }
     }
 

@@ -1,3 +1,5 @@
+using Etcd.Protocol.Threading;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -8,7 +10,7 @@ namespace Etcd.Client;
 /// <param name="session">The session whose lease the key has.</param>
 /// <param name="key">The key.</param>
 /// <param name="hold">Keeps other callers with this session away; released once the key is gone.</param>
-internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hold) : IHeldKey
+internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold? hold) : IHeldKey
 {
     // A release must not block on a cluster that does not answer.
     private static readonly TimeSpan AtOnce = TimeSpan.FromSeconds(1);
@@ -64,6 +66,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
         if (found is not null && found.Lease != session.LeaseId)
             throw new EtcdException("The session's key already exists with another lease.");
         Revision = result.Succeeded ? result.Revision : found?.CreateRevision ?? 0;
+        if (Revision != 0)
+            hold?.OnKeyCreated();
         return new LineLook(result.ResultOf(look), found);
     }
 
@@ -112,6 +116,48 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
             throw Lose();
     }
 
+    /// <summary>Waits for the front of the line until the timeout has elapsed. A read then decides, since a watch is silent in an outage too.</summary>
+    /// <returns>False if others are ahead.</returns>
+    /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
+    public async ValueTask<bool> TryWaitAsync(Line line, CancellationToken elapsed, CancellationToken cancellation)
+    {
+        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(elapsed, cancellation);
+        try
+        {
+            if (!elapsed.IsCancellationRequested)
+            {
+                await WaitAsync(line, waiting.Token).ConfigureAwait(false);
+                return true;
+            }
+        }
+        catch (OperationCanceledException) when (elapsed.IsCancellationRequested && !cancellation.IsCancellationRequested)
+        {
+        }
+
+        if (!await line.IsFrontAsync(Revision, cancellation).ConfigureAwait(false))
+            return false;
+        await RequireAsync(cancellation).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Joins a line, and removes the key again unless it reaches the front.</summary>
+    /// <param name="line">The line.</param>
+    /// <param name="join">Creates the key, and returns whether it has reached the front.</param>
+    /// <param name="overdue">Ends the wait for the removal, which then continues in the background.</param>
+    public async ValueTask<EtcdLock?> LockAsync(Line line, Func<ValueTask<bool>> join, CancellationToken overdue)
+    {
+        EtcdLock? held = null;
+        try
+        {
+            return held = await join().ConfigureAwait(false) ? new EtcdLock(this, line) : null;
+        }
+        finally
+        {
+            if (held is null)
+                await DisposeAsync().AsTask().WaitAsync(overdue).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
     /// <summary>Runs a wait that only counts if the key outlasts it.</summary>
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
@@ -141,13 +187,14 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     {
         if (Interlocked.Exchange(ref _removed, 1) != 0)
             return;
+        hold?.OnKeyReleased();
         bool isSessionLost = session.IsLost;
         _loss.Dispose();
         _monitor?.Dispose();
         if (!isSessionLost && await TryRemoveAsync(AtOnce).ConfigureAwait(false))
             Removed();
         else
-            _ = RemoveLaterAsync();
+            _ = Background.Run(RemoveLaterAsync);
     }
 
     private async ValueTask WaitUnlessLostAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
@@ -189,7 +236,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, IDisposable? hol
     {
         hold?.Dispose();
         if (_wasUnknown)
-            _ = RemoveLateCreateAsync();
+            _ = Background.Run(RemoveLateCreateAsync);
     }
 
     // Even if the session is lost: a leader gives all leases their whole time again when it takes over, and others would have to wait for that.

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -47,8 +48,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
             if (!_isStarted)
             {
                 _isStarted = true;
-                // It outlives the first waiter, whose trace it must not join.
-                ThreadPool.UnsafeQueueUserWorkItem(static watch => _ = watch.RunAsync(), this, preferLocal: false);
+                _ = Background.Run(RunAsync);
             }
 
             return front.Task;
@@ -64,7 +64,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
                 return;
             if (linger > TimeSpan.Zero)
             {
-                _idle ??= connection.Time.CreateTimer(static watch => ((LineWatch)watch!).Close(null), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                _idle ??= Background.CreateTimer(connection.Time, static watch => ((LineWatch)watch!).Close(null), this, Timeout.InfiniteTimeSpan);
                 _idle.Change(linger, Timeout.InfiniteTimeSpan);
                 return;
             }

@@ -1,5 +1,5 @@
 using System.ComponentModel;
-using Grpc.Core;
+using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -16,12 +16,12 @@ namespace Etcd.Client;
 /// await using EtcdLock held = await locks.AcquireAsync("report");
 /// </code>
 /// </example>
-public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
+public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
 {
     private readonly SharedSession _sessions;
     private readonly EtcdRetryOptions _retry;
     private readonly TimeProvider _time;
-    private readonly IEtcdClient _client;
+    private readonly EtcdConnection? _connection;
     private readonly ILogger _log;
     private readonly bool _throwsIfUnavailable;
     private readonly string? _serviceName;
@@ -36,17 +36,14 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
         TimeSpan timeToLive = (options ?? new EtcdLocksOptions()).TimeToLive;
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero, nameof(options));
         // A client that was written by others, such as a fake, has no connection of ours.
-        EtcdConnection? connection = (client.Leases as LeaseClient)?.Connection;
-        _retry = connection?.Options.Retry ?? new EtcdRetryOptions();
-        _time = connection?.Time ?? TimeProvider.System;
-        _client = client;
-        _log = connection?.Log ?? NullLogger.Instance;
+        _connection = (client.Leases as LeaseClient)?.Connection;
+        _retry = _connection?.Options.Retry ?? new EtcdRetryOptions();
+        _time = _connection?.Time ?? TimeProvider.System;
+        _log = _connection?.Log ?? NullLogger.Instance;
         _throwsIfUnavailable = options?.ThrowIfUnavailable ?? false;
         _serviceName = options?.ServiceName;
         _sessions = new SharedSession(client.Leases, timeToLive);
     }
-
-    private delegate ValueTask<EtcdLock?> Take(EtcdSession session, TimeSpan timeout, CancellationToken cancellation);
 
     /// <inheritdoc/>
     public async ValueTask<EtcdLock> AcquireAsync(string name, CancellationToken cancellationToken = default) =>
@@ -56,7 +53,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     public ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = "locks/" + Expand(name);
-        return TakeAsync(key, (session, wait, token) => new EtcdMutex(session, key).TryLockAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(session => new EtcdMutex(session, key).TakeAsync, timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -67,7 +64,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     public ValueTask<EtcdLock?> TryAcquireReadAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = "rwlocks/" + OneLevel(name);
-        return TakeAsync(key, (session, wait, token) => new EtcdReadWriteLock(session, key).TryReadLockAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(session => new EtcdReadWriteLock(session, key).Readers.TakeAsync, timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -78,7 +75,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     public ValueTask<EtcdLock?> TryAcquireWriteAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = "rwlocks/" + OneLevel(name);
-        return TakeAsync(key, (session, wait, token) => new EtcdReadWriteLock(session, key).TryWriteLockAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(session => new EtcdReadWriteLock(session, key).Writers.TakeAsync, timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -93,7 +90,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     {
         EtcdKey key = "semaphores/" + OneLevel(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
-        return TakeAsync(key, (session, wait, token) => new EtcdSemaphore(session, key, places).TryAcquireAsync(wait, token), timeout, cancellationToken);
+        return TakeAsync(session => new EtcdSemaphore(session, key, places).Slots.TakeAsync, timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -107,6 +104,9 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
 
     /// <summary>Releases all locks and ends the session. Never throws: if the cluster cannot be reached, the locks expire.</summary>
     public ValueTask DisposeAsync() => _sessions.DisposeAsync();
+
+    /// <summary>Blocks until <see cref="DisposeAsync"/> has ended, for a container that is disposed of synchronously.</summary>
+    public void Dispose() => _time.Block(DisposeAsync());
 
     private string Expand(string name)
     {
@@ -126,72 +126,47 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable
     // These locks count all keys below their name, so names must not contain each other.
     private string OneLevel(string name) => WorkNames.Escape(Expand(name));
 
-    private ValueTask<EtcdLock?> TakeAsync(EtcdKey key, Take take, TimeSpan timeout, CancellationToken cancellation) =>
-        LockCalls.MeasureAsync(() => TakeInAnySessionAsync(key, take, timeout, cancellation));
+    private ValueTask<EtcdLock?> TakeAsync(Func<EtcdSession, LockCalls.Take> lockIn, TimeSpan timeout, CancellationToken cancellation) =>
+        LockCalls.RunAsync(_connection, limit => TakeInAnySessionAsync(lockIn, limit), timeout, _throwsIfUnavailable, cancellation);
 
-    private async ValueTask<EtcdLock?> TakeInAnySessionAsync(EtcdKey key, Take take, TimeSpan timeout, CancellationToken cancellation)
+    private async ValueTask<EtcdLock?> TakeInAnySessionAsync(Func<EtcdSession, LockCalls.Take> lockIn, LockTimeout timeout)
     {
-        if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
-            throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "The timeout must not be negative, unless it is infinite.");
-        cancellation.ThrowIfCancellationRequested();
-        bool asksOnce = timeout == TimeSpan.Zero;
-        TimeSpan wait = asksOnce ? TimeSpan.Zero : Timeout.InfiniteTimeSpan;
-        using var limit = new CancellationTokenSource(asksOnce ? Timeout.InfiniteTimeSpan : timeout, _time);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
         var backoff = new Backoff(_retry, _time);
-        EtcdException? outage = null;
         string? limitLogged = null;
-        try
+        while (true)
         {
-            while (true)
+            try
             {
-                try
-                {
-                    EtcdSession session = await _sessions.GetAsync(ending.Token).ConfigureAwait(false);
-                    EtcdLock? held = await TakeAsync(take, session, wait, ending.Token).ConfigureAwait(false);
-                    if (held is not { IsLost: true })
-                        return held;
-                    // The process was suspended, or the answer took too long.
-                    await held.DisposeAsync().ConfigureAwait(false);
-                }
-                catch (EtcdSessionLostException)
-                {
-                    // The next session takes a new place in the line.
-                }
-                catch (EtcdException e) when (e.IsTransient && !asksOnce)
-                {
-                    if (e.Limit is { } refusedBy && refusedBy != limitLogged)
-                        ClientLog.LockRefused(_log, limitLogged = refusedBy, e.Message);
-                    outage = e;
-                    await backoff.WaitAsync(ending.Token).ConfigureAwait(false);
-                    outage = null;
-                }
+                EtcdSession session = await _sessions.GetAsync(timeout.Token).ConfigureAwait(false);
+                EtcdLock? held = await TakeAsync(session, lockIn(session), timeout).ConfigureAwait(false);
+                if (held is not { IsLost: true })
+                    return held;
+                // The process was suspended, or the answer took too long.
+                await held.DisposeAsync().ConfigureAwait(false);
+            }
+            catch (EtcdSessionLostException)
+            {
+                // The next session takes a new place in the line.
+            }
+            catch (EtcdException e) when (e.IsTransient && !timeout.IsZero)
+            {
+                if (e.Limit is { } refusedBy && refusedBy != limitLogged)
+                    ClientLog.LockRefused(_log, limitLogged = refusedBy, e.Message);
+                timeout.LastFailure = e;
+                await backoff.WaitAsync(timeout.Token).ConfigureAwait(false);
             }
         }
-        catch (OperationCanceledException e) when (ending.IsCancellationRequested)
-        {
-            if (cancellation.IsCancellationRequested)
-                throw new OperationCanceledException(e.Message, e, cancellation);
-        }
-
-        outage ??= await LockCalls.FindOutageAsync(_client, key.Append("/"), cancellation).ConfigureAwait(false);
-        if (outage is null)
-            return null;
-        if (_throwsIfUnavailable)
-            throw ErrorMapper.Make(Failure.Of(outage) with { Code = StatusCode.Unavailable, Message = $"The lock was not acquired within {timeout}: {outage.Message}" });
-        ClientLog.LockUnavailable(_log, timeout, outage.Message);
-        return null;
     }
 
-    private async ValueTask<EtcdLock?> TakeAsync(Take take, EtcdSession session, TimeSpan timeout, CancellationToken cancellation)
+    private async ValueTask<EtcdLock?> TakeAsync(EtcdSession session, LockCalls.Take take, LockTimeout timeout)
     {
         try
         {
-            return await take(session, timeout, cancellation).ConfigureAwait(false);
+            return await LockCalls.TakeAsync(session, take, timeout).ConfigureAwait(false);
         }
         catch (EtcdSessionLostException) when (!session.IsLost)
         {
-            await _sessions.CheckAsync(session, cancellation).ConfigureAwait(false);
+            await _sessions.CheckAsync(session, timeout.Token).ConfigureAwait(false);
             throw;
         }
     }

@@ -1,4 +1,6 @@
 using System.Globalization;
+using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -42,65 +44,66 @@ public sealed class EtcdMutex
         (await TryLockAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock if it becomes free within the timeout.</summary>
-    /// <param name="timeout">How long to wait. The default is not to wait.</param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is not to wait.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if another holder kept it.</returns>
+    /// <returns>The lock; null if another holder kept it, or after an outage that is logged.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        LockCalls.TakeAsync(_session, _key, timeout, timeout == TimeSpan.Zero ? TakeAsync : WaitAsync, cancellationToken);
+        LockCalls.TakeAsync(_session, TakeAsync, timeout, cancellationToken);
 
     internal static EtcdKey KeyOf(EtcdSession session, EtcdKey name) =>
         name.Append("/" + session.LeaseId.Value.ToString("x", CultureInfo.InvariantCulture));
 
-    private async ValueTask<EtcdLock?> WaitAsync(CancellationToken cancellation)
+    /// <inheritdoc cref="LockCalls.Take"/>
+    internal async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
-        var own = new LineKey(_session, _key, await _session.EnterAsync(_key, cancellation).ConfigureAwait(false));
+        if (await EnterAsync(timeout, cancellation).ConfigureAwait(false) is not { } hold)
+        {
+            // The other caller may be no holder, but a waiter in an outage.
+            if (!timeout.IsZero)
+                await _session.Client.Kv.GetAsync(_key, null, cancellation).ConfigureAwait(false);
+            return null;
+        }
+
+        var own = new LineKey(_session, _key, hold);
+        return await own.LockAsync(
+            _line,
+            () => timeout.IsZero ? JoinIfEmptyAsync(own, timeout, cancellation) : JoinAsync(own, timeout, cancellation),
+            timeout.Overdue).ConfigureAwait(false);
+    }
+
+    private async ValueTask<LocalLocks.Hold?> EnterAsync(LockTimeout timeout, CancellationToken cancellation)
+    {
+        if (!timeout.IsZero)
+            return await _session.TryEnterAsync(_key, timeout.Elapsed, cancellation).ConfigureAwait(false);
+
+        // This may wait for another caller's request, such as a release that is being retried, but no longer than for one of its own.
+        using var call = new CancellationTokenSource(_session.Connection.Options.Timeout.ForTimer(), _session.Time.ForDeadlines);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, call.Token);
         try
         {
-            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _line.Count(), cancellation).ConfigureAwait(false);
-            if (!_line.IsShort(look.Others, _key))
-                await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
-            return new EtcdLock(own, _line);
+            return await _session.TryEnterAsync(_key, timeout.Elapsed, ending.Token).ConfigureAwait(false);
         }
-        catch
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            await own.DisposeAsync().ConfigureAwait(false);
-            throw;
+            throw ErrorMapper.Overdue("An earlier request of this client for the same lock has had no response within the timeout.");
         }
+    }
+
+    private async ValueTask<bool> JoinAsync(LineKey own, LockTimeout timeout, CancellationToken cancellation)
+    {
+        LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _line.Count(), cancellation).ConfigureAwait(false);
+        return _line.IsShort(look.Others, _key) || await own.TryWaitAsync(_line, timeout.Elapsed, cancellation).ConfigureAwait(false);
     }
 
     // Create the key only if no one is waiting, so that a try never delays others.
-    private async ValueTask<EtcdLock?> TakeAsync(CancellationToken cancellation)
+    private async ValueTask<bool> JoinIfEmptyAsync(LineKey own, LockTimeout timeout, CancellationToken cancellation)
     {
-        if (_session.TryEnter(_key) is not { } hold)
-            return null;
-        var own = new LineKey(_session, _key, hold);
-        try
-        {
-            EtcdCompare nobody = EtcdCompare.CreateRevision(_line.Range).EqualTo(0);
-            LineLook look = await own.CreateAsync(nobody, _session.DescribeHolder(), _line.Look(), cancellation).ConfigureAwait(false);
-            if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
-                return new EtcdLock(own, _line);
-            if (look.Others.Items is [{ } first] && !_line.Contains(first.Key) && await TryJoinAsync(own, cancellation).ConfigureAwait(false))
-                return new EtcdLock(own, _line);
-        }
-        catch
-        {
-            await own.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
-
-        await own.DisposeAsync().ConfigureAwait(false);
-        return null;
-    }
-
-    // A condition cannot leave out the keys of locks with longer names, so join the line and see who is before.
-    private async ValueTask<bool> TryJoinAsync(LineKey own, CancellationToken cancellation)
-    {
-        await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _line.Count(), cancellation).ConfigureAwait(false);
-        if (!await _line.IsFrontAsync(own.Revision, cancellation).ConfigureAwait(false))
-            return false;
-        await own.RequireAsync(cancellation).ConfigureAwait(false);
-        return true;
+        EtcdCompare nobody = EtcdCompare.CreateRevision(_line.Range).EqualTo(0);
+        LineLook look = await own.CreateAsync(nobody, _session.DescribeHolder(), _line.Look(), cancellation).ConfigureAwait(false);
+        if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
+            return true;
+        // A condition cannot leave out the keys of locks with longer names, so join the line and see who is ahead.
+        return look.Others.Items is [{ } first] && !_line.Contains(first.Key) && await JoinAsync(own, timeout, cancellation).ConfigureAwait(false);
     }
 }

@@ -17,9 +17,6 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdReadWriteLock
 {
-    private readonly SharedLine _readers;
-    private readonly SharedLine _writers;
-
     /// <summary>Creates a handle to a lock. Sends no request.</summary>
     /// <param name="session">The session that holds the lock. When it ends, the lock is released.</param>
     /// <param name="name">The lock's name, in the namespace of the session's client.</param>
@@ -28,29 +25,33 @@ public sealed class EtcdReadWriteLock
         ArgumentNullException.ThrowIfNull(session);
         var writers = new Line(session.Client, name.Append("/write/"));
         var all = new Line(session.Client, name.Append("/"));
-        _readers = new SharedLine(session, name.Append("/read"), writers);
-        _writers = new SharedLine(session, name.Append("/write"), all);
+        Readers = new SharedLine(session, name.Append("/read"), writers);
+        Writers = new SharedLine(session, name.Append("/write"), all);
     }
+
+    internal SharedLine Readers { get; }
+
+    internal SharedLine Writers { get; }
 
     /// <summary>Waits until all earlier writers are done, then takes the lock together with other readers.</summary>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public async ValueTask<EtcdLock> ReadLockAsync(CancellationToken cancellationToken = default) =>
-        (await _readers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
+        (await Readers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock for reading if that is possible within the timeout. The default is not to wait.</summary>
-    /// <returns>The lock; null if a writer kept it.</returns>
+    /// <returns>The lock; null if a writer kept it, or after an outage that is logged.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryReadLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        _readers.TakeAsync(timeout, cancellationToken);
+        Readers.TakeAsync(timeout, cancellationToken);
 
     /// <summary>Waits until all earlier readers and writers are done, then takes the lock exclusively.</summary>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public async ValueTask<EtcdLock> WriteLockAsync(CancellationToken cancellationToken = default) =>
-        (await _writers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
+        (await Writers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock for writing if that is possible within the timeout. The default is not to wait.</summary>
-    /// <returns>The lock; null if another holder kept it.</returns>
+    /// <returns>The lock; null if another holder kept it, or after an outage that is logged.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryWriteLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        _writers.TakeAsync(timeout, cancellationToken);
+        Writers.TakeAsync(timeout, cancellationToken);
 }

@@ -15,8 +15,6 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdSemaphore
 {
-    private readonly SharedLine _line;
-
     /// <summary>Creates a handle to a semaphore. Sends no request.</summary>
     /// <param name="session">The session that holds the places. When it ends, they are released.</param>
     /// <param name="name">The semaphore's name, in the namespace of the session's client.</param>
@@ -26,20 +24,22 @@ public sealed class EtcdSemaphore
         ArgumentNullException.ThrowIfNull(session);
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
         Places = places;
-        _line = new SharedLine(session, name, new Line(session.Client, name.Append("/"), places), places);
+        Slots = new SharedLine(session, name, new Line(session.Client, name.Append("/"), places), places);
     }
 
     /// <summary>The maximum number of holders.</summary>
     public int Places { get; }
 
+    internal SharedLine Slots { get; }
+
     /// <summary>Waits for a free place and takes it.</summary>
     /// <exception cref="EtcdSessionLostException">The session was lost before a place was taken.</exception>
     public async ValueTask<EtcdLock> AcquireAsync(CancellationToken cancellationToken = default) =>
-        (await _line.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
+        (await Slots.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes a place if one becomes free within the timeout. The default is not to wait.</summary>
-    /// <returns>The place; null if all stayed taken.</returns>
+    /// <returns>The place; null if all stayed taken, or after an outage that is logged.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before a place was taken.</exception>
     public ValueTask<EtcdLock?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        _line.TakeAsync(timeout, cancellationToken);
+        Slots.TakeAsync(timeout, cancellationToken);
 }

@@ -34,9 +34,9 @@ public interface IEtcdLocks
 
     /// <summary>Takes a lock if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if it did not become free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>The lock; null if another holder kept it, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The timeout is negative and not infinite.</exception>
     /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.</exception>
@@ -53,9 +53,9 @@ public interface IEtcdLocks
 
     /// <summary>Takes a read lock, like <see cref="AcquireReadAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if it did not become free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>The lock; null if another holder kept it, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
     /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireReadAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
@@ -68,9 +68,9 @@ public interface IEtcdLocks
 
     /// <summary>Takes a write lock, like <see cref="AcquireWriteAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name, as for <see cref="AcquireReadAsync"/>.</param>
-    /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if it did not become free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>The lock; null if another holder kept it, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
     /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireWriteAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
@@ -89,9 +89,9 @@ public interface IEtcdLocks
     /// <summary>Takes a slot of a semaphore if one becomes free within the timeout.</summary>
     /// <param name="name">The semaphore's name.</param>
     /// <param name="places">How many can hold a slot at a time. All users of the semaphore must pass the same number.</param>
-    /// <param name="timeout">How long to wait. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The slot; null if none became free in time, or in an outage (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>The slot; null if all stayed taken, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">There is less than one slot, or the timeout is negative and not infinite.</exception>
     /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.</exception>

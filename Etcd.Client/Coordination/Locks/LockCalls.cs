@@ -1,59 +1,66 @@
 using System.Diagnostics;
+using Grpc.Core;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Client;
 
-/// <summary>Takes locks of all kinds, and measures how long that takes.</summary>
+/// <summary>Runs an attempt to take a lock of any kind: applies its timeout, measures it, and reports an outage.</summary>
 internal static class LockCalls
 {
-    private static readonly EtcdGetOptions Probe = new() { Timeout = TimeSpan.FromSeconds(1) };
+    /// <summary>Takes a lock in a session.</summary>
+    /// <returns>Null only with proof that somebody else was ahead.</returns>
+    public delegate ValueTask<EtcdLock?> Take(LockTimeout timeout, CancellationToken cancellation);
 
-    /// <inheritdoc cref="SessionCalls.RunAsync{T}"/>
-    public static ValueTask<EtcdLock?> TakeAsync(
-        EtcdSession session, EtcdKey key, TimeSpan timeout, Func<CancellationToken, ValueTask<EtcdLock?>> take, CancellationToken cancellation)
+    /// <exception cref="EtcdSessionLostException">The session is lost.</exception>
+    public static ValueTask<EtcdLock?> TakeAsync(EtcdSession session, Take take, TimeSpan timeout, CancellationToken cancellation) =>
+        RunAsync(session.Connection, limit => TakeAsync(session, take, limit), timeout, throwsIfUnavailable: false, cancellation);
+
+    /// <exception cref="EtcdSessionLostException">The session is lost.</exception>
+    public static ValueTask<EtcdLock?> TakeAsync(EtcdSession session, Take take, LockTimeout limit) =>
+        SessionCalls.RunAsync(session, token => take(limit, token), limit.Token);
+
+    /// <returns>The lock. Null if somebody else had it, or after an outage that was logged.</returns>
+    public static async ValueTask<EtcdLock?> RunAsync(
+        EtcdConnection? connection, Func<LockTimeout, ValueTask<EtcdLock?>> take, TimeSpan timeout, bool throwsIfUnavailable, CancellationToken cancellation)
     {
-        // EtcdLocks measures the caller's whole wait, which may outlast several sessions.
-        return session.IsShared ? RunAsync() : MeasureAsync(RunAsync);
+        if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
+            throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "The timeout must not be negative, unless it is infinite.");
+        cancellation.ThrowIfCancellationRequested();
 
-        async ValueTask<EtcdLock?> RunAsync()
-        {
-            EtcdLock? held = await SessionCalls.RunAsync(session, timeout, take, cancellation).ConfigureAwait(false);
-            if (held is null && timeout != TimeSpan.Zero && await FindOutageAsync(session.Client, key, cancellation).ConfigureAwait(false) is { } outage)
-                ClientLog.LockUnavailable(session.Log, timeout, outage.Message);
-            return held;
-        }
-    }
-
-    /// <summary>
-    /// After a timeout, finds out whether the cluster is available. Waiting in line does not show that: a watch is silent in both cases.
-    /// </summary>
-    /// <returns>The failure of a linearizable read; null if the cluster responds.</returns>
-    public static async ValueTask<EtcdException?> FindOutageAsync(IEtcdClient client, EtcdKey key, CancellationToken cancellation)
-    {
-        try
-        {
-            await client.Kv.GetAsync(key, Probe, cancellation).ConfigureAwait(false);
-            return null;
-        }
-        catch (EtcdException e)
-        {
-            return e.IsTransient ? e : null;
-        }
-    }
-
-    /// <summary>Counts the caller as waiting until it has the lock or gives up.</summary>
-    public static async ValueTask<EtcdLock?> MeasureAsync(Func<ValueTask<EtcdLock?>> take)
-    {
+        using var limit = new LockTimeout(timeout, connection?.Time ?? TimeProvider.System, cancellation);
         long started = Stopwatch.GetTimestamp();
         EtcdLock? taken = null;
+        EtcdException outage;
         Telemetry.LocksAwaitedChanged(1);
         try
         {
-            return taken = await take().ConfigureAwait(false);
+            return taken = await take(limit).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e) when (cancellation.IsCancellationRequested)
+        {
+            throw new OperationCanceledException(e.Message, e, cancellation);
+        }
+        catch (OperationCanceledException) when (limit.Overdue.IsCancellationRequested)
+        {
+            outage = limit.LastFailure ?? connection?.Contact.Outage ?? ErrorMapper.Overdue("No response within two more seconds.");
+        }
+        catch (EtcdException e) when (e.IsTransient && !limit.IsZero && limit.Elapsed.IsCancellationRequested)
+        {
+            outage = e;
         }
         finally
         {
             Telemetry.LocksAwaitedChanged(-1);
             Telemetry.LockAwaited(started, isTaken: taken is not null);
         }
+
+        if (throwsIfUnavailable)
+        {
+            string message = $"The lock was not acquired within {timeout}: {outage.Message}";
+            throw new EtcdUnavailableException(Failure.Of(outage) with { Code = StatusCode.Unavailable, Message = message, OutcomeUnknown = false });
+        }
+
+        ClientLog.LockUnavailable(connection?.Log ?? NullLogger.Instance, timeout, outage.Message);
+        return null;
     }
 }

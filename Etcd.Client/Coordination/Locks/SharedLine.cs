@@ -9,31 +9,21 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line,
 {
     /// <summary>Takes the lock; null if the timeout elapsed.</summary>
     public ValueTask<EtcdLock?> TakeAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        LockCalls.TakeAsync(session, folder.Append("/"), timeout, token => TakeAsync(wait: timeout != TimeSpan.Zero, token), cancellation);
+        LockCalls.TakeAsync(session, TakeAsync, timeout, cancellation);
 
-    private async ValueTask<EtcdLock?> TakeAsync(bool wait, CancellationToken cancellation)
+    /// <inheritdoc cref="LockCalls.Take"/>
+    public ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
-        EtcdKey key = UniqueKeys.Below(folder, session.Time);
-        var own = new LineKey(session, key, null);
-        try
-        {
-            LineLook look = await own.CreateAsync(
-                EtcdCompare.NotExists(key), session.DescribeHolder(places), wait ? line.Count() : line.Look(), cancellation).ConfigureAwait(false);
-            if (wait ? line.IsShort(look.Others, key) : line.IsFront(look.Others, own.Revision))
-                return new EtcdLock(own, line);
-            if (wait)
-            {
-                await own.WaitAsync(line, cancellation).ConfigureAwait(false);
-                return new EtcdLock(own, line);
-            }
-        }
-        catch
-        {
-            await own.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
+        var own = new LineKey(session, UniqueKeys.Below(folder, session.Time), null);
+        return own.LockAsync(line, () => JoinAsync(own, timeout, cancellation), timeout.Overdue);
+    }
 
-        await own.DisposeAsync().ConfigureAwait(false);
-        return null;
+    private async ValueTask<bool> JoinAsync(LineKey own, LockTimeout timeout, CancellationToken cancellation)
+    {
+        EtcdOp<EtcdRangeResult> read = timeout.IsZero ? line.Look() : line.Count();
+        LineLook look = await own.CreateAsync(EtcdCompare.NotExists(own.Key), session.DescribeHolder(places), read, cancellation).ConfigureAwait(false);
+        return timeout.IsZero
+            ? line.IsFront(look.Others, own.Revision)
+            : line.IsShort(look.Others, own.Key) || await own.TryWaitAsync(line, timeout.Elapsed, cancellation).ConfigureAwait(false);
     }
 }

@@ -1,3 +1,5 @@
+using Etcd.Protocol.Threading;
+
 namespace Etcd.Client;
 
 /// <summary>A session for many users. It is opened for the first one, and replaced for the next one after a loss. Safe for concurrent use.</summary>
@@ -53,7 +55,7 @@ internal sealed class SharedSession(IEtcdLeases leases, TimeSpan timeToLive) : I
     // A user who gives up leaves the opening to the others, so none of them can cancel it.
     private Task<EtcdSession> Open()
     {
-        Task<EtcdSession> opening = Task.Run(OpenAsync);
+        Task<EtcdSession> opening = Background.Run(OpenAsync);
         _ = opening.ContinueWith(
             static task => task.Exception, CancellationToken.None, TaskContinuationOptions.OnlyOnFaulted, TaskScheduler.Default);
         return opening;
@@ -63,9 +65,7 @@ internal sealed class SharedSession(IEtcdLeases leases, TimeSpan timeToLive) : I
     {
         try
         {
-            EtcdSession session = await leases.CreateSessionAsync(timeToLive, _ending.Token).ConfigureAwait(false);
-            session.IsShared = true;
-            return session;
+            return await leases.CreateSessionAsync(timeToLive, _ending.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_ending.IsCancellationRequested)
         {

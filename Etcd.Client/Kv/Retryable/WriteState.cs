@@ -41,6 +41,8 @@ internal sealed class WriteState<TRequest, TResponse>(
 
     public override bool LeavesHungEndpoint => true;
 
+    public override object Request => request;
+
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<TResponse> SendAsync(Endpoint endpoint, CallOptions options)
     {

@@ -25,12 +25,15 @@ internal sealed class Exchange : IDisposable
     private readonly Queue<Action> _toServer = new();
     private readonly Queue<Action> _toClient = new();
     private readonly List<IDisposable> _registrations = [];
+    private readonly Queue<Action> _outbound = new();
+    private readonly Queue<Action> _inbound = new();
+    private readonly long _readyAt;
     private bool _isBroken;
 
-    public Exchange(VirtualProcess client, EndpointLink link, string method, CallOptions options, Predicate<Exchange> admits)
+    public Exchange(VirtualProcess client, EndpointLink link, string method, CallOptions options, Predicate<Exchange> admits, long readyAt)
     {
         ObjectDisposedException.ThrowIf(link.Closed.IsCancellationRequested, this);
-        (_client, _link) = (client, link);
+        (_client, _link, _readyAt) = (client, link, readyAt);
         Port = World.PortAt(link.Address) is { IsRefusing: false, Member.Running: not null } open ? open : null;
         if (options.Deadline is { } deadline && deadline != DateTime.MaxValue)
         {
@@ -118,17 +121,28 @@ internal sealed class Exchange : IDisposable
         _requests.Writer.Complete(new IOException("The client reset the request stream."));
     }
 
-    private void ToServer(int bytes, Action arrive)
+    private void ToServer(int bytes, Action arrive) => Travel(_outbound, TimeSpan.FromTicks(Math.Max(0, _readyAt - _client.GetTimestamp())), () =>
     {
         _toServer.Enqueue(arrive);
         World.Send(bytes, DeliverToServer);
-    }
+    });
 
-    private void ToClient(int bytes, Action arrive)
+    private void ToClient(int bytes, Action arrive) => Travel(_inbound, TimeSpan.Zero, () =>
     {
         _toClient.Enqueue(() => _link.Received(FrameHead + bytes));
         _toClient.Enqueue(arrive);
         World.Send(bytes, () => _client.Run(DeliverToClient));
+    });
+
+    // Each timer takes the oldest message, so they stay in order even if the link changes.
+    private void Travel(Queue<Action> underWay, TimeSpan wait, Action arrive)
+    {
+        TimeSpan delay = wait + _client.Link.Latency;
+        underWay.Enqueue(arrive);
+        if (delay == TimeSpan.Zero)
+            underWay.Dequeue()();
+        else
+            World.After(delay, () => underWay.Dequeue()());
     }
 
     private void DeliverToServer() => Deliver(_toServer, ProxyDirection.ToServer);

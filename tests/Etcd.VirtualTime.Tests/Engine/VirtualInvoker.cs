@@ -10,6 +10,7 @@ internal sealed class VirtualInvoker(VirtualProcess client, EndpointLink link) :
     private static readonly Task<Metadata> Headers = Task.FromResult(Metadata.Empty);
 
     private bool _hasConnected;
+    private long? _readyAt;
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
         throw new NotSupportedException();
@@ -42,8 +43,11 @@ internal sealed class VirtualInvoker(VirtualProcess client, EndpointLink link) :
         return new(call, call, Headers, call.GetStatus, call.GetTrailers, call.Cancel);
     }
 
-    private Call<TRequest, TResponse> Open<TRequest, TResponse>(Method<TRequest, TResponse> method, CallOptions options) =>
-        new(new Exchange(client, link, method.FullName, options, Admits), method);
+    private Call<TRequest, TResponse> Open<TRequest, TResponse>(Method<TRequest, TResponse> method, CallOptions options)
+    {
+        _readyAt ??= client.GetTimestamp() + client.Link.ColdStart.Ticks;
+        return new(new Exchange(client, link, method.FullName, options, Admits, _readyAt.Value), method);
+    }
 
     // The SDK takes a call that ended before the first handshake for not sent.
     private bool Admits(Exchange call)

@@ -16,6 +16,8 @@ public sealed class VirtualProcess(World world) : TimeProvider, IControlledClock
     /// <summary>The error of its wall clock.</summary>
     public TimeSpan Skew { get; set; }
 
+    public Link Link { get; set; }
+
     public bool IsPaused { get; private set; }
 
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;

@@ -14,6 +14,7 @@ public sealed class RollbackModelTests() : ModelSuite(RunAsync, quickSeeds: 6, n
     private static async Task<ModelRun> RunAsync(int seed)
     {
         await using World world = await World.StartAsync(seed);
+        world.Clock.Link = Link.Of(seed);
         VirtualMember member = (await world.StartClusterAsync(1, static options => options with { SnapshotCount = 100 }))[0];
         await using EtcdClient client = world.Clock.NewClient(member.Url);
         Random random = world.Random;

@@ -27,6 +27,7 @@ internal sealed class RolloutModel(World world, VirtualMember[] cluster, string 
     public static async Task<ModelRun> RunAsync(int seed)
     {
         await using World world = await World.StartAsync(seed);
+        world.Clock.Link = Engine.Link.Of(seed);
         VirtualMember[] cluster = await world.StartClusterAsync(3);
         await using RolloutModel model = new(world, cluster, "config/"), neighbor = new(world, cluster, "other/");
         Task<string[]> runs = Task.WhenAll(seed % 4 == 0 ? [model.RunAsync(), neighbor.RunAsync()] : new[] { model.RunAsync() });

@@ -35,6 +35,7 @@ internal sealed class WorkModel : IAsyncDisposable
     private readonly Random _random;
     private readonly World _world;
     private readonly VirtualProcess _clock;
+    private readonly Link _link;
     private readonly List<Node> _nodes = [];
     private readonly List<Node> _everStarted = [];
     private readonly List<string> _history = [];
@@ -51,9 +52,9 @@ internal sealed class WorkModel : IAsyncDisposable
     private long _compacted;
     private bool _isEnding;
 
-    private WorkModel(World world, VirtualMember member)
+    private WorkModel(World world, VirtualMember member, Link link)
     {
-        (_world, _member, _random, _clock) = (world, member, world.Random, world.Clock);
+        (_world, _member, _random, _clock, _link) = (world, member, world.Random, world.Clock, link);
         _operator = world.Clock.NewClient(member.Url);
         _partitions = _random.Next(1, 13);
         _expression = Expressions[_random.Next(Expressions.Length)];
@@ -88,7 +89,7 @@ internal sealed class WorkModel : IAsyncDisposable
     {
         DateTimeOffset change = seed % 2 == 0 ? new(2030, 3, 31, 1, 0, 0, TimeSpan.Zero) : new(2030, 10, 27, 1, 0, 0, TimeSpan.Zero);
         await using World world = await World.StartAsync(seed, change.AddSeconds(-30 - (seed % 151)));
-        await using var model = new WorkModel(world, (await world.StartClusterAsync())[0]);
+        await using var model = new WorkModel(world, (await world.StartClusterAsync())[0], Link.Of(seed));
         try
         {
             await model.RunAsync();
@@ -220,7 +221,7 @@ internal sealed class WorkModel : IAsyncDisposable
 
     private async Task StartAsync()
     {
-        var clock = new VirtualProcess(_world) { Skew = TimeSpan.FromSeconds(_random.Next(-SkewSecondsMax, SkewSecondsMax + 1)) };
+        var clock = new VirtualProcess(_world) { Skew = TimeSpan.FromSeconds(_random.Next(-SkewSecondsMax, SkewSecondsMax + 1)), Link = _link };
         VirtualPort port = _world.NewPort(_member);
         EtcdClient client = clock.NewClient(port.Url);
         string name = $"i{_everStarted.Count}";

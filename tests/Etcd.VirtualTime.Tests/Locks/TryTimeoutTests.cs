@@ -1,0 +1,93 @@
+using Etcd.Client;
+using Etcd.Client.Tests.Suites;
+using Etcd.TestKit;
+using Microsoft.Extensions.Logging.Testing;
+
+namespace Etcd.VirtualTime.Tests.Locks;
+
+/// <summary>Goal: a timeout limits the wait for a holder, and not the requests that find a lock free.</summary>
+public sealed class TryTimeoutTests : ClientSuite
+{
+    private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(250);
+
+    protected override string Url => Member.Url;
+
+    [Theory]
+    [InlineData(75, 0)]
+    [InlineData(0, 700)]
+    [InlineData(75, 700)]
+    public async Task A_new_process_gets_a_free_lock_of_each_kind(int latency, int coldStart)
+    {
+        foreach (LockModel.Kind kind in Enum.GetValues<LockModel.Kind>())
+        {
+            var process = new VirtualProcess(World) { Link = new(TimeSpan.FromMilliseconds(latency), TimeSpan.FromMilliseconds(coldStart)) };
+            EtcdLocks locks = Keep(new EtcdLocks(Keep(process.NewClient(Url))));
+
+            Assert.NotNull(await LockModel.TryAsync(locks, kind, $"{kind}", Short));
+        }
+    }
+
+    [Theory]
+    [InlineData(1.5, true)]
+    [InlineData(3.5, false)]
+    public async Task A_stall_is_an_outage_only_beyond_two_seconds_after_the_timeout(double stallSeconds, bool isTaken)
+    {
+        var logged = new FakeLogCollector();
+        VirtualPort port = NewPort();
+        EtcdClient client = Keep(new EtcdClient(new() { Endpoints = { port.Url }, TimeProvider = Time }, logged.Factory));
+        EtcdSession session = Keep(await client.Leases.CreateSessionAsync(TimeSpan.FromMinutes(1), Token));
+        var second = TimeSpan.FromSeconds(1);
+
+        port.Hold();
+        Task<EtcdLock?[]> trying = Task.WhenAll(
+            new EtcdMutex(session, "mutex").TryLockAsync(second, Token).AsTask(),
+            new EtcdSemaphore(session, "semaphore", 1).TryAcquireAsync(second, Token).AsTask(),
+            new EtcdReadWriteLock(session, "read").TryReadLockAsync(second, Token).AsTask(),
+            new EtcdReadWriteLock(session, "write").TryWriteLockAsync(second, Token).AsTask());
+        await World.PassAsync(TimeSpan.FromSeconds(stallSeconds));
+        port.Release();
+
+        Assert.All(await trying, held => Assert.Equal(isTaken, held is not null));
+        Assert.Equal(isTaken ? 0 : 4, logged.Warnings.Count(static line => line.Contains("not because it is held", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Of_two_callers_in_a_slow_process_one_gets_the_lock()
+    {
+        var process = new VirtualProcess(World) { Link = new(TimeSpan.FromMilliseconds(75), TimeSpan.FromMilliseconds(700)) };
+        EtcdLocks locks = Keep(new EtcdLocks(Keep(process.NewClient(Url)), new() { ThrowIfUnavailable = true }));
+
+        EtcdLock?[] taken = await Task.WhenAll(locks.TryAcquireAsync("a", Short, Token).AsTask(), locks.TryAcquireAsync("a", Short, Token).AsTask());
+
+        Assert.Single(taken.OfType<EtcdLock>());
+    }
+
+    [Fact]
+    public async Task A_try_without_a_timeout_throws_if_its_own_release_has_had_no_response()
+    {
+        VirtualPort port = NewPort();
+        EtcdClient client = NewClient(port.Url, static options => options.Timeout = TimeSpan.FromSeconds(3));
+        EtcdLocks locks = Keep(new EtcdLocks(client, new() { TimeToLive = TimeSpan.FromHours(1) }));
+        EtcdLock held = await locks.AcquireAsync("a", Token);
+        port.Hold();
+        await held.DisposeAsync();
+
+        await Assert.ThrowsAsync<EtcdUnavailableException>(async () => await locks.TryAcquireAsync("a", cancellationToken: Token));
+        port.Release();
+    }
+
+    [Fact]
+    public async Task The_longest_timeout_waits_for_the_holder()
+    {
+        EtcdLocks locks = Keep(new EtcdLocks(NewClient()));
+        EtcdLock held = await locks.AcquireAsync("a", Token);
+        EtcdSession session = Keep(await NewClient().Leases.CreateSessionAsync(TimeSpan.FromMinutes(1), Token));
+
+        Task<EtcdLock?> waiting = new EtcdMutex(session, "locks/a").TryLockAsync(TimeSpan.MaxValue, Token).AsTask();
+        await World.PassAsync(TimeSpan.FromMinutes(1));
+        await held.DisposeAsync();
+
+        Assert.NotNull(await waiting);
+        Assert.NotNull(await locks.TryAcquireAsync("b", TimeSpan.MaxValue, Token));
+    }
+}
