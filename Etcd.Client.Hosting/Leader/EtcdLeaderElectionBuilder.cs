@@ -27,14 +27,25 @@ public sealed class EtcdLeaderElectionBuilder
 
     /// <summary>
     /// Runs a hosted service, such as a <see cref="BackgroundService"/>, on the leader only. Each time this instance wins, the service is created in
-    /// a new scope and started. It is stopped before the leadership can be lost. Do not register it elsewhere.
+    /// a new scope and started. It is stopped before the leadership can be lost. An <see cref="IHostedLifecycleService"/> goes through all its steps
+    /// each time. Do not register it elsewhere.
     /// </summary>
     public EtcdLeaderElectionBuilder AddHostedService<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TService>()
         where TService : class, IHostedService
     {
         Services.TryAddScoped<TService>();
-        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(typeof(TService).Name, scope => new HostedLeaderService(scope.GetRequiredService<TService>())));
+        Services.TryAddKeyedScoped<HostedLeaderService>(typeof(TService), static (scope, _) => new HostedLeaderService(scope.GetRequiredService<TService>()));
+        string service = typeof(TService).Name;
+        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(service, static scope => Find(scope)));
+        if (typeof(TService).IsAssignableTo(typeof(IHostedLifecycleService)))
+        {
+            Services.AddKeyedSingleton(Name, new LeaderServiceFactory(service, static scope => Find(scope).StepsIn(LeaderPhase.Starting), LeaderPhase.Starting));
+            Services.AddKeyedSingleton(Name, new LeaderServiceFactory(service, static scope => Find(scope).StepsIn(LeaderPhase.Started), LeaderPhase.Started));
+        }
+
         return this;
+
+        static HostedLeaderService Find(IServiceProvider scope) => scope.GetRequiredKeyedService<HostedLeaderService>(typeof(TService));
     }
 
     /// <summary>

@@ -34,7 +34,7 @@ internal sealed class LeaderTerm : IDisposable
     {
         var end = Task.Delay(Timeout.InfiniteTimeSpan, _ending);
         List<Running> open = [];
-        foreach (LeaderServiceFactory factory in factories)
+        foreach (LeaderServiceFactory factory in factories.OrderBy(static factory => factory.Phase))
         {
             var service = new Running(factory, _scope.ServiceProvider, _leadership, _stopping.Token);
             _running.Add(service);
@@ -52,12 +52,14 @@ internal sealed class LeaderTerm : IDisposable
     {
         (string Name, Task Task)[] stops = [("callbacks of their token", _callbacks.Task), .. Enumerable.Reverse(_running).Select(s => (s.Name, StopAsync(s)))];
         using ITimer slow = After(_election.Options.StopTimeout, () => HostingLog.StopsSlowly(
-            _log, _election.Name, _election.Options.StopTimeout, string.Join(", ", stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name).DefaultIfEmpty("their disposal"))));
+            _log, _election.Name, _election.Options.StopTimeout, string.Join(", ", stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name).DefaultIfEmpty("their StoppedAsync or disposal"))));
         var stopping = Task.WhenAll(stops.Select(static s => s.Task));
         await stopping.WaitAsync(_leadership.LostToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!stopping.IsCompleted)
             HostingLog.StoppedTooLate(_log, _election.Name);
         await stopping.ConfigureAwait(false);
+        foreach (Running service in Enumerable.Reverse(_running).Where(static service => service.Work is not null))
+            await ReportStopAsync(service.Name, () => service.Work!.StoppedAsync(_leadership.LostToken)).ConfigureAwait(false);
         await ReportStopAsync("disposal", () => _scope.DisposeAsync().AsTask()).ConfigureAwait(false);
     }
 
@@ -125,9 +127,14 @@ internal sealed class LeaderTerm : IDisposable
 
     private async Task StopAsync(Running service)
     {
-        await service.Started.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A service's steps never overlap, so its StartedAsync must have ended too.
+        await Task.WhenAll(_running.Where(step => step.Name == service.Name).Select(static step => step.Started))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (service.Work is { } work)
+        {
+            await ReportStopAsync(service.Name, () => Task.Run(() => work.StoppingAsync(_leadership.LostToken))).ConfigureAwait(false);
             await ReportStopAsync(service.Name, () => Task.Run(() => work.StopAsync(_leadership.LostToken))).ConfigureAwait(false);
+        }
         if (!service.IsReported)
             await ReportStopAsync(service.Name, () => service.Ended).ConfigureAwait(false);
     }
