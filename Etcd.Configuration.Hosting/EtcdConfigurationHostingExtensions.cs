@@ -1,3 +1,4 @@
+using Etcd.Client.Hosting;
 using Etcd.Configuration;
 using Etcd.Configuration.Hosting;
 using Microsoft.Extensions.Configuration;
@@ -32,6 +33,8 @@ public static class EtcdConfigurationHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connectionName);
         EtcdConfigurationSettings settings = Read(builder.Configuration, connectionName);
+        IEnumerable<string> keys = typeof(EtcdConfigurationSettings).GetProperties().Select(static property => property.Name);
+        UnknownKeys.Check(builder, EtcdConfigurationSettings.SectionName, connectionName, keys, EtcdConfigurationTelemetry.LogCategory);
         configureSettings?.Invoke(settings);
         var source = new EtcdConfigurationSource { HasHost = builder.Services.Any(service => service.ServiceType == typeof(HostBuilderContext)) };
         settings.ApplyTo(source, builder.Environment);
@@ -52,15 +55,23 @@ public static class EtcdConfigurationHostingExtensions
     {
         var settings = new EtcdConfigurationSettings();
         IConfigurationSection section = configuration.GetSection(EtcdConfigurationSettings.SectionName);
-        section.Bind(settings);
-        IConfigurationSection named = section.GetSection(name);
-        // Binding appends to a list, so clear it first.
-        if (named.GetSection(nameof(EtcdConfigurationSettings.Prefixes)).Exists())
-            settings.Prefixes.Clear();
-        named.Bind(settings);
+        Read(section, settings);
+        Read(section.GetSection(name), settings);
+
         if (configuration.GetConnectionString(name) is { Length: > 0 } connectionString)
             settings.ConnectionString = connectionString;
         return settings;
+    }
+
+    private static void Read(IConfigurationSection section, EtcdConfigurationSettings settings)
+    {
+        // The binder appends to a list, and ignores one that is written as a single value.
+        IConfigurationSection prefixes = section.GetSection(nameof(settings.Prefixes));
+        if (prefixes.Exists())
+            settings.Prefixes.Clear();
+        section.Bind(settings);
+        if (prefixes.Value is { Length: > 0 } only)
+            settings.Prefixes = [only];
     }
 
     private static void AddServices(IHostApplicationBuilder builder, EtcdConfigurationSettings settings)

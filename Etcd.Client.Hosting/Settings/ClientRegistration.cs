@@ -20,9 +20,9 @@ internal sealed record ClientRegistration(string Name, EtcdClientSettings Settin
 
     private static EtcdClientOptions Parse(EtcdClientSettings settings)
     {
-        EtcdClientOptions connection = string.IsNullOrWhiteSpace(settings.ConnectionString)
-            ? new EtcdClientOptions()
-            : EtcdClientOptions.Parse(settings.ConnectionString);
+        var connection = new EtcdClientOptions();
+        settings.ApplyOptionsTo(connection);
+
         if (connection.Endpoints.Count == 0)
             connection.Endpoints = settings.Endpoints;
         return connection;

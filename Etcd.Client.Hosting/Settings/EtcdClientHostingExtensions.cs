@@ -1,6 +1,6 @@
 using Etcd.Client;
 using Etcd.Client.Hosting;
-using Microsoft.Extensions.Configuration;
+using Etcd.Protocol.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -59,7 +59,8 @@ public static class EtcdClientHostingExtensions
         Action<EtcdClientOptions>? configureOptions)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        EtcdClientSettings settings = Read(builder.Configuration, name);
+        EtcdClientSettings settings = ClientSection.Read(builder.Configuration, name);
+        UnknownKeys.Check(builder, EtcdClientSettings.SectionName, name, ClientSection.Keys, "Etcd.Client.Hosting");
         configureSettings?.Invoke(settings);
         ClientRegistration[] earlier = Register(builder, key, new ClientRegistration(name, settings));
         if (key is null)
@@ -88,21 +89,6 @@ public static class EtcdClientHostingExtensions
         return earlier;
     }
 
-    private static EtcdClientSettings Read(IConfiguration configuration, string name)
-    {
-        var settings = new EtcdClientSettings();
-        IConfigurationSection section = configuration.GetSection(EtcdClientSettings.SectionName);
-        section.Bind(settings);
-        IConfigurationSection named = section.GetSection(name);
-        // Binding appends to a list, so clear it first.
-        if (named.GetSection(nameof(EtcdClientSettings.Endpoints)).Exists())
-            settings.Endpoints.Clear();
-        named.Bind(settings);
-        if (configuration.GetConnectionString(name) is { Length: > 0 } connectionString)
-            settings.ConnectionString = connectionString;
-        return settings;
-    }
-
     private static void AddTelemetry(IHostApplicationBuilder builder, EtcdClientSettings settings)
     {
         if (!settings.DisableTracing)
@@ -117,12 +103,18 @@ public static class EtcdClientHostingExtensions
         string name = key is null ? HealthCheckName : $"{HealthCheckName}_{key}";
         if (!builder.Properties.TryAdd($"Aspire.HealthChecks.{name}", true))
             return;
+
+        // A singleton, because it knows whether it has run before.
+        builder.Services.AddKeyedSingleton(name, (services, _) => new EtcdHealthCheck(
+            key is null ? services.GetRequiredService<IEtcdClient>() : services.GetRequiredKeyedService<IEtcdClient>(key))
+        {
+            IsLimitedByCaller = settings.HealthCheckTimeout is not null,
+        });
         builder.Services.AddHealthChecks().Add(new HealthCheckRegistration(
             name,
-            services => new EtcdHealthCheck(
-                key is null ? services.GetRequiredService<IEtcdClient>() : services.GetRequiredKeyedService<IEtcdClient>(key)),
-            failureStatus: null,
-            tags: null,
-            timeout: settings.HealthCheckTimeout));
+            services => services.GetRequiredKeyedService<EtcdHealthCheck>(name),
+            settings.HealthCheckFailureStatus,
+            settings.HealthCheckTags,
+            settings.HealthCheckTimeout?.ForTimer()));
     }
 }

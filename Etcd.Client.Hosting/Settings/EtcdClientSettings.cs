@@ -1,12 +1,13 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Etcd.Client.Hosting;
 
 /// <summary>
 /// Settings for an application's etcd client, its health check and its telemetry. They are read while the application is built: from the section
 /// <c>Aspire:Etcd:Client</c>, then from the subsection with the client's name, then from the connection string of that name. Later ones override
-/// earlier ones.
+/// earlier ones. The sections also take every option of a connection string, such as <c>Timeout</c>, <c>TokenFile</c> or <c>Tls:CaFile</c>.
 /// </summary>
 /// <example>
 /// <code>
@@ -50,8 +51,30 @@ public sealed class EtcdClientSettings
     /// <summary>Whether to leave the client's metrics out of OpenTelemetry. False by default.</summary>
     public bool DisableMetrics { get; set; }
 
-    /// <summary>The timeout for a health check; null (the default) for the client's call timeout.</summary>
+    /// <summary>The timeout for a health check; null (the default) for one that fits a probe of one second. See <see cref="EtcdHealthCheck"/>.</summary>
     public TimeSpan? HealthCheckTimeout { get; set; }
+
+    /// <summary>
+    /// What the health check reports in an outage; null (the default) for Unhealthy. All instances see the same outage, so choose Degraded if
+    /// they can serve without etcd.
+    /// </summary>
+    public HealthStatus? HealthCheckFailureStatus { get; set; }
+
+    /// <summary>The tags of the health check, by which a probe selects it. None by default.</summary>
+    [SuppressMessage("Usage", "CA2227:Collection properties should be read only", Justification = "Settings are bound from configuration.")]
+    public IList<string> HealthCheckTags { get; set; } = [];
+
+    /// <summary>The sections' further options, by their keys in a connection string.</summary>
+    internal Dictionary<string, string> Options { get; } = [];
+
+    /// <summary>Applies the sections' options, except for tokens, and then the connection string.</summary>
+    internal void ApplyOptionsTo(EtcdClientOptions options)
+    {
+        foreach ((string name, string value) in Options.Where(static option => !ClientSection.IsToken(option.Key)))
+            ClientSection.Apply(options, name, value);
+        if (!string.IsNullOrWhiteSpace(ConnectionString))
+            options.ApplyConnectionString(ConnectionString);
+    }
 
     /// <summary>Applies the connection settings to the client's options.</summary>
     /// <param name="options">The options.</param>
@@ -70,8 +93,7 @@ public sealed class EtcdClientSettings
         }
 
         int before = options.Endpoints.Count;
-        if (!string.IsNullOrWhiteSpace(ConnectionString))
-            options.ApplyConnectionString(ConnectionString);
+        ApplyOptionsTo(options);
         // Endpoints that the application has set itself take precedence. Those of another registration do not: the client then compares them.
         if (options.Endpoints.Count == before && (before == 0 || inUse.Length != 0))
         {
@@ -84,6 +106,8 @@ public sealed class EtcdClientSettings
         {
             options.Username = Username;
             options.Password = Password;
+            options.Token = Options.GetValueOrDefault(nameof(options.Token));
+            options.TokenFile = Options.GetValueOrDefault(nameof(options.TokenFile));
         }
 
         // The connection string may name the user and leave the file to each deployment.

@@ -7,6 +7,8 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Testing;
 using Microsoft.Extensions.Options;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
@@ -164,6 +166,23 @@ public sealed class AspireTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
     }
 
     /// <summary>The schema, the section and the settings say the same; a property that only one of them has fails here.</summary>
+    [Fact]
+    public async Task An_unknown_key_gets_a_warning_and_a_single_prefix_needs_no_array()
+    {
+        await PutAsync("Color", "blue");
+        var logged = new FakeLogCollector();
+        HostApplicationBuilder builder = NewHost(
+            ("ConnectionStrings:etcd", Url), ("Aspire:Etcd:Configuration:Prefixes", Prefix), ("Aspire:Etcd:Configuration:etcd:UseLayer", "true"));
+        builder.Logging.AddProvider(new FakeLoggerProvider(logged));
+        builder.AddEtcdConfiguration("etcd", null, source => (source.LoadTimeout, source.StaleAfter) = (TimeSpan.MaxValue, TimeSpan.MaxValue));
+        using IHost host = builder.Build();
+
+        await host.StartAsync(Token);
+
+        Assert.Equal("blue", builder.Configuration["Color"]);
+        Assert.Contains("'Aspire:Etcd:Configuration:etcd:UseLayer' is ignored", Assert.Single(logged.Warnings), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_schema_has_the_section_and_its_settings()
     {

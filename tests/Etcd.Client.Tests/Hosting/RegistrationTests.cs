@@ -23,7 +23,7 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
     public async Task A_connection_string_makes_a_client()
     {
         HostApplicationBuilder builder = NewBuilder(("ConnectionStrings:etcd", Url));
-        builder.AddEtcdClient("etcd");
+        builder.AddEtcdClient("etcd", settings => settings.HealthCheckTimeout = TimeSpan.MaxValue);
         using IHost host = builder.Build();
 
         IEtcdClient client = host.Services.GetRequiredService<IEtcdClient>();
@@ -134,7 +134,7 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
     public async Task A_cluster_that_is_down_is_unhealthy()
     {
         HostApplicationBuilder builder = NewBuilder(("ConnectionStrings:etcd", $"http://127.0.0.1:{TestKit.Processes.FreePorts.Take()}"));
-        builder.AddEtcdClient("etcd", null, options => options.Timeout = TimeSpan.FromMilliseconds(200));
+        builder.AddEtcdClient("etcd", settings => settings.HealthCheckTimeout = Patience, options => options.Timeout = TimeSpan.FromMilliseconds(200));
         using IHost host = builder.Build();
 
         HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token);
@@ -281,6 +281,23 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
         await provider.GetRequiredKeyedService<IEtcdClient>("other").Kv.PutAsync("k", "v", cancellationToken: Token);
 
         Assert.Equal("v", (await provider.GetRequiredService<IEtcdClient>().Kv.GetAsync(Prefix + "k", cancellationToken: Token))!.Value.ToString());
+    }
+
+    [Fact]
+    public async Task Synchronous_disposal_of_a_container_releases_its_locks()
+    {
+        var services = new ServiceCollection();
+        services.AddEtcdClient($"Endpoints={Url};Namespace={Prefix}");
+        services.AddKeyedSingleton("view", (provider, _) => provider.GetRequiredService<IEtcdClient>().WithNamespace("view/"));
+        IEtcdClient client;
+        using (ServiceProvider provider = services.BuildServiceProvider())
+        {
+            client = provider.GetRequiredKeyedService<IEtcdClient>("view");
+            await provider.GetRequiredService<IEtcdLocks>().AcquireAsync("report", Token);
+        }
+
+        Assert.Equal(0, await NewClient().Kv.CountAsync(EtcdRange.Prefix(Prefix), cancellationToken: Token));
+        await Assert.ThrowsAsync<ObjectDisposedException>(async () => await client.Kv.GetAsync("k", cancellationToken: Token));
     }
 
     [Fact]

@@ -17,13 +17,12 @@ public sealed class SchemaTests
         foreach (string name in EtcdClientSettings.SectionName.Split(':'))
             section = section.GetProperty("properties").GetProperty(name);
 
-        string[] inSchema = [.. section.GetProperty("properties").EnumerateObject().Select(property => property.Name).Order()];
-        string[] inCode = [.. typeof(EtcdClientSettings).GetProperties().Select(property => property.Name).Order()];
+        Dictionary<string, JsonElement> inSchema = Leaves(section, "").ToDictionary();
+        IEnumerable<string> inCode = typeof(EtcdClientSettings).GetProperties().Select(property => property.Name).Union(SectionTests.OptionPaths);
 
-        Assert.Equal(inCode, inSchema);
-        Assert.All(
-            section.GetProperty("properties").EnumerateObject(),
-            property => Assert.Equal(TypeOf(property.Name), property.Value.GetProperty("type").GetString()));
+        Assert.Equal(inCode.Order(), inSchema.Keys.Order());
+        Assert.All(inSchema, setting => Assert.Equal(TypeOf(setting.Key), setting.Value.GetProperty("type").ToString().Replace(" ", "").ReplaceLineEndings("")));
+
         Assert.True(typeof(EtcdClientSettings).IsSealed);
     }
 
@@ -37,13 +36,23 @@ public sealed class SchemaTests
             section = section.GetProperty(name);
 
         Assert.Contains(EtcdClientSettings.SectionName, readme, StringComparison.Ordinal);
-        Assert.All(section.EnumerateObject(), property => Assert.NotNull(typeof(EtcdClientSettings).GetProperty(property.Name)));
+        Assert.All(section.EnumerateObject(), property => Assert.NotNull(typeof(EtcdClientSettings).GetProperty(property.Name) ?? typeof(EtcdClientOptions).GetProperty(property.Name)));
         Assert.NotEmpty(section.EnumerateObject());
     }
 
+    private static IEnumerable<(string, JsonElement)> Leaves(JsonElement section, string path) =>
+        section.GetProperty("properties").EnumerateObject().SelectMany(property =>
+            property.Value.TryGetProperty("properties", out _) ? Leaves(property.Value, $"{property.Name}:") : [(path + property.Name, property.Value)]);
+
     private static string TypeOf(string setting)
     {
-        Type type = typeof(EtcdClientSettings).GetProperty(setting)!.PropertyType;
-        return type == typeof(bool) ? "boolean" : type == typeof(IList<string>) ? "array" : "string";
+        Type type = new[] { typeof(EtcdClientSettings), typeof(EtcdClientOptions), typeof(EtcdRetryOptions), typeof(EtcdTlsOptions) }
+            .Select(owner => owner.GetProperty(setting.Split(':')[^1])?.PropertyType).First(found => found is not null)!;
+        type = Nullable.GetUnderlyingType(type) ?? type;
+        return type == typeof(bool) ? "boolean"
+            : type == typeof(IList<string>) ? """["array","string"]"""
+            : type == typeof(int) || type == typeof(long) ? "integer"
+            : type == typeof(TimeSpan) && setting != nameof(EtcdClientSettings.HealthCheckTimeout) ? """["string","number"]"""
+            : "string";
     }
 }

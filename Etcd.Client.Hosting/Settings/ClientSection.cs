@@ -1,0 +1,96 @@
+using System.Data.Common;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>
+/// Reads <c>Aspire:Etcd:Client</c>. Its keys are the properties of <see cref="EtcdClientSettings"/> and the keys of a connection string. The latter
+/// go through that parser, because the binder would take a timeout of "5" for five days.
+/// </summary>
+internal static class ClientSection
+{
+    private static readonly string[] Tokens = ["Token", "TokenFile"];
+
+    // Each may also be written without its group, as in a connection string.
+    private static readonly string[] Options =
+    [
+        .. Tokens, "Namespace", "Timeout", "ConnectTimeout", "KeepAliveInterval", "KeepAliveTimeout", "HangTimeout", "EndpointSyncInterval",
+        "RequireLeader", "MaxReceiveMessageSize", "MaxSendMessageSize", "WatchBufferEvents", "WatchBufferBytes", "LockHolder",
+        "Retry:ExactlyOnceWrites", "Retry:MaxRetries", "Retry:BaseDelay", "Retry:MaxDelay", "Retry:AttemptTimeout",
+        "Tls:CaFile", "Tls:CaData", "Tls:CertFile", "Tls:KeyFile", "Tls:ServerName", "Tls:SkipServerVerification",
+    ];
+
+    public static IEnumerable<string> Keys =>
+        [.. typeof(EtcdClientSettings).GetProperties().Select(static property => property.Name), .. Options, .. Options.Select(NameOf), "Endpoint", "User"];
+
+    /// <exception cref="InvalidOperationException">A value is invalid.</exception>
+    public static EtcdClientSettings Read(IConfiguration configuration, string name)
+    {
+        var settings = new EtcdClientSettings();
+        IConfigurationSection section = configuration.GetSection(EtcdClientSettings.SectionName);
+        Read(section, settings);
+        Read(section.GetSection(name), settings);
+        if (configuration.GetConnectionString(name) is { Length: > 0 } connectionString)
+            settings.ConnectionString = connectionString;
+        return settings;
+    }
+
+    /// <summary>Applies options as <see cref="EtcdClientSettings.Options"/> has them.</summary>
+    public static void Apply(EtcdClientOptions options, string name, string value) =>
+        options.ApplyConnectionString(new DbConnectionStringBuilder { [name] = value }.ConnectionString);
+
+    public static bool IsToken(string name) => Tokens.Contains(name);
+
+    private static void Read(IConfigurationSection section, EtcdClientSettings settings)
+    {
+        // A subsection's way to sign in replaces that of the section.
+        if (Tokens.Any(token => section[token] is { Length: > 0 }))
+            (settings.Username, settings.Password, settings.PasswordFile) = (null, null, null);
+        if (Tokens.Append("Username").Append("User").Any(key => section[key] is { Length: > 0 }))
+            Array.ForEach(Tokens, token => settings.Options.Remove(token));
+
+        IList<string> endpoints = ListOf(section, "Endpoints") ?? ListOf(section, "Endpoint") ?? [.. settings.Endpoints];
+        IList<string> tags = ListOf(section, nameof(settings.HealthCheckTags)) ?? [.. settings.HealthCheckTags];
+        settings.Username = section["User"] ?? settings.Username;
+        section.Bind(settings);
+        // The binder appends to a list, and ignores one that is written as a single value.
+        (settings.Endpoints, settings.HealthCheckTags) = (endpoints, tags);
+
+        foreach (string option in Options)
+        {
+            IConfigurationSection setting = section[option] is null ? section.GetSection(NameOf(option)) : section.GetSection(option);
+            if (setting.Value is null)
+                continue;
+            // An empty value, as from a variable of a template, unsets the option.
+            settings.Options.Remove(NameOf(option));
+            if (!string.IsNullOrWhiteSpace(setting.Value))
+                settings.Options.Add(NameOf(option), Checked(NameOf(option), setting));
+        }
+    }
+
+    /// <returns>The values of an array, or of one string with commas; null if the key is missing.</returns>
+    private static IList<string>? ListOf(IConfigurationSection parent, string key)
+    {
+        IConfigurationSection section = parent.GetSection(key);
+        // A variable overrides a file's array, although both then exist.
+        return !section.Exists() ? null
+            : string.IsNullOrWhiteSpace(section.Value) ? [.. section.GetChildren().Select(static item => item.Value).OfType<string>()]
+            : [.. section.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)];
+    }
+
+    private static string Checked(string name, IConfigurationSection setting)
+    {
+        try
+        {
+            Apply(new EtcdClientOptions(), name, setting.Value!);
+            return setting.Value!;
+        }
+        catch (Exception e) when (e is FormatException or ArgumentException)
+        {
+            // Neither the value nor the cause, which might quote it: it may be a token.
+            throw new InvalidOperationException($"The setting '{setting.Path}' has an invalid value.");
+        }
+    }
+
+    private static string NameOf(string option) => option[(option.IndexOf(':', StringComparison.Ordinal) + 1)..];
+}

@@ -1,0 +1,50 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>
+/// Warns at startup of the keys in a section that nothing reads. Only then are all connections known, whose names are those of subsections.
+/// Etcd.Configuration.Hosting compiles this file too.
+/// </summary>
+internal sealed partial class UnknownKeys
+{
+    private readonly HashSet<string> _found = new(StringComparer.OrdinalIgnoreCase);
+    private readonly HashSet<string> _known = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <param name="builder">The application.</param>
+    /// <param name="section">The section's path.</param>
+    /// <param name="connection">The name of a subsection that is read.</param>
+    /// <param name="keys">What is read in the section and in the subsection.</param>
+    /// <param name="category">The category of the warnings.</param>
+    public static void Check(IHostApplicationBuilder builder, string section, string connection, IEnumerable<string> keys, string category)
+    {
+        if (!builder.Properties.TryGetValue(typeof(UnknownKeys), out object? registered))
+        {
+            var created = new UnknownKeys();
+            builder.Properties[typeof(UnknownKeys)] = registered = created;
+            builder.Services.AddOptions<UnknownKeys>()
+                .Configure<ILoggerFactory>((_, logging) => created.Warn(logging.CreateLogger(category), section))
+                .ValidateOnStart();
+        }
+
+        var unknown = (UnknownKeys)registered;
+        unknown._found.UnionWith(from pair in builder.Configuration.GetSection(section).AsEnumerable() where !string.IsNullOrEmpty(pair.Value) select pair.Key);
+        unknown._known.UnionWith(keys.SelectMany(key => (string[])[$"{section}:{key}", $"{section}:{connection}:{key}"]));
+    }
+
+    [LoggerMessage(170, LogLevel.Warning, "The configuration key '{Key}' is ignored: it is not a setting of '{Section}', or of a connection that this application has added.")]
+    private static partial void Ignored(ILogger log, string key, string section);
+
+    private void Warn(ILogger log, string section)
+    {
+        foreach (string key in _found.Where(key => !IsKnown(key)).Order(StringComparer.OrdinalIgnoreCase))
+            Ignored(log, key, section);
+    }
+
+    // The items of a list are below its key.
+    private bool IsKnown(string key) =>
+        _known.Contains(key) || (ConfigurationPath.GetSectionKey(key).All(char.IsAsciiDigit) && _known.Contains(ConfigurationPath.GetParentPath(key)!));
+}
