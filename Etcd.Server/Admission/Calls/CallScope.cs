@@ -19,9 +19,6 @@ namespace Etcd.Server.Admission.Calls;
 /// </summary>
 internal sealed class CallScope : IClient, IDisposable
 {
-    // HTTP/2's REFUSED_STREAM. gRPC clients report it as Unavailable, so they resume their streams. They also repeat a unary call on it.
-    private const int RefusedStream = 7;
-
     // Shorter messages cannot grow beyond what a slot covers by much, and measuring one needs its descriptor.
     private const int MeasuredBytesMin = 256;
 
@@ -125,12 +122,14 @@ internal sealed class CallScope : IClient, IDisposable
             BecomeAmbient();
 
         // Last, because replacing a feature empties the context's caches.
-        CountResponses();
+        CountResponses(_policy.Type);
         _http.Features[typeof(IRequestBodyPipeFeature)] = body;
     }
 
     /// <summary>Counts the response, and passes it on at the client's pace.</summary>
-    public void CountResponses() => _response = ResponseBody.Install(_http!, Memory, _policy.Type == MethodType.DuplexStreaming ? _control.Budget.WindowBytes : 0);
+    /// <param name="method">The type of a gRPC call; null for plain HTTP.</param>
+    public void CountResponses(MethodType? method = null) =>
+        _response = ResponseBody.Install(_http!, Memory, method == MethodType.DuplexStreaming ? _control.Budget.WindowBytes : 0, method);
 
     /// <summary>Waits until the client has read all but the end of the response, and then releases everything.</summary>
     public Task EndAsync()
@@ -151,7 +150,7 @@ internal sealed class CallScope : IClient, IDisposable
             if (Memory is { AwaitsRequest: true, AwaitsRead: false })
                 (_http is null ? null : _request)?.CancelPendingRead();
             else if (_policy.Type is MethodType.ServerStreaming or MethodType.DuplexStreaming && _http?.Features.Get<IHttpResetFeature>() is { } stream)
-                stream.Reset(RefusedStream);
+                stream.Reset((int)ResetCode.RefusedStream);
             else
                 _http?.Abort();
         }

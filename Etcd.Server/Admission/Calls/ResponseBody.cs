@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Etcd.Server.Primitives;
+using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
@@ -12,6 +13,8 @@ namespace Etcd.Server.Admission.Calls;
 /// <para>gRPC enforces a deadline on a timer's thread, even while a service writes, and Kestrel then gives the buffers to other calls. So with a
 /// deadline, everything is buffered and passed on under a lock. gRPC sets the deadline's status outside of that lock: if the response starts in
 /// that very moment, it logs an error, and the call may end without a status. The client's own deadline has passed by then.</para>
+/// <para>A call that ends within a gRPC message is reset, whatever has stopped it. Clients take trailers there for a protocol error, and ignore
+/// their status.</para>
 /// </summary>
 internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 {
@@ -28,6 +31,11 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     private readonly PipeWriter _body;
     private readonly Reservation? _memory;
     private readonly int _windowBytes;
+    private readonly MethodType? _method;
+    private MessageCursor _messages;
+
+    // The unwritten part of the buffer that Kestrel has lent.
+    private Memory<byte> _direct;
     private Queue<ArraySegment<byte>>? _full;
     private byte[]? _buffer;
     private int _used;
@@ -37,9 +45,9 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     private Task? _sending;
     private volatile bool _hasEnded;
 
-    private ResponseBody(HttpContext http, Reservation? memory, int windowBytes)
+    private ResponseBody(HttpContext http, Reservation? memory, int windowBytes, MethodType? method)
     {
-        (_http, _memory, _windowBytes) = (http, memory, windowBytes);
+        (_http, _memory, _windowBytes, _method) = (http, memory, windowBytes, method);
         _response = (IHttpResponseBodyFeature)http.Features[typeof(IHttpResponseBodyFeature)]!;
         _body = _response.Writer;
         _gate = http.Request.Headers.GrpcTimeout.Count > 0 ? new() : null;
@@ -60,9 +68,10 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     /// <param name="http">The call.</param>
     /// <param name="memory">Its reservation; null within a call of the gateway, which counts what it sends.</param>
     /// <param name="windowBytes">Requests that may pile up unread while the service waits to send.</param>
-    public static ResponseBody Install(HttpContext http, Reservation? memory, int windowBytes)
+    /// <param name="method">The type of a client's gRPC call; null for plain HTTP, and within the gateway, which drops an incomplete message.</param>
+    public static ResponseBody Install(HttpContext http, Reservation? memory, int windowBytes, MethodType? method = null)
     {
-        var body = new ResponseBody(http, memory, windowBytes);
+        var body = new ResponseBody(http, memory, windowBytes, method);
         http.Features[typeof(IHttpResponseBodyFeature)] = body;
         return body;
     }
@@ -75,16 +84,18 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     }
 
     /// <inheritdoc/>
-    public override Memory<byte> GetMemory(int sizeHint = 0) => IsDirect() ? _body.GetMemory(sizeHint) : Lend(sizeHint);
+    public override Memory<byte> GetMemory(int sizeHint = 0) => IsDirect() ? _direct = _body.GetMemory(sizeHint) : Lend(sizeHint);
 
     /// <inheritdoc/>
-    public override Span<byte> GetSpan(int sizeHint = 0) => IsDirect() ? _body.GetSpan(sizeHint) : Lend(sizeHint).Span;
+    public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
     /// <inheritdoc/>
     public override void Advance(int bytes)
     {
         if (_buffer is null)
         {
+            _messages.Advance(_direct.Span[..bytes]);
+            _direct = _direct[bytes..];
             _body.Advance(bytes);
             _passedBytes += bytes;
             return;
@@ -141,11 +152,8 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     }
 
     /// <summary>Kestrel's response is not touched from here on.</summary>
-    public void End()
-    {
-        using (new Exclusion(_gate))
-            _hasEnded = true;
-    }
+    public void End() =>
+        EndAtBoundary(_method is MethodType.ServerStreaming or MethodType.DuplexStreaming ? ResetCode.RefusedStream : ResetCode.InternalError);
 
     /// <inheritdoc/>
     async Task IHttpResponseBodyFeature.CompleteAsync()
@@ -153,8 +161,9 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
         if (!HasDeadline)
             await FinishAsync();
 
-        End();
-        await _response.CompleteAsync();
+        // gRPC calls this only at the deadline.
+        if (EndAtBoundary(ResetCode.Cancel))
+            await _response.CompleteAsync();
     }
 
     /// <inheritdoc/>
@@ -173,6 +182,24 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     /// <inheritdoc/>
     public Task SendFileAsync(string path, long offset, long? count, CancellationToken cancellationToken = default) =>
         SendFileFallback.SendFileAsync(Stream, path, offset, count, cancellationToken);
+
+    /// <returns>False if the stream was reset instead, because Kestrel has only a part of a message.</returns>
+    private bool EndAtBoundary(ResetCode code)
+    {
+        bool isCut;
+        using (new Exclusion(_gate))
+        {
+            isCut = !_hasEnded && _method is not null && _messages.IsWithinMessage;
+            _hasEnded = true;
+        }
+
+        if (isCut && _http.Features.Get<IHttpResetFeature>() is { } stream)
+            stream.Reset((int)code);
+        else if (isCut)
+            _http.Abort();
+
+        return !isCut;
+    }
 
     private bool IsDirect() => !HasDeadline && _buffer is null && _passedBytes < WholeBytes;
 
@@ -193,7 +220,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
         {
             Pass();
             _memory?.Sent(_passedBytes);
-            _passedBytes = 0;
+            (_passedBytes, _direct) = (0, default);
 
             // As for a lost connection, which stops a stream's service and is no error of the member.
             return _hasEnded ? ValueTask.FromException<FlushResult>(new IOException("the response has ended")) : _body.FlushAsync(cancellation);
@@ -209,7 +236,10 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
                 (next, _buffer, _used) = (new(_buffer, 0, _used), null, 0);
 
             if (!_hasEnded)
+            {
+                _messages.Advance(next);
                 _body.Write(next);
+            }
 
             _passedBytes += next.Count;
             _bufferedBytes -= next.Count;
@@ -229,7 +259,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 
                 // The client is gone. Its call may be cancelled much later, and until then a stream would pile up its messages here.
                 if (result.IsCompleted)
-                    End();
+                    _hasEnded = true;
                 if (_bufferedBytes == 0 || result.IsCompleted)
                     return result;
 

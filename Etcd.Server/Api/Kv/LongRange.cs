@@ -41,7 +41,7 @@ internal sealed class LongRange(ApiContext api)
         }
         catch (StoreException)
         {
-            // The client has part of a message; this status replaces the rest.
+            // If the client has part of the message already, it gets a reset instead.
             throw CallErrors.Damaged;
         }
         finally

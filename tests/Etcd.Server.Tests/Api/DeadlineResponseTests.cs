@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.IO.Pipelines;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Admission.Calls;
@@ -14,12 +15,13 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Server.Tests.Api;
 
 /// <summary>
-/// Goal: a deadline that ends a call while its response is written harms no other call, and is no error of the member. Method: a response on a pipe whose
-/// memory is watched; and a whole member, with long responses and short deadlines.
+/// Goal: a call that ends while its response is written harms no other call, is no error of the member, and never ends normally within a message.
+/// Method: a response on a pipe whose memory is watched; and a whole member, with long responses and short deadlines.
 /// </summary>
 public sealed class DeadlineResponseTests
 {
     private const string Range = "/etcdserverpb.KV/Range";
+    private const int Http2RefusedStream = 7;
     private const int Http2Cancel = 8;
 
     // gRPC's event for the race that DeadlineResponse leaves open.
@@ -91,6 +93,32 @@ public sealed class DeadlineResponseTests
         Assert.DoesNotContain(log.GetSnapshot(), record => record.Level >= LogLevel.Error && record.Id.Name != StatusTooLate);
     }
 
+    [Fact]
+    public async Task A_watch_that_ends_within_an_event_is_reset_so_that_its_client_resumes()
+    {
+        await using ApiHost host = await ApiHost.StartAsync();
+        var kv = new KV.KVClient(host.Channel);
+        var all = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("a"), RangeEnd = ByteString.CopyFromUtf8("b") };
+        for (int key = 0; key < 24; key++)
+        {
+            var put = new PutRequest { Key = ByteString.CopyFromUtf8($"a{key}"), Value = ByteString.CopyFrom(new byte[1 << 20]) };
+            await kv.PutAsync(put, cancellationToken: Cancel);
+        }
+
+        var watch = new WatchRequest { CreateRequest = new() { Key = all.Key, RangeEnd = all.RangeEnd, PrevKv = true } };
+        using HttpResponseMessage response = await host.CallAsync("/etcdserverpb.Watch/Watch", watch.ToByteArray());
+        Stream body = await response.Content.ReadAsStreamAsync(Cancel);
+        await ApiHost.ReadAsync(body);
+
+        // One message that exceeds the largest HTTP/2 window of HttpClient.
+        await kv.DeleteRangeAsync(all, cancellationToken: Cancel);
+        await body.ReadExactlyAsync(new byte[100], Cancel);
+        host.BeginStop();
+
+        Exception reset = await Assert.ThrowsAnyAsync<IOException>(() => body.CopyToAsync(Stream.Null, Cancel));
+        Assert.Equal(Http2RefusedStream, Assert.IsType<HttpProtocolException>(reset.GetBaseException()).ErrorCode);
+    }
+
     /// <summary>Reads what comes until the end, or until gRPC resets the stream, as it does after a deadline.</summary>
     private static async Task<byte[]> ReadAsync(ApiHost host, string method, string? timeout, byte[] request)
     {
@@ -99,6 +127,11 @@ public sealed class DeadlineResponseTests
         {
             using HttpResponseMessage answer = await host.CallAsync(method, timeout, request);
             await answer.Content.CopyToAsync(got, Cancel);
+            int end = 0;
+            while (end < got.Length)
+                end += 5 + BinaryPrimitives.ReadInt32BigEndian(got.GetBuffer().AsSpan(end + 1));
+
+            Assert.Equal(got.Length, end);
         }
         catch (HttpRequestException e) when (e.GetBaseException() is HttpProtocolException { ErrorCode: Http2Cancel })
         {

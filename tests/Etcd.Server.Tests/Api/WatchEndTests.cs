@@ -41,7 +41,12 @@ public sealed class WatchEndTests
     public async Task A_client_that_reads_late_hears_why_its_stream_has_ended()
     {
         await using ApiHost host = await ApiHost.StartAsync();
-        using RawClient client = await WatchSlowlyAsync(host, null);
+        // More than the client's window, but short enough to be written whole. A stream that ends within a message is reset instead.
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[100_000]) };
+        await new KV.KVClient(host.Channel).PutAsync(put, cancellationToken: TestContext.Current.CancellationToken);
+        using RawClient client = await RawClient.ConnectAsync(host);
+        await client.CallAsync(1, "/etcdserverpb.Watch/Watch", new WatchRequest { CreateRequest = new() { Key = put.Key, StartRevision = 1 } });
+        await UntilAsync(async () => await client.ReceiveAsync() is { Type: RawClient.Data, Payload.Length: > 1000 }, "the start of the event");
         host.BeginStop();
         await UntilAsync(() => host.Member.Watches.Metrics.Streams == 0, "the stream's end");
 
