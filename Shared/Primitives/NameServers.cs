@@ -16,10 +16,13 @@ internal static class NameServers
     /// <returns>What asks them; null if none is configured.</returns>
     public static IDnsQuery? OfSystem()
     {
-        IPAddress[] configured = File.Exists(UnixConfiguration) ? Parse(File.ReadLines(UnixConfiguration)) : [];
+        IPAddress[] configured = Parse(ReadConfiguration());
         LookupClient client = configured.Length > 0 ? new LookupClient(configured) : new LookupClient();
         return client.NameServers.Count > 0 ? client : null;
     }
+
+    /// <summary>Adds this machine's search domains to <see cref="OfSystem"/>; null if no server is configured.</summary>
+    public static SrvResolver? SrvResolverOfSystem() => OfSystem() is { } dns ? SrvResolver.Parse(dns, ReadConfiguration(), Dns.GetHostName()) : null;
 
     /// <summary>Parses lines such as <c>nameserver 10.0.0.1</c>.</summary>
     /// <param name="lines">The lines of a resolv.conf.</param>
@@ -30,4 +33,6 @@ internal static class NameServers
             .Select(words => IPAddress.TryParse(words[1], out IPAddress? address) ? address : null)
             .OfType<IPAddress>(),
     ];
+
+    private static string[] ReadConfiguration() => File.Exists(UnixConfiguration) ? File.ReadAllLines(UnixConfiguration) : [];
 }

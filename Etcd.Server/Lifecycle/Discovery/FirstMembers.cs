@@ -24,7 +24,7 @@ internal static class FirstMembers
 
         if (options.DiscoverySrv.Length > 0)
         {
-            DnsClient.IDnsQuery dns = NameServers.OfSystem()
+            SrvResolver dns = NameServers.SrvResolverOfSystem()
                 ?? throw new ClusterStartException("--discovery-srv needs DNS, and no name server is configured on this machine");
             return options with { InitialCluster = await new SrvRecords(dns, log).FindAsync(options, cancellation) };
         }

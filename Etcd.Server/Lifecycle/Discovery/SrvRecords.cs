@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using DnsClient;
 using DnsClient.Protocol;
 using Etcd.Server.Diagnostics.Causes;
 using Etcd.Server.Hosting.Flags;
@@ -18,7 +17,7 @@ namespace Etcd.Server.Lifecycle.Discovery;
 /// </summary>
 /// <param name="dns">Sends the DNS queries.</param>
 /// <param name="log">The log.</param>
-internal sealed class SrvRecords(IDnsQuery dns, ILogger log)
+internal sealed class SrvRecords(SrvResolver dns, ILogger log)
 {
     /// <summary>Finds the members.</summary>
     /// <param name="options">The domain, and this member's name and URLs.</param>
@@ -39,7 +38,7 @@ internal sealed class SrvRecords(IDnsQuery dns, ILogger log)
                 DiscoveryLog.Records(log, scheme, service, options.Name, options.DiscoverySrv, found);
                 members.AddRange(found);
             }
-            catch (Exception e) when (e is DnsResponseException or SocketException or ClusterStartException)
+            catch (ClusterStartException e)
             {
                 DiscoveryLog.NoRecords(log, service, options.DiscoverySrv, e.Message);
                 problems.Add($"error querying DNS SRV records for _{service} {e.Message}");
@@ -58,15 +57,13 @@ internal sealed class SrvRecords(IDnsQuery dns, ILogger log)
     private async Task<List<string>> FindAsync(
         ServerOptions options, string scheme, string service, Dictionary<IPEndPoint, EtcdUrl> own, CancellationToken cancellation)
     {
-        IDnsQueryResponse answer = await dns.QueryAsync(
-            $"_{service}._tcp.{options.DiscoverySrv}", QueryType.SRV, cancellationToken: cancellation);
-        SrvRecord[] records = [.. answer.Answers.SrvRecords().OrderBy(r => r.Priority)];
-        if (records.Length == 0)
-            throw new ClusterStartException(answer.HasError ? answer.ErrorMessage : "no such host");
+        (SrvRecord[] records, string? error) = await dns.LookUpAsync($"_{service}._tcp.{options.DiscoverySrv}", cancellation);
+        if (error is not null)
+            throw new ClusterStartException(error);
 
         var members = new List<string>();
         ClusterStartException? mismatch = null;
-        SocketException? unresolved = null;
+        ClusterStartException? unresolved = null;
         int unnamed = 0;
         foreach (SrvRecord record in records)
         {
@@ -87,11 +84,11 @@ internal sealed class SrvRecords(IDnsQuery dns, ILogger log)
             }
             catch (SocketException e)
             {
-                unresolved = e;
+                unresolved = new ClusterStartException(Cause.OfLookUp(e, host));
             }
         }
 
-        return members.Count > 0 ? members : throw (Exception?)mismatch ?? unresolved!;
+        return members.Count > 0 ? members : throw mismatch ?? unresolved!;
     }
 
     private static async Task<Dictionary<IPEndPoint, EtcdUrl>> OwnAddressesAsync(ServerOptions options, CancellationToken cancellation)

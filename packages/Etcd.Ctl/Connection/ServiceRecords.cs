@@ -1,4 +1,3 @@
-using DnsClient;
 using DnsClient.Protocol;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
@@ -21,7 +20,7 @@ internal static class ServiceRecords
         if (domain.Length == 0)
             return [];
 
-        IDnsQuery dns = NameServers.OfSystem()
+        SrvResolver dns = NameServers.SrvResolverOfSystem()
             ?? throw new CommandFailedException(ExitCodes.Error, "--discovery-srv needs DNS, and no name server is configured on this machine");
         return Find(dns, domain, call.Get(flags.DiscoveryName), call.Get(flags.InsecureDiscovery), call.Terminal.Error);
     }
@@ -32,25 +31,17 @@ internal static class ServiceRecords
     /// <param name="name">What the name of the service ends in; empty for nothing.</param>
     /// <param name="acceptsInsecure">Whether addresses without TLS are wanted.</param>
     /// <param name="error">Is told of those that are not.</param>
-    public static IReadOnlyList<string> Find(IDnsQuery dns, string domain, string name, bool acceptsInsecure, ByteOutput error)
+    public static IReadOnlyList<string> Find(SrvResolver dns, string domain, string name, bool acceptsInsecure, ByteOutput error)
     {
         string suffix = name.Length > 0 ? "-" + name : "";
         var found = new List<string>();
         var problems = new List<string>();
         foreach ((string scheme, string service) in new[] { ("https", "etcd-client-ssl" + suffix), ("http", "etcd-client" + suffix) })
         {
-            string question = $"_{service}._tcp.{domain}";
-            try
-            {
-                SrvRecord[] records = [.. dns.Query(question, QueryType.SRV).Answers.SrvRecords().OrderBy(r => r.Priority)];
-                found.AddRange(records.Select(r => $"{scheme}://{r.Target.Value.TrimEnd('.')}:{r.Port}"));
-                if (records.Length == 0)
-                    problems.Add($"lookup {question}: no such host");
-            }
-            catch (DnsResponseException e)
-            {
-                problems.Add($"lookup {question}: {e.Message}");
-            }
+            (SrvRecord[] records, string? problem) = dns.LookUpAsync($"_{service}._tcp.{domain}", CancellationToken.None).GetAwaiter().GetResult();
+            found.AddRange(records.Select(r => $"{scheme}://{r.Target.Value.TrimEnd('.')}:{r.Port}"));
+            if (problem is not null)
+                problems.Add(problem);
         }
 
         if (found.Count == 0)

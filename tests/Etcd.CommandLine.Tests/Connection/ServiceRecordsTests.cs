@@ -26,6 +26,13 @@ public sealed class ServiceRecordsTests
     }
 
     [Fact]
+    public void A_search_domain_completes_the_domain()
+    {
+        using var dns = new DnsServer(new() { ["_etcd-client._tcp.example.com.cluster.local"] = [("a.example.com", 2379)] });
+        Assert.Equal(["http://a.example.com:2379"], Find(dns, "", acceptsInsecure: true).Endpoints);
+    }
+
+    [Fact]
     public void A_domain_without_records_is_refused_by_name()
     {
         using var dns = new DnsServer([]);
@@ -37,7 +44,8 @@ public sealed class ServiceRecordsTests
     {
         using var error = new MemoryStream();
         var output = new ByteOutput(error);
-        IReadOnlyList<string> endpoints = ServiceRecords.Find(new LookupClient(dns.Address), "example.com", name, acceptsInsecure, output);
+        IReadOnlyList<string> endpoints = ServiceRecords.Find(
+            new(new LookupClient(dns.Address), ["cluster.local"], ndots: 5), "example.com", name, acceptsInsecure, output);
         output.Flush();
         return (endpoints, RawText.Decode(error.ToArray()));
     }

@@ -12,6 +12,7 @@ internal sealed class DnsServer : IDisposable
     private const ushort Ptr = 12;
     private const ushort Srv = 33;
     private const ushort Internet = 1;
+    private const ushort ServerFailure = 2;
     private const ushort NoSuchName = 3;
 
     private readonly UdpClient _socket = new(new IPEndPoint(IPAddress.Loopback, 0));
@@ -25,6 +26,9 @@ internal sealed class DnsServer : IDisposable
     }
 
     public IPEndPoint Address => (IPEndPoint)_socket.Client.LocalEndPoint!;
+
+    /// <summary>A name for which the server reports a failure.</summary>
+    public string? Failing { get; set; }
 
     public void Dispose()
     {
@@ -65,7 +69,7 @@ internal sealed class DnsServer : IDisposable
             : [];
         var answer = new List<byte>(question[..end]);
         answer[2] = 0x81; // an answer
-        answer[3] = (byte)(0x80 | (found.Length == 0 ? NoSuchName : 0));
+        answer[3] = (byte)(0x80 | (string.Join('.', labels) == Failing ? ServerFailure : found.Length == 0 ? NoSuchName : 0));
         answer[7] = (byte)found.Length;
         answer[11] = 0; // no additional records, which a question may have
         foreach ((string host, ushort port) in found)

@@ -36,13 +36,41 @@ public sealed class SrvRecordsTests
     }
 
     [Theory]
-    [InlineData("error querying DNS SRV records for _etcd-server ", "--discovery-srv=example.org")]
+    [InlineData("error querying DNS SRV records for _etcd-server lookup _etcd-server._tcp.example.org: no such host", "--discovery-srv=example.org")]
+    [InlineData("lookup _etcd-server._tcp.a..b: no such host", "--discovery-srv=a..b")]
     [InlineData("cannot find local etcd member \"default\" in SRV records", "--initial-advertise-peer-urls=http://127.0.0.1:5")]
     [InlineData("has scheme mismatch with expected peer https://127.0.0.1:1001", "--initial-advertise-peer-urls=https://127.0.0.1:1001")]
     public async Task What_is_wrong_is_said(string problem, string flag)
     {
         using var dns = new DnsServer(new() { ["_etcd-server._tcp.example.com"] = [("localhost", 1001)] });
         Assert.Contains(problem, (await Assert.ThrowsAsync<ClusterStartException>(() => FindAsync(dns, flag))).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_search_domain_completes_the_domain_even_after_another_has_failed()
+    {
+        using var dns = new DnsServer(new() { ["_etcd-server._tcp.etcd.ns.svc.cluster.local"] = [("localhost", 2380)] });
+        dns.Failing = "_etcd-server._tcp.etcd.ns.svc.svc.cluster.local";
+        Assert.Equal("default=http://localhost:2380", await FindAsync(dns, "--discovery-srv=etcd.ns.svc"));
+    }
+
+    [Theory]
+    [InlineData("a.b", "", "host", "a.b")]
+    [InlineData("a.b", "search x y", "host", "a.b")]
+    [InlineData("a.b", "search x y|options ndots:2", "host", "a.b.x")]
+    [InlineData("a.b.", "search x y|options ndots:5", "host", "a.b")]
+    [InlineData("a.b", "search none|options ndots:5", "host", "a.b")]
+    [InlineData("a.b", "search x|search . none\ty.|# search x|options rotate ndots:2", "host", "a.b.y")]
+    [InlineData("a.b", "search x|domain y|options ndots:2", "host", "a.b.y")]
+    [InlineData("a.b", "options ndots:2", "host.y", "a.b.y")]
+    [InlineData("a.b", "search x|options ndots:2|options ndots:0", "host", "a.b")]
+    [InlineData("c.d", "search x y", "host", "c.d.y")]
+    public async Task Names_are_tried_in_the_order_that_resolv_conf_gives(string name, string lines, string hostName, string found)
+    {
+        string[] names = ["a.b", "a.b.x", "a.b.y", "c.d.y"];
+        using var dns = new DnsServer(names.ToDictionary(n => n, n => new[] { (n, (ushort)1) }));
+        var resolver = SrvResolver.Parse(new LookupClient(dns.Address), lines.Split('|'), hostName);
+        Assert.Equal(found + ".", Assert.Single((await resolver.LookUpAsync(name, Cancel)).Records).Target.Value);
     }
 
     [Fact]
@@ -55,6 +83,7 @@ public sealed class SrvRecordsTests
     private static Task<string> FindAsync(DnsServer dns, params string[] flags)
     {
         ServerOptions options = ServerFlags.Parse(["--discovery-srv=example.com", .. flags], new Dictionary<string, string>()).Options;
-        return new SrvRecords(new LookupClient(dns.Address), NullLogger.Instance).FindAsync(options, Cancel);
+        var resolver = new SrvResolver(new LookupClient(dns.Address), ["svc.cluster.local", "cluster.local"], ndots: 5);
+        return new SrvRecords(resolver, NullLogger.Instance).FindAsync(options, Cancel);
     }
 }
