@@ -180,6 +180,6 @@ internal sealed class ProviderParts : IAsyncDisposable
         LayerMapping[]? mapping = Source is not { MapName: null, KeyDelimiter: "/" } || Options.Keys.Any(static s => s.HasParser) ? null
             : Options.Selections.All(static s => s is { Format: EtcdValueFormat.Raw, Section: null }) ? []
             : [.. Options.Selections.Zip(Options.Keys, static (s, keys) => new LayerMapping(keys.Layer, $"{s.Format}", s.Section))];
-        return new(Keys.Ids, UsedKeyIds(), mapping, Keys.LostIds);
+        return new(Keys.Ids, UsedKeyIds(), mapping, Keys.LostIds, Keys.Problem);
     }
 }

@@ -46,7 +46,7 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, TimeS
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
-                values.Fail(selection, item, timer.IsCancellationRequested ? typeof(TimeoutException) : e.GetType());
+                values.Fail(selection, item, timer.IsCancellationRequested ? new TimeoutException() : e);
             }
         }).ConfigureAwait(false);
 

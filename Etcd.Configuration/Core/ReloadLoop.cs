@@ -162,7 +162,7 @@ internal sealed class ReloadLoop(
         }
         catch (Exception e) when (!stopping.IsCancellationRequested)
         {
-            failure = e as EtcdConfigurationException ?? new($"Building the settings failed with {e.GetType()}.");
+            failure = e as EtcdConfigurationException ?? new($"Building the settings failed with {FailureCause.Of(e)}.");
         }
 
         NoteRefresh(failure);
@@ -343,7 +343,7 @@ internal sealed class ReloadLoop(
             if (thrown is not null)
             {
                 ConfigurationLog.ListenerFailed(log, thrown);
-                EndOverlay($"A change listener failed with {thrown.GetBaseException().GetType()}.");
+                EndOverlay($"A change listener failed with {FailureCause.Of(thrown.GetBaseException())}.");
             }
         }
 

@@ -71,7 +71,7 @@ internal sealed class FileBackup(
         catch (Exception e) when (!context.Cancellation.IsCancellationRequested)
         {
             // The application did not ask for this check, so it must fail neither a start nor a reload.
-            return $"Checking the options failed with {e.GetType()}.";
+            return $"Checking the options failed with {FailureCause.Of(e)}.";
         }
     }
 

@@ -14,7 +14,7 @@ internal sealed class ParsedValues
 
     public void Add(SelectedKeys selection, EtcdKeyValue item, KeyValuePair<string, string?>[] settings) => _parsed[new(selection, item.Key)] = settings;
 
-    public void Fail(SelectedKeys selection, EtcdKeyValue item, Type exception) => _failures[new(selection, item.Key)] = Failed(item, exception);
+    public void Fail(SelectedKeys selection, EtcdKeyValue item, Exception exception) => _failures[new(selection, item.Key)] = Failed(item, exception);
 
     /// <exception cref="EtcdConfigurationException">The parser failed.</exception>
     public KeyValuePair<string, string?>[] Of(SelectedKeys selection, EtcdKeyValue item, ParserTurns? checkTurns)
@@ -28,13 +28,12 @@ internal sealed class ParsedValues
         }
         catch (Exception e)
         {
-            throw Failed(item, e.GetType());
+            throw Failed(item, e);
         }
     }
 
-    // Report only the exception's type: its message may contain the value, as that of .NET's FormatException does.
-    private static EtcdConfigurationException Failed(EtcdKeyValue item, Type exception) =>
-        EtcdConfigurationException.Unreadable(item, $"its parser failed with {exception}", isRetryable: true);
+    private static EtcdConfigurationException Failed(EtcdKeyValue item, Exception exception) =>
+        EtcdConfigurationException.Unreadable(item, $"its parser failed with {FailureCause.Of(exception)}", isRetryable: true);
 
     private sealed record Parsed(SelectedKeys Selection, EtcdKey Key);
 }

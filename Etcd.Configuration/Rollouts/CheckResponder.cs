@@ -118,7 +118,7 @@ internal sealed class CheckResponder(
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
-            return new(part.Id, $"Trying it failed with {e.GetType()}.");
+            return new(part.Id, $"Trying it failed with {FailureCause.Of(e)}.");
         }
     }
 

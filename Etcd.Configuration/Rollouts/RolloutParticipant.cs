@@ -79,7 +79,7 @@ internal sealed class RolloutParticipant(
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
                 ConfigurationLog.ListenerFailed(log, e);
-                await RefuseAsync($"Trying it failed with {e.GetType()}.", cancellation).ConfigureAwait(false);
+                await RefuseAsync($"Trying it failed with {FailureCause.Of(e)}.", cancellation).ConfigureAwait(false);
             }
 
             if (IsRunning && _sampler?.FailedWorker is { } worker)

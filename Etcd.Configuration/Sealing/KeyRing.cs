@@ -31,6 +31,9 @@ internal sealed class KeyRing
     /// <summary>The keys that are kept from a file that has become unusable; null while it is usable.</summary>
     public string[]? LostIds => _fileProblem is null ? null : [.. _inFile.Select(static key => key.Id)];
 
+    /// <summary>Why the file or the provider failed when last read; null if neither did.</summary>
+    public string? Problem => $"{_fileProblem} {_providerProblem}".Trim() is [_, ..] problem ? problem : null;
+
     public bool CanChange => !string.IsNullOrEmpty(_source.PrivateKeyFile) || _source.PrivateKeyProvider is not null;
 
     private IEnumerable<Key> All => _given.Concat(_inFile).Concat(_provided);
@@ -44,10 +47,10 @@ internal sealed class KeyRing
     public async Task FollowAsync(Func<string[]> usedIds, Action onChange, CancellationToken cancellation)
     {
         string[] missing = [];
-        for (string[] known = []; ; await Task.Delay(RefreshInterval, _source.TimeProvider, cancellation).ConfigureAwait(false))
+        for (string?[] known = []; ; await Task.Delay(RefreshInterval, _source.TimeProvider, cancellation).ConfigureAwait(false))
         {
             await RefreshAsync(cancellation).ConfigureAwait(false);
-            (string[] before, known) = (known, Ids.Concat(LostIds ?? []).ToArray());
+            (string?[] before, known) = (known, [.. Ids, .. LostIds ?? [], Problem]);
             if (!known.SequenceEqual(before))
                 onChange();
             (string[] logged, missing) = (missing, usedIds().Except(Ids).ToArray());
@@ -70,7 +73,7 @@ internal sealed class KeyRing
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
-            Note(ref _providerProblem, $"PrivateKeyProvider failed with {e.GetType()}.");
+            Note(ref _providerProblem, $"PrivateKeyProvider failed with {FailureCause.Of(e)}.");
         }
     }
 
@@ -82,7 +85,7 @@ internal sealed class KeyRing
             RefreshFile();
         if (Find() is null)
             await RefreshAsync(cancellation).ConfigureAwait(false);
-        Key key = Find() ?? throw new EtcdConfigurationException($"{value.DescribeMissingKey(Ids)}. {_fileProblem ?? _providerProblem}".TrimEnd(' ', '.'));
+        Key key = Find() ?? throw new EtcdConfigurationException(value.DescribeMissingKey(Ids, Problem));
         if (key.IsLocal)
         {
             lock (_local)
@@ -100,7 +103,7 @@ internal sealed class KeyRing
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
-            throw new EtcdConfigurationException($"the key {value.KeyId} failed with {e.GetType()}");
+            throw new EtcdConfigurationException($"the key {value.KeyId} failed with {FailureCause.Of(e)}");
         }
 
         Key? Find() => All.FirstOrDefault(known => known.Id == value.KeyId);

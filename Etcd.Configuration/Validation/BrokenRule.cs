@@ -38,7 +38,7 @@ internal static partial class BrokenRule
         return Conversion.Match(error.Message) is { Success: true } match
             ? $"the value cannot be converted to {match.Groups[1].Value}."
             : error.Message.StartsWith("'ErrorOnUnknownConfiguration' was set", StringComparison.Ordinal) ? "they have no such property, or it has the wrong shape."
-            : $"binding failed with {error.GetType()}.";
+            : $"binding failed with {FailureCause.Of(error)}.";
     }
 
     public static bool Mentions(string message, string word) =>

@@ -39,7 +39,7 @@ internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext
                 _timedOutAt = limit.IsCancellationRequested ? TimeProvider.System.GetTimestamp() : null;
             string rule = limit.IsCancellationRequested ? $"the validator took longer than {Timeout}."
                 : BrokenRule.IsConversion(e) ? BrokenRule.Describe(e, [])
-                : $"the validator failed with {e.GetType()}.";
+                : $"the validator failed with {FailureCause.Of(e)}.";
             // It may have failed before it read anything, so any change may be one that it would have rejected.
             return [Failure(e, rule, BrokenRule.IsConversion(e) ? trial.Consulted : static _ => true)];
         }

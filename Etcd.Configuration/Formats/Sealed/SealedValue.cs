@@ -91,8 +91,15 @@ internal sealed partial class SealedValue
         return Marker + string.Join('.', parts.Select(static part => Base64Url.EncodeToString(part)));
     }
 
-    public string DescribeMissingKey(IEnumerable<string> held) =>
-        $"it was sealed for the key {KeyId}, but " + (held.Any() ? $"the private keys are {string.Join(", ", held)}" : "no private key is set");
+    /// <param name="held">The IDs of the available keys.</param>
+    /// <param name="problem">Why others may be missing, as sentences; null if all could be read.</param>
+    public string DescribeMissingKey(IEnumerable<string> held, string? problem = null)
+    {
+        string keys = held.Any() ? $"the private keys are {string.Join(", ", held)}"
+            : problem is null ? "no private key is set"
+            : "no private key could be read";
+        return $"it was sealed for the key {KeyId}, but {keys}. {problem}".TrimEnd(' ', '.');
+    }
 
     public string Open(RSA key)
     {

@@ -142,7 +142,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
                 if (reader is { Sealing: null })
                     throw new FormatException("its release knows no sealed values and would use the ciphertext; upgrade it first");
                 if (reader?.Sealing.Keys is { } held && !held.Contains(value.KeyId))
-                    throw new FormatException(value.DescribeMissingKey(held));
+                    throw new FormatException(value.DescribeMissingKey(held, reader.Sealing.Problem));
                 if (reader is not null)
                     KeysToOpen.Add(key);
             }

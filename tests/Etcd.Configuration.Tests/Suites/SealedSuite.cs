@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Client;
@@ -14,6 +15,7 @@ namespace Etcd.Configuration.Tests.Suites;
 public abstract class SealedSuite : ConfigurationSuite
 {
     private const string Secret = "hunter2 é";
+    private const string Refusal = "PrivateKeyProvider failed with System.Net.Http.HttpRequestException (status 403)";
 
     private static readonly RSA Old = RSA.Create(2048), New = RSA.Create(2048);
 
@@ -185,6 +187,33 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    public async Task A_start_names_the_status_of_a_vault_that_refuses_but_not_its_message()
+    {
+        await PutAsync("Db", Seal("Db"));
+        var log = new FakeLogCollector();
+
+        EtcdConfigurationException failure = Assert.Throws<EtcdConfigurationException>(() =>
+            Follow(source => (source.LoggerFactory, source.PrivateKeyProvider) = (log.Factory, Refuse)));
+
+        Assert.Contains(Refusal, failure.Message);
+        Assert.DoesNotContain("no private key is set", failure.Message);
+        Assert.Contains(log.GetSnapshot(), static record => record.Message.Contains(Refusal, StringComparison.Ordinal));
+        Assert.DoesNotContain(Secret, string.Join('\n', log.GetSnapshot().Select(static r => $"{r.Message} {r.Exception}").Append($"{failure}")));
+    }
+
+    [Fact]
+    public async Task An_edit_the_report_and_the_health_check_name_the_status_of_a_vault_that_refuses()
+    {
+        IConfigurationRoot root = await StartAsync(static source => (source.PrivateKey, source.PrivateKeyProvider) = (null, Refuse));
+
+        await UntilAsync(async () => (await RefusalAsync("Db", Seal("Db"))).Contains(Refusal, StringComparison.Ordinal));
+        await PutAsync("Db", Seal("Db"));
+
+        await UntilHealthAsync(root, HealthStatus.Unhealthy, Refusal);
+        await UntilAsync(async () => (await Store.GetInstancesAsync(Token))[0].Reason?.Contains(Refusal, StringComparison.Ordinal) == true);
+    }
+
+    [Fact]
     public async Task A_custom_format_may_contain_sealed_values()
     {
         IConfigurationRoot root = await StartAsync(static source =>
@@ -270,6 +299,8 @@ public abstract class SealedSuite : ConfigurationSuite
     private static EtcdSealingKey KeyOf(RSA key) => EtcdSealingKey.Parse(key.ExportSubjectPublicKeyInfoPem());
 
     private static string Seal(string name, RSA? key = null) => KeyOf(key ?? Old).Seal(name, Secret);
+
+    private static IEnumerable<RSA> Refuse() => throw new HttpRequestException(Secret, null, HttpStatusCode.Forbidden);
 
     private static string Change(string text, int at) => text.Remove(at, 1).Insert(at, text[at] == 'A' ? "B" : "A");
 

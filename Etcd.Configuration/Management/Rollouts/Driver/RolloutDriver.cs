@@ -188,7 +188,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         OperationCanceledException => cancellation.IsCancellationRequested ? "The command was interrupted." : RolloutRecords.DriverGone,
         EtcdSettingsConflictException conflict => $"Someone changed {Names(conflict.Keys)} meanwhile.",
         RolloutFailedException or EtcdConfigurationException or EtcdException => failure.Message,
-        _ => $"The command failed with {failure.GetType()}.",
+        _ => $"The command failed with {FailureCause.Of(failure)}.",
     };
 
     private static EtcdSettingsFailure FailureOf(Exception failure, CancellationToken cancellation) => failure switch
