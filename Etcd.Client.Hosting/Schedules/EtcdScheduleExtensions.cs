@@ -16,7 +16,8 @@ public static class EtcdScheduleExtensions
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="name">The schedule's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>schedules/NAME/</c>.</param>
-    /// <param name="cron">Five fields, six with seconds first, or a macro such as <c>@daily</c>, as Cronos parses them.</param>
+    /// <param name="cron">Five fields, six with seconds first, or a macro such as <c>@daily</c>, as Cronos parses them.
+    /// Weekday 1 is Monday, unlike in Quartz. A day must match both the day of month and the weekday.</param>
     /// <param name="timeZone">The time zone of the expression; null (the default) for UTC. On Linux, looking one up needs tzdata,
     /// which chiseled images have only in their <c>-extra</c> variant.</param>
     /// <param name="configure">Sets the options; null (the default) to keep the defaults.</param>

@@ -29,6 +29,8 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         (Name, _timetable, _jobType, _options, _keys) = (name, timetable, jobType, options, new ScheduleKeys(name));
         (_store, _planner, _created) = (new(_keys), new(timetable, options, _keys), Time.GetTimestamp());
         _metrics = new(Meter, name, timetable, Time, () => _memory.Known);
+        if (timetable.Warning is { } warning)
+            WorkLog.Concern(Log, name, warning);
     }
 
     public string Name { get; }

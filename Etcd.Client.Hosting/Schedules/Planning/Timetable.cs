@@ -9,6 +9,9 @@ namespace Etcd.Client.Hosting;
 /// <param name="IsHourly">Whether all hours are alike.</param>
 internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOffset, DateTimeOffset> After, bool IsHourly = true)
 {
+    /// <summary>Why the expression may not mean what its author intended; null if there is no such sign.</summary>
+    public string? Warning { get; private init; }
+
     public static Timetable OfCron(string cron, TimeZoneInfo zone)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(cron);
@@ -29,7 +32,7 @@ internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOf
         bool isMacro = fields.Length == 1;
         bool isHourly = isMacro ? text.ToUpperInvariant() is "@HOURLY" or "@EVERY_MINUTE" or "@EVERY_SECOND" : fields[^4] is "*" or "?";
         bool isPeriodic = isHourly || (!isMacro && fields[..^3].Any(static field => field.AsSpan().ContainsAny("*?-/")));
-        return new($"{text} ({zone.Id})", zone, new ZonedCron(expression, zone, isPeriodic).After, isHourly);
+        return new($"{text} ({zone.Id})", zone, new ZonedCron(expression, zone, isPeriodic).After, isHourly) { Warning = QuartzWeekdays.FindMismatch(fields) };
     }
 
     public static Timetable OfInterval(TimeSpan interval)

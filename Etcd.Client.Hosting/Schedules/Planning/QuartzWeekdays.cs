@@ -1,0 +1,33 @@
+using System.Text.RegularExpressions;
+using Cronos;
+
+namespace Etcd.Client.Hosting;
+
+/// <summary>Notices expressions written for Quartz, which numbers the weekdays from Sunday = 1. Cronos, like Unix cron, has Sunday = 0 or 7.</summary>
+internal static partial class QuartzWeekdays
+{
+    private static readonly string[] Names = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
+
+    // A number after '#' or '/' is an ordinal or a step.
+    [GeneratedRegex("(?<![#/0-9])0*([0-7])")]
+    private static partial Regex DayNumber { get; }
+
+    /// <summary>A warning if a valid expression looks like Quartz's, and has other weekdays there; else null.</summary>
+    public static string? FindMismatch(string[] fields)
+    {
+        // Quartz requires the seconds, and '?' as the day of month beside a weekday. It has no weekday 0.
+        if (fields is not [_, _, _, "?", _, var weekdays] || DayNumber.Matches(weekdays).Any(static day => day.Groups[1].Value == "0"))
+            return null;
+        string named = DayNumber.Replace(weekdays, static day => Names[day.Groups[1].Value[0] - '1']);
+        DayOfWeek[] days = DaysOf(weekdays);
+        return days.SequenceEqual(DaysOf(named)) ? null
+            : $"'{string.Join(' ', fields)}' looks like a Quartz expression, where 1 is Sunday. Here 1 is Monday, as in Unix cron, so it runs on "
+                + $"{string.Join(", ", days)}. Write weekdays as names, which mean the same in both: '{string.Join(' ', fields[..^1])} {named}' for Quartz's days.";
+    }
+
+    private static DayOfWeek[] DaysOf(string weekdays) =>
+    [
+        .. CronExpression.Parse($"0 0 * * {weekdays}").GetOccurrences(DateTime.UnixEpoch, DateTime.UnixEpoch.AddYears(1))
+            .Select(static day => day.DayOfWeek).Distinct().Order(),
+    ];
+}
