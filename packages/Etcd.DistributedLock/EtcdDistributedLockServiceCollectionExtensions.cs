@@ -7,6 +7,12 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds the providers of the DistributedLock library to an application's services.</summary>
 public static class EtcdDistributedLockServiceCollectionExtensions
 {
+    /// <inheritdoc cref="AddEtcdDistributedLock(IServiceCollection, string, string)" path="/*[not(self::param)]"/>
+    /// <param name="services">The application's services.</param>
+    /// <param name="clientKey">The service key of the client to use; null for the client without a key.</param>
+    public static IServiceCollection AddEtcdDistributedLock(this IServiceCollection services, string? clientKey) =>
+        services.AddEtcdDistributedLock(clientKey, prefix: null);
+
     /// <summary>
     /// Adds <see cref="IDistributedLockProvider"/>, <see cref="IDistributedReaderWriterLockProvider"/> and
     /// <see cref="IDistributedSemaphoreProvider"/> on the client that <c>AddEtcdClient</c> registers. With several clients, the first one's providers
@@ -14,20 +20,27 @@ public static class EtcdDistributedLockServiceCollectionExtensions
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="clientKey">The service key of the client to use; null (the default) for the client without a key.</param>
+    /// <param name="prefix">
+    /// Precedes every name, such as <c>[service]/</c> for a service that may use only its own names. Instances with different prefixes do not exclude
+    /// each other. With null (the default), there is none, unless another call sets one for this client.
+    /// </param>
     /// <example>
     /// <code>
     /// services.AddEtcdClient("http://localhost:2379");
     /// services.AddEtcdDistributedLock();
     /// </code>
     /// </example>
-    public static IServiceCollection AddEtcdDistributedLock(this IServiceCollection services, string? clientKey = null)
+    public static IServiceCollection AddEtcdDistributedLock(this IServiceCollection services, string? clientKey = null, string? prefix = null)
     {
         ArgumentNullException.ThrowIfNull(services);
+        if (prefix is not null)
+            services.AddKeyedSingleton<string>(new PrefixOf(clientKey), prefix);
         var mark = new Added(clientKey);
         if (services.Any(service => mark.Equals(service.ServiceKey)))
             return services;
         services.AddKeyedSingleton(mark, (provider, _) => new EtcdDistributedSynchronizationProvider(
-            clientKey is null ? provider.GetRequiredService<IEtcdLocks>() : provider.GetRequiredKeyedService<IEtcdLocks>(clientKey)));
+            clientKey is null ? provider.GetRequiredService<IEtcdLocks>() : provider.GetRequiredKeyedService<IEtcdLocks>(clientKey),
+            provider.GetKeyedService<string>(new PrefixOf(clientKey))));
         bool isFirst = services.Count(static service => service.ServiceKey is Added) == 1;
         Add<EtcdDistributedSynchronizationProvider>(Own);
         // The application may have supplied the default provider itself.
@@ -52,4 +65,6 @@ public static class EtcdDistributedLockServiceCollectionExtensions
     }
 
     private sealed record Added(string? ClientKey);
+
+    private sealed record PrefixOf(string? ClientKey);
 }

@@ -22,13 +22,25 @@ public sealed class EtcdDistributedSynchronizationProvider
     : IDistributedLockProvider, IDistributedReaderWriterLockProvider, IDistributedSemaphoreProvider
 {
     private readonly IEtcdLocks _locks;
+    private readonly string? _prefix;
 
     /// <summary>Creates a provider.</summary>
     /// <param name="locks">Holds the locks. Their time to live is set there.</param>
     public EtcdDistributedSynchronizationProvider(IEtcdLocks locks)
+        : this(locks, null)
+    {
+    }
+
+    /// <summary>Creates a provider whose names all begin with a prefix.</summary>
+    /// <param name="locks">Holds the locks. Their time to live is set there.</param>
+    /// <param name="prefix">
+    /// Precedes every name and is never hashed, so that a grant such as <c>[service]/</c> covers all names; null for none. Instances with different
+    /// prefixes do not exclude each other.
+    /// </param>
+    public EtcdDistributedSynchronizationProvider(IEtcdLocks locks, string? prefix)
     {
         ArgumentNullException.ThrowIfNull(locks);
-        _locks = locks;
+        (_locks, _prefix) = (locks, prefix);
     }
 
     /// <summary>Returns a name that is one level of a key. Other names get a hash, so that different names stay different.</summary>
@@ -44,18 +56,19 @@ public sealed class EtcdDistributedSynchronizationProvider
 
     /// <summary>Creates a lock that one process holds at a time. Sends no request.</summary>
     /// <param name="name">The lock's name; see <see cref="GetSafeName"/>.</param>
-    public IDistributedLock CreateLock(string name) => new EtcdDistributedLock(GetSafeName(name), _locks);
+    public IDistributedLock CreateLock(string name) => new EtcdDistributedLock(_prefix + GetSafeName(name), _locks);
 
     /// <summary>Creates a lock for many readers or one writer. Sends no request.</summary>
     /// <param name="name">The lock's name; see <see cref="GetSafeName"/>.</param>
-    public IDistributedReaderWriterLock CreateReaderWriterLock(string name) => new EtcdDistributedReaderWriterLock(GetSafeName(name), _locks);
+    public IDistributedReaderWriterLock CreateReaderWriterLock(string name) =>
+        new EtcdDistributedReaderWriterLock(_prefix + GetSafeName(name), _locks);
 
     /// <summary>Creates a semaphore. Sends no request.</summary>
     /// <param name="name">The semaphore's name; see <see cref="GetSafeName"/>.</param>
     /// <param name="maxCount">How many can hold it at a time. All its users must pass the same number.</param>
     public IDistributedSemaphore CreateSemaphore(string name, int maxCount)
     {
-        string safe = GetSafeName(name);
+        string safe = _prefix + GetSafeName(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxCount, 1);
         return new EtcdDistributedSemaphore(safe, maxCount, _locks);
     }
