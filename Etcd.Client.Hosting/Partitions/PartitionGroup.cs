@@ -63,7 +63,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     protected override bool IsIdle => _unowned is [] && _slots.All(static slot => slot.AdoptedAt is null);
 
     public ValueTask<EtcdPartitionGroupStatus?> GetStatusAsync(CancellationToken cancellationToken) =>
-        Client.GetPartitionGroupAsync(Name, cancellationToken);
+        Client.GetPartitionGroupAsync(WorkNames.Quote(Name), cancellationToken);
 
     protected override IEnumerable<string> FindProblems() => _unowned is []
         ? []

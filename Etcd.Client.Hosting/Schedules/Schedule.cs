@@ -35,6 +35,8 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
 
     public string Name { get; }
 
+    private string QuotedName => WorkNames.Quote(Name);
+
     // The occurrence may have become due since the plan.
     protected override TimeSpan NextPlanIn => _memory.Known?.State.Next is { } next && next > _plannedAt ? next - Time.GetUtcNow() : TimeSpan.MaxValue;
 
@@ -44,23 +46,24 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
 
     protected override TimeSpan ShutdownGrace => _options.ShutdownGrace;
 
-    public ValueTask<EtcdScheduleStatus?> GetStatusAsync(CancellationToken cancellationToken) => Client.GetScheduleAsync(Name, cancellationToken);
+    public ValueTask<EtcdScheduleStatus?> GetStatusAsync(CancellationToken cancellationToken) =>
+        Client.GetScheduleAsync(QuotedName, cancellationToken);
 
     public async ValueTask TriggerAsync(CancellationToken cancellationToken)
     {
         NoteUse();
-        if (!await Client.TriggerScheduleAsync(Name, cancellationToken).ConfigureAwait(false))
+        if (!await Client.TriggerScheduleAsync(QuotedName, cancellationToken).ConfigureAwait(false))
             throw NotStored();
     }
 
     public async ValueTask<EtcdScheduleChange> PauseAsync(CancellationToken cancellationToken) =>
-        await Client.PauseScheduleAsync(Name, cancellationToken).ConfigureAwait(false) ?? throw NotStored();
+        await Client.PauseScheduleAsync(QuotedName, cancellationToken).ConfigureAwait(false) ?? throw NotStored();
 
     public async ValueTask<EtcdScheduleChange> ResumeAsync(CancellationToken cancellationToken) =>
-        await Client.ResumeScheduleAsync(Name, cancellationToken).ConfigureAwait(false) ?? throw NotStored();
+        await Client.ResumeScheduleAsync(QuotedName, cancellationToken).ConfigureAwait(false) ?? throw NotStored();
 
     public async ValueTask<EtcdScheduleChange> CancelRunAsync(DateTimeOffset? occurrence, CancellationToken cancellationToken) =>
-        await Client.CancelScheduleRunAsync(Name, occurrence, cancellationToken).ConfigureAwait(false) ?? throw NotStored();
+        await Client.CancelScheduleRunAsync(QuotedName, occurrence, cancellationToken).ConfigureAwait(false) ?? throw NotStored();
 
     protected override IEnumerable<string> FindProblems()
     {

@@ -92,6 +92,9 @@ internal static partial class ClientLog
     [LoggerMessage(66, LogLevel.Information, "[service] in lock names stands for '{Service}'. To share locks with instances of 0.2.0, which take it literally, write [[service]].")]
     public static partial void LockNamesExpanded(ILogger log, string service);
 
+    [LoggerMessage(70, LogLevel.Warning, "A key contains [service] literally. Only IEtcdLocks and the names of hosted elections, schedules and partitions expand it; elsewhere, write the service's name. Ignore this if you have written [[service]] there.")]
+    public static partial void PlaceholderInKey(ILogger log);
+
     [LoggerMessage(EventId = 80, Message = "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]
     public static partial void ResolverFailed(ILogger log, LogLevel level, EtcdKey service, string reason);
 }

@@ -35,6 +35,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
         Caller = new Caller(Pool, Tokens, Options, Contact, Log);
         WatchHubs = new WatchHubs(this);
         Lines = new LineWatches(this);
+        Placeholders = new PlaceholderWarning(Log);
         Leases = new KeepAliveHub(this);
         _syncing = Options.EndpointSyncInterval is { } interval ? StartSync(interval.ForTimer()) : Task.CompletedTask;
     }
@@ -60,6 +61,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
     public LocalLocks LocalLocks { get; } = new();
 
     public LineWatches Lines { get; }
+
+    public PlaceholderWarning Placeholders { get; }
 
     /// <summary>Cancelled when the client is disposed of.</summary>
     public CancellationToken Ending => _ending.Token;

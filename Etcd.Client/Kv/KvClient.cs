@@ -51,6 +51,7 @@ internal sealed partial class KvClient(EtcdConnection connection, EtcdKey prefix
     {
         ArgumentNullException.ThrowIfNull(transaction);
         EtcdTxnPlan plan = transaction.ToPlan(prefix);
+        connection.Placeholders.Check(plan.Request);
         TxnResponse response = transaction.OnlyReads
             ? await _caller.CallAsync(Methods.ReadTxn, plan.Request, options, cancellationToken).ConfigureAwait(false)
             : await _caller.WriteAsync(Methods.Txn, plan.Request, options, 0, static (txn, _) => txn, cancellationToken).ConfigureAwait(false);
@@ -64,9 +65,19 @@ internal sealed partial class KvClient(EtcdConnection connection, EtcdKey prefix
     }
 
     // The server would reject an empty key, but with the namespace in front it is no longer empty.
-    private EtcdKey Below(EtcdKey key) => key.IsEmpty ? throw EmptyKey(nameof(key)) : prefix.Append(key);
+    private EtcdKey Below(EtcdKey key)
+    {
+        EtcdKey full = key.IsEmpty ? throw EmptyKey(nameof(key)) : prefix.Append(key);
+        connection.Placeholders.Check(full.Span);
+        return full;
+    }
 
-    private EtcdRange Below(EtcdRange range) => range.Start.IsEmpty ? throw EmptyKey(nameof(range)) : range.Below(prefix);
+    private EtcdRange Below(EtcdRange range)
+    {
+        EtcdRange full = range.Start.IsEmpty ? throw EmptyKey(nameof(range)) : range.Below(prefix);
+        connection.Placeholders.Check(full.Start.Span);
+        return full;
+    }
 
     private static ArgumentException EmptyKey(string name) => new("A key must not be empty.", name);
 }

@@ -32,6 +32,8 @@ internal sealed class WatchClient(EtcdConnection connection, KvClient kv, EtcdKe
         ArgumentOutOfRangeException.ThrowIfNegative(options.StartRevision, nameof(options));
         if (options.BufferEvents < 1 || options.BufferBytes < 1)
             throw new ArgumentOutOfRangeException(nameof(options), "BufferEvents and BufferBytes must be positive.");
+        connection.Placeholders.Check(prefix.Span);
+        connection.Placeholders.Check(range.Start.Span);
         return new WatchRun(connection, kv, prefix, range, options, snapshot);
     }
 }

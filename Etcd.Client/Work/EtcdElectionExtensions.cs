@@ -4,11 +4,17 @@ namespace Etcd.Client;
 public static class EtcdElectionExtensions
 {
     /// <summary>Gets an election's leader, and any clash between services; null if there is no candidate.</summary>
+    /// <remarks>The name is the expanded one. One with <c>[service]</c> throws, unless it exists literally.</remarks>
     public static async ValueTask<EtcdElectionStatus?> GetElectionAsync(
         this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
+        return await StoredNames.FindAsync(name, stored => FindAsync(client, stored, cancellationToken)).ConfigureAwait(false);
+    }
+
+    private static async ValueTask<EtcdElectionStatus?> FindAsync(IEtcdClient client, string name, CancellationToken cancellationToken)
+    {
         if (await EtcdElection.GetLeaderAsync(client, name, cancellationToken).ConfigureAwait(false) is not { } leader)
             return null;
         string? clash = null;

@@ -1,6 +1,7 @@
 namespace Etcd.Client;
 
 /// <summary>Shows and controls the schedules and partitions that Etcd.Client.Hosting runs, from any client.</summary>
+/// <remarks>Names are the expanded ones, such as <c>Orders/report</c>. One with <c>[service]</c> throws, unless it exists literally.</remarks>
 public static class EtcdWorkExtensions
 {
     /// <summary>Gets the owners of a group's partitions; null if no instance takes part.</summary>
@@ -15,7 +16,10 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return WorkStatus.PartitionGroups(await ReadAsync(client, PartitionKeys.Of(name), cancellationToken).ConfigureAwait(false)).FirstOrDefault();
+        return await StoredNames.FindAsync(name, FindAsync).ConfigureAwait(false);
+
+        async ValueTask<EtcdPartitionGroupStatus?> FindAsync(string stored) =>
+            WorkStatus.PartitionGroups(await ReadAsync(client, PartitionKeys.Of(stored), cancellationToken).ConfigureAwait(false)).FirstOrDefault();
     }
 
     /// <summary>Lists the groups of partitions in which an instance takes part. Needs permission to read <c>partitions/</c>.</summary>
@@ -32,7 +36,10 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return WorkStatus.Schedules(await ReadAsync(client, new ScheduleKeys(name).All, cancellationToken).ConfigureAwait(false)).FirstOrDefault();
+        return await StoredNames.FindAsync(name, FindAsync).ConfigureAwait(false);
+
+        async ValueTask<EtcdScheduleStatus?> FindAsync(string stored) =>
+            WorkStatus.Schedules(await ReadAsync(client, new ScheduleKeys(stored).All, cancellationToken).ConfigureAwait(false)).FirstOrDefault();
     }
 
     /// <summary>Lists all schedules. Needs permission to read <c>schedules/</c>.</summary>
@@ -53,7 +60,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return await ScheduleControl.TriggerAsync(client, name, cancellationToken).ConfigureAwait(false);
+        return await StoredNames.FindAsync(name, stored => ScheduleControl.TriggerAsync(client, stored, cancellationToken)).ConfigureAwait(false);
     }
 
     /// <summary>Skips a schedule's occurrences until it is resumed. Runs in progress continue, repeats wait, and triggers still work.</summary>
@@ -63,7 +70,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return ScheduleControl.SetPausedAsync(client, name, isPaused: true, cancellationToken);
+        return StoredNames.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: true, cancellationToken));
     }
 
     /// <summary>Ends a pause. What is due by this client's clock stays skipped, even if no instance was running.</summary>
@@ -73,7 +80,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return ScheduleControl.SetPausedAsync(client, name, isPaused: false, cancellationToken);
+        return StoredNames.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: false, cancellationToken));
     }
 
     /// <summary>Fires the tokens of a schedule's runs in progress, without waiting for them, and drops waiting repeats. None is repeated.</summary>
@@ -88,7 +95,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return ScheduleControl.CancelAsync(client, name, occurrence, cancellationToken);
+        return StoredNames.FindAsync(name, stored => ScheduleControl.CancelAsync(client, stored, occurrence, cancellationToken));
     }
 
     private static ValueTask<List<EtcdKeyValue>> ReadAsync(IEtcdClient client, string prefix, CancellationToken cancellation) =>

@@ -120,7 +120,10 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
                 ClientLog.LockNamesExpanded(_log, _serviceName);
         }
 
-        return WorkNames.Expand(name, _serviceName);
+        string expanded = WorkNames.Expand(name, _serviceName);
+        if (expanded.Contains("[service]", StringComparison.OrdinalIgnoreCase))
+            _connection?.Placeholders.Suppress();
+        return expanded;
     }
 
     // These locks count all keys below their name, so names must not contain each other.

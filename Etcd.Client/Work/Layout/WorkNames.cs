@@ -13,6 +13,9 @@ internal static partial class WorkNames
     public static string Expand(string name, string? service) =>
         Placeholder().Replace(name, match => match.Groups[1].Success ? match.Groups[1].Value : string.IsNullOrEmpty(service) ? match.Value : service);
 
+    /// <summary>Writes a name so that <see cref="Expand"/> returns it unchanged.</summary>
+    public static string Quote(string name) => Placeholder().Replace(name, "[$0]");
+
     public static bool HasPlaceholder(string name) => Placeholder().Matches(name).Any(static match => !match.Groups[1].Success);
 
     [GeneratedRegex(@"\[(\[service\])\]|\[service\]", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]

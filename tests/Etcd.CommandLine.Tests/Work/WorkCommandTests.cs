@@ -45,6 +45,21 @@ public sealed class WorkCommandTests : IAsyncLifetime
         Assert.Contains("NEXT RUN", await _member.AskAsync("schedule", "list", "-w", "table"));
     }
 
+    [Theory]
+    [InlineData("schedule trigger", 1)]
+    [InlineData("schedule history", 1)]
+    [InlineData("partition list", 1)]
+    [InlineData("locks evict", 1)]
+    [InlineData("locks list", 0)]
+    [InlineData("get", 0)]
+    public async Task The_placeholder_for_a_service_is_not_ignored_silently(string command, int exitCode)
+    {
+        CommandResult result = await _member.RunAsync([.. command.Split(' '), "[service]/a"]);
+
+        Assert.Equal(exitCode, result.ExitCode);
+        Assert.StartsWith("Warning: etcdctl does not replace [service]", result.Stderr);
+    }
+
     [Fact]
     public async Task A_pause_shows_until_the_schedule_is_resumed()
     {
