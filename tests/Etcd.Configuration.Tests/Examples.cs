@@ -53,8 +53,8 @@ internal static class Examples
             source.ConnectionString = "Endpoints=http://a:2379,http://b:2379;Username=app;Password=secret";
             source.AddPrefix("config/common/");
             source.AddPrefix("config/Orders/", EtcdValueFormat.ByExtension);
-            source.AddKey("config/orders.json", EtcdValueFormat.Json);
-            source.AddPrefix("flags/", section: "Features");
+            source.AddKey("orders/settings.json", EtcdValueFormat.Json);
+            source.AddPrefix("orders/flags/", section: "Features");
             source.ReloadOnChange = true;
         });
     }
@@ -91,7 +91,7 @@ internal static class Examples
         builder.Configuration.AddEtcd(source =>
         {
             source.ConnectionString = "http://localhost:2379";
-            source.AddPrefix("flags/", EtcdValueFormat.Json, section: "FeatureManagement");
+            source.AddPrefix("orders/flags/", EtcdValueFormat.Json, section: "FeatureManagement");
             source.ReloadOnChange = true;
         });
         builder.Services.AddFeatureManagement();
@@ -105,7 +105,7 @@ internal static class Examples
 
     public static void ResolveReferences(EtcdConfigurationSource source, IVault vault)
     {
-        source.Selections.Add(EtcdKeySelection.Prefix("config/") with
+        source.Selections.Add(EtcdKeySelection.Prefix("config/Orders/") with
         {
             AsyncParser = async (item, cancellation) => item.Value.ToString().Split(':', 2) is ["vault", string name]
                 ? [new("", await vault.GetSecretAsync(name, cancellation))]
@@ -171,7 +171,7 @@ internal static class Examples
 
     public static void Host(IHostApplicationBuilder builder)
     {
-        builder.AddEtcdConfiguration("etcd");
+        builder.AddEtcdConfiguration("etcd", settings => settings.UseLayers = true);
     }
 
     public static void HostWithDelegates(IHostApplicationBuilder builder)

@@ -25,11 +25,11 @@ public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
     [Fact]
     public async Task References_are_resolved_concurrently_and_only_once()
     {
-        await PutTogetherAsync([.. Enumerable.Range(0, 8).Select(static i => ($"config/S{i}", $"vault:s{i}")), ("config/Color", "blue")]);
+        await PutTogetherAsync([.. Enumerable.Range(0, 8).Select(static i => ($"config/Orders/S{i}", $"vault:s{i}")), ("config/Orders/Color", "blue")]);
         _vault.RespondsAfterCalls = 8;
         IConfigurationRoot root = Start();
 
-        await PutAsync("config/S3", "vault:other");
+        await PutAsync("config/Orders/S3", "vault:other");
         await UntilAsync(() => root["S3"] == "other-1");
 
         Assert.Equal(("s0-1", "blue", 9), (root["S0"], root["Color"], _vault.Calls.Count));
@@ -38,7 +38,7 @@ public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
     [Fact]
     public async Task A_rotated_secret_arrives_and_an_outage_keeps_the_old_one()
     {
-        await PutAsync("config/Db", "vault:db");
+        await PutAsync("config/Orders/Db", "vault:db");
         IConfigurationRoot root = Start();
 
         (_vault.Version, _vault.IsDown) = (2, true);
@@ -55,7 +55,7 @@ public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
     [Fact]
     public async Task A_rotated_secret_also_arrives_while_a_revision_is_rejected()
     {
-        await PutAsync("config/Db", "vault:db");
+        await PutAsync("config/Orders/Db", "vault:db");
         IConfigurationRoot root = Start(static source => source.AddPrefix("json/", EtcdValueFormat.Json));
         await PutAsync("json/Broken", "{");
         await UntilAsync(() => ProviderOf(root).Status.State == EtcdConfigurationState.Rejected);
@@ -71,7 +71,7 @@ public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture
     [InlineData(true)]
     public async Task The_file_has_parsed_values_only_on_request(bool savesParsed)
     {
-        await PutAsync("config/Db", "vault:db");
+        await PutAsync("config/Orders/Db", "vault:db");
         await ProviderOf(Start(source => source.SaveParsedValues = savesParsed)).DisposeAsync();
         Assert.Equal(savesParsed, (await File.ReadAllTextAsync(GoodFile, Token)).Contains("db-1", StringComparison.Ordinal));
         FaultProxy away = NewProxy();

@@ -17,7 +17,7 @@ public sealed partial class DocumentationTests
     private static readonly string[] Readmes =
         ["README.md", "docs/client.md", "docs/locks.md", "docs/work.md", "Etcd.Server/README.md", "packages/Etcd.Aspire.Hosting/README.md"];
 
-    private const string Usings = """
+    internal const string Usings = """
         global using System;
         global using System.Buffers;
         global using System.Collections.Generic;
@@ -50,6 +50,9 @@ public sealed partial class DocumentationTests
         global using OpenTelemetry.Trace;
         """;
 
+    internal static MetadataReference[] References { get; } =
+        [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(path => MetadataReference.CreateFromFile(path))];
+
     [Fact]
     public void Every_example_compiles()
     {
@@ -59,13 +62,11 @@ public sealed partial class DocumentationTests
             .SelectMany(folder => Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories))
             .Concat(Readmes.Select(readme => Path.Combine(Repository.Root, readme))).SelectMany(ExamplesIn)];
         CancellationToken token = TestContext.Current.CancellationToken;
-        IEnumerable<MetadataReference> references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Select(path => MetadataReference.CreateFromFile(path));
         string surroundings = File.ReadAllText(Path.Combine(Repository.Root, "tests/Etcd.Testing.Tests/ExampleSurroundings.cs"));
         var compilation = CSharpCompilation.Create(
             "Examples",
             [Parse(Usings), Parse(surroundings), .. examples.Select((example, i) => Wrap(example.Code, example.File, i))],
-            references,
+            References,
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
 
         Assert.True(examples.Length >= ExamplesMin, $"{examples.Length} examples");
