@@ -16,16 +16,23 @@ namespace Etcd.DistributedLock;
 public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchronizationHandle
 {
     private readonly EtcdLock _held;
+    private readonly EtcdLock? _second;
+    private readonly CancellationTokenSource? _eitherLost;
+    private readonly CancellationToken _lost;
     private volatile bool _isDisposed;
 
-    internal EtcdDistributedSynchronizationHandle(EtcdLock held) => _held = held;
+    internal EtcdDistributedSynchronizationHandle(EtcdLock held, EtcdLock? second)
+    {
+        (_held, _second) = (held, second);
+        _eitherLost = second is null ? null : CancellationTokenSource.CreateLinkedTokenSource(held.LostToken, second.LostToken);
+        _lost = _eitherLost?.Token ?? held.LostToken;
+    }
 
     /// <summary>Releases a lock whose handle was dropped.</summary>
     ~EtcdDistributedSynchronizationHandle()
     {
         // A request must not run on the finalizer's thread.
-        EtcdLock held = _held;
-        ThreadPool.UnsafeQueueUserWorkItem(static held => _ = held.DisposeAsync().AsTask(), held, preferLocal: false);
+        ThreadPool.UnsafeQueueUserWorkItem(static handle => _ = handle.DisposeAsync().AsTask(), this, preferLocal: false);
     }
 
     /// <summary>Fires when the lock is lost; see <see cref="EtcdLock.LostToken"/>. A release does not trigger it.</summary>
@@ -35,7 +42,7 @@ public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchroni
         get
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            return _held.LostToken;
+            return _lost;
         }
     }
 
@@ -53,10 +60,13 @@ public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchroni
     }
 
     /// <inheritdoc cref="Dispose"/>
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
         _isDisposed = true;
-        return _held.DisposeAsync();
+        _eitherLost?.Dispose();
+        if (_second is not null)
+            await _second.DisposeAsync().ConfigureAwait(false);
+        await _held.DisposeAsync().ConfigureAwait(false);
     }
 }
