@@ -15,6 +15,8 @@ IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(ne
     DashboardApplicationName = arguments.Cluster,
 });
 builder.AddDefaults();
+foreach (string warning in UnknownSettings.Warnings(builder.Configuration))
+    await Console.Error.WriteLineAsync(warning);
 
 IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", arguments.PortBase)
     .WithMembers(arguments.Members)

@@ -1,4 +1,5 @@
 using AppHost.Arguments;
+using Microsoft.Extensions.Configuration;
 
 namespace Etcd.AppHost.Tests.AppHost;
 
@@ -42,6 +43,17 @@ public sealed class AppHostArgumentsTests
         Assert.True(parsed.Fresh);
         Assert.Equal("a-1", parsed.Cluster);
         Assert.Equal(["Etcd:Executable=/bin/etcd", "--Logging:LogLevel:Default=Debug"], parsed.HostArguments);
+    }
+
+    [Fact]
+    public void An_unknown_setting_is_named_without_its_value()
+    {
+        IConfiguration configuration = new ConfigurationBuilder().AddCommandLine(
+            ["Etcd:Executible=/bin/etcd", "etcd:tls=true", "Etcd:Browser:SignOn:Groups:0:Read:1=a/", "Etcd:Browser:SignOn:Groups:0:Write:0=a/", "Other=1"]).Build();
+
+        Assert.Equal(
+            ["Warning: the setting Etcd:Browser:SignOn:Groups:0:Write:0 is unknown, and is ignored.", "Warning: the setting Etcd:Executible is unknown, and is ignored."],
+            UnknownSettings.Warnings(configuration));
     }
 
     [Fact]
