@@ -24,6 +24,7 @@ public static class EtcdDistributedLockServiceCollectionExtensions
     /// Precedes every name, such as <c>[service]/</c> for a service that may use only its own names. Instances with different prefixes do not exclude
     /// each other. With null (the default), there is none, unless another call sets one for this client.
     /// </param>
+    /// <exception cref="InvalidOperationException">Another call has set a different prefix for this client.</exception>
     /// <example>
     /// <code>
     /// services.AddEtcdClient("http://localhost:2379");
@@ -34,7 +35,7 @@ public static class EtcdDistributedLockServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         if (prefix is not null)
-            services.AddKeyedSingleton<string>(new PrefixOf(clientKey), prefix);
+            AddPrefix(services, new PrefixOf(clientKey), prefix);
         var mark = new Added(clientKey);
         if (services.Any(service => mark.Equals(service.ServiceKey)))
             return services;
@@ -62,6 +63,13 @@ public static class EtcdDistributedLockServiceCollectionExtensions
             if (clientKey is not null)
                 services.Insert(first, ServiceDescriptor.KeyedSingleton(typeof(T), clientKey, (provider, _) => Own(provider)));
         }
+    }
+
+    private static void AddPrefix(IServiceCollection services, PrefixOf key, string prefix)
+    {
+        if (services.FirstOrDefault(service => key.Equals(service.ServiceKey))?.KeyedImplementationInstance is string earlier && earlier != prefix)
+            throw new InvalidOperationException($"The provider was already added with the prefix '{earlier}', so it cannot have the prefix '{prefix}'.");
+        services.AddKeyedSingleton<string>(key, prefix);
     }
 
     private sealed record Added(string? ClientKey);

@@ -74,6 +74,16 @@ public sealed class DistributedLockPrefixTests(ServiceUser etcd) : IClassFixture
         await Waiting.UntilAsync(() => handle.HandleLostToken.IsCancellationRequested);
     }
 
+    [Fact]
+    public void A_second_prefix_is_refused()
+    {
+        IServiceCollection services = new ServiceCollection().AddEtcdDistributedLock(prefix: "a/").AddEtcdDistributedLock(prefix: "a/");
+
+        InvalidOperationException refused = Assert.Throws<InvalidOperationException>(() => services.AddEtcdDistributedLock(prefix: "b/"));
+
+        Assert.Contains("'a/'", refused.Message, StringComparison.Ordinal);
+    }
+
     // Without a prefix, these are the names of 0.3.0.
     [Theory]
     [InlineData(null, "report", "report")]
