@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Etcd.Protocol.Errors;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -23,9 +24,11 @@ public sealed class EtcdHealthCheck(IEtcdClient client) : IHealthCheck
     private static readonly TimeSpan SignInMargin = TimeSpan.FromMilliseconds(100);
 
     private readonly IEtcdClient _client = client ?? throw new ArgumentNullException(nameof(client));
-    private bool _hasRun;
 
     internal bool IsLimitedByCaller { get; init; }
+
+    /// <summary>Shared by the instances of one registration, which creates one for each check.</summary>
+    internal StrongBox<bool> HasRun { get; init; } = new();
 
     /// <inheritdoc/>
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
@@ -34,7 +37,7 @@ public sealed class EtcdHealthCheck(IEtcdClient client) : IHealthCheck
         if (IsLimitedByCaller || context.Registration?.Timeout > TimeSpan.Zero)
             return await ReadAsync(context, null, cancellationToken).ConfigureAwait(false);
 
-        bool isFirst = !Interlocked.Exchange(ref _hasRun, true);
+        bool isFirst = !Interlocked.Exchange(ref HasRun.Value, true);
         HealthCheckResult result = await ReadAsync(context, ReadTimeout, cancellationToken).ConfigureAwait(false);
         return isFirst && result.Exception is EtcdTimeoutException or TimeoutException
             ? await ReadAsync(context, ColdReadTimeout, cancellationToken).ConfigureAwait(false)

@@ -35,7 +35,7 @@ public sealed class EtcdLeaderElectionBuilder
     {
         Services.TryAddScoped<TService>();
         Services.TryAddKeyedScoped<HostedLeaderService>(typeof(TService), static (scope, _) => new HostedLeaderService(scope.GetRequiredService<TService>()));
-        string service = typeof(TService).Name;
+        Type service = typeof(TService);
         Services.AddKeyedSingleton(Name, new LeaderServiceFactory(service, static scope => Find(scope)));
         if (typeof(TService).IsAssignableTo(typeof(IHostedLifecycleService)))
         {
@@ -55,7 +55,7 @@ public sealed class EtcdLeaderElectionBuilder
         where TService : class, ILeaderService
     {
         Services.TryAddScoped<TService>();
-        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(typeof(TService).Name, scope => new RunningLeaderService(scope.GetRequiredService<TService>())));
+        Services.AddKeyedSingleton(Name, new LeaderServiceFactory(typeof(TService), scope => new RunningLeaderService(scope.GetRequiredService<TService>())));
         return this;
     }
 }

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Hosting;
 namespace Etcd.Client.Hosting;
 
 /// <summary>Creates a service for the leader from a scope.</summary>
-/// <param name="Name">The name for log messages.</param>
+/// <param name="Type">The service's type.</param>
 /// <param name="Create">Creates it.</param>
 /// <param name="Phase">When it starts.</param>
-internal sealed record LeaderServiceFactory(string Name, Func<IServiceProvider, ILeaderWork> Create, LeaderPhase Phase = LeaderPhase.Start);
+internal sealed record LeaderServiceFactory(Type Type, Func<IServiceProvider, ILeaderWork> Create, LeaderPhase Phase = LeaderPhase.Start);
 
 /// <summary>The phases of a host's start. Each ends for all services before the next begins.</summary>
 internal enum LeaderPhase

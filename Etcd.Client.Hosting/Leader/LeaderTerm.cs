@@ -128,7 +128,7 @@ internal sealed class LeaderTerm : IDisposable
     private async Task StopAsync(Running service)
     {
         // A service's steps never overlap, so its StartedAsync must have ended too.
-        await Task.WhenAll(_running.Where(step => step.Name == service.Name).Select(static step => step.Started))
+        await Task.WhenAll(_running.Where(step => step.Type == service.Type).Select(static step => step.Started))
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (service.Work is { } work)
         {
@@ -159,12 +159,14 @@ internal sealed class LeaderTerm : IDisposable
     {
         public Running(LeaderServiceFactory factory, IServiceProvider services, EtcdLeadership leadership, CancellationToken stopping)
         {
-            Name = factory.Name;
+            Type = factory.Type;
             Started = Task.Run(() => (Work = factory.Create(services)).StartAsync(leadership, stopping), CancellationToken.None);
             Ended = EndAsync();
         }
 
-        public string Name { get; }
+        public Type Type { get; }
+
+        public string Name => Type.Name;
 
         /// <summary>Null if it could not be created. Valid once <see cref="Started"/> has completed.</summary>
         public ILeaderWork? Work { get; private set; }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Etcd.Client;
 using Etcd.Client.Hosting;
 using Etcd.Protocol.Threading;
@@ -104,15 +105,14 @@ public static class EtcdClientHostingExtensions
         if (!builder.Properties.TryAdd($"Aspire.HealthChecks.{name}", true))
             return;
 
-        // A singleton, because it knows whether it has run before.
-        builder.Services.AddKeyedSingleton(name, (services, _) => new EtcdHealthCheck(
-            key is null ? services.GetRequiredService<IEtcdClient>() : services.GetRequiredKeyedService<IEtcdClient>(key))
-        {
-            IsLimitedByCaller = settings.HealthCheckTimeout is not null,
-        });
+        var hasRun = new StrongBox<bool>();
         builder.Services.AddHealthChecks().Add(new HealthCheckRegistration(
             name,
-            services => services.GetRequiredKeyedService<EtcdHealthCheck>(name),
+            services => new EtcdHealthCheck(key is null ? services.GetRequiredService<IEtcdClient>() : services.GetRequiredKeyedService<IEtcdClient>(key))
+            {
+                IsLimitedByCaller = settings.HealthCheckTimeout is not null,
+                HasRun = hasRun,
+            },
             settings.HealthCheckFailureStatus,
             settings.HealthCheckTags,
             settings.HealthCheckTimeout?.ForTimer()));

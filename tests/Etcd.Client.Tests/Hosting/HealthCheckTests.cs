@@ -40,4 +40,18 @@ public sealed class HealthCheckTests(OurMember member) : ClientSuite, IClassFixt
         async Task<HealthReportEntry> CheckAsync() =>
             (await health.CheckHealthAsync(static check => check.Tags.Contains("ready"), Token).WaitAsync(Patience, Token)).Entries["Etcd.Client"];
     }
+
+    [Fact]
+    public async Task The_check_uses_a_client_that_the_application_has_made_scoped()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.ConfigureContainer(new DefaultServiceProviderFactory(new ServiceProviderOptions { ValidateScopes = true }));
+        builder.AddEtcdClient("etcd");
+        builder.Services.AddScoped<IEtcdClient>(_ => new EtcdClient(Url));
+        using IHost host = builder.Build();
+
+        HealthReport report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token);
+
+        Assert.Equal(HealthStatus.Healthy, report.Status);
+    }
 }

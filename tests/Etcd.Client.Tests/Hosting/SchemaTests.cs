@@ -17,7 +17,7 @@ public sealed class SchemaTests
         foreach (string name in EtcdClientSettings.SectionName.Split(':'))
             section = section.GetProperty("properties").GetProperty(name);
 
-        Dictionary<string, JsonElement> inSchema = Leaves(section, "").ToDictionary();
+        var inSchema = Leaves(section, "").ToDictionary();
         IEnumerable<string> inCode = typeof(EtcdClientSettings).GetProperties().Select(property => property.Name).Union(SectionTests.OptionPaths);
 
         Assert.Equal(inCode.Order(), inSchema.Keys.Order());

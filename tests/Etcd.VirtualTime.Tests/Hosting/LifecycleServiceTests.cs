@@ -40,6 +40,24 @@ public sealed class LifecycleServiceTests : HostSuite
         Assert.Equal(1, app.CountLogged(logged));
     }
 
+    [Fact]
+    public async Task A_start_that_hangs_does_not_delay_the_stop_of_a_service_with_the_same_type_name()
+    {
+        var steps = new Steps(failing: null);
+        var hang = new TaskCompletionSource();
+        App app = await StartAsync("Orders", services => services.AddSingleton(steps).AddSingleton(hang)
+            .AddEtcdLeaderElection("elections/a").AddHostedService<Consumer<First>>().AddHostedService<Consumer<Second>>());
+        await PassAsync(1);
+
+        Task stopping = app.Host.StopAsync(Token);
+        await PassAsync(1);
+        string[] stopped = [.. steps];
+        hang.SetResult();
+        await stopping;
+
+        Assert.Equal(["First Stop"], stopped);
+    }
+
     private Task<App> LeadAsync(Steps steps) => StartAsync("Orders", services => services.AddSingleton(steps)
         .AddEtcdLeaderElection("elections/a", static options => options.RetryDelay = TimeSpan.FromMinutes(1))
         .AddHostedService<First>().AddHostedService<Second>().AddHostedService<First>());
@@ -75,4 +93,11 @@ public sealed class LifecycleServiceTests : HostSuite
     }
 
     private sealed class Second(Steps steps) : First(steps);
+
+    private sealed class Consumer<T>(Steps steps, TaskCompletionSource hang) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => typeof(T) == typeof(Second) ? hang.Task : Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => steps.RunAsync($"{typeof(T).Name} Stop");
+    }
 }
