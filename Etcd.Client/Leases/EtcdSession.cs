@@ -58,6 +58,8 @@ public sealed class EtcdSession : IAsyncDisposable
 
     internal ILogger Log => Connection.Log;
 
+    internal PendingRemovals Removals { get; } = new();
+
     /// <summary>Fires when the client is disposed of.</summary>
     internal CancellationToken ClientEnding { get; }
 

@@ -192,9 +192,13 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         _loss.Dispose();
         _monitor?.Dispose();
         if (!isSessionLost && await TryRemoveAsync(AtOnce).ConfigureAwait(false))
+        {
             Removed();
-        else
-            _ = Background.Run(RemoveLaterAsync);
+            return;
+        }
+
+        session.Removals.Add(this);
+        _ = Background.Run(RemoveLaterAsync);
     }
 
     private async ValueTask WaitUnlessLostAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
@@ -252,6 +256,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             await backoff.WaitAsync(session.ClientEnding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
+        session.Removals.Remove(this);
         Removed();
     }
 

@@ -1,6 +1,4 @@
 using System.Globalization;
-using Etcd.Protocol.Testing;
-using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -57,7 +55,9 @@ public sealed class EtcdMutex
     /// <inheritdoc cref="LockCalls.Take"/>
     internal async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
-        if (await EnterAsync(timeout, cancellation).ConfigureAwait(false) is not { } hold)
+        LocalLocks.Hold? hold = await LockCalls.AfterEarlierRequestsAsync(
+            _session, timeout, token => _session.TryEnterAsync(_key, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
+        if (hold is null)
         {
             // The other caller may be no holder, but a waiter in an outage.
             if (!timeout.IsZero)
@@ -68,26 +68,8 @@ public sealed class EtcdMutex
         var own = new LineKey(_session, _key, hold);
         return await own.LockAsync(
             _line,
-            () => timeout.IsZero ? JoinIfEmptyAsync(own, timeout, cancellation) : JoinAsync(own, timeout, cancellation),
+            () => timeout.IsZero ? JoinIfEmptyAsync(own, hold, timeout, cancellation) : JoinAsync(own, timeout, cancellation),
             timeout.Overdue).ConfigureAwait(false);
-    }
-
-    private async ValueTask<LocalLocks.Hold?> EnterAsync(LockTimeout timeout, CancellationToken cancellation)
-    {
-        if (!timeout.IsZero)
-            return await _session.TryEnterAsync(_key, timeout.Elapsed, cancellation).ConfigureAwait(false);
-
-        // This may wait for another caller's request, such as a release that is being retried, but no longer than for one of its own.
-        using var call = new CancellationTokenSource(_session.Connection.Options.Timeout.ForTimer(), _session.Time.ForDeadlines);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, call.Token);
-        try
-        {
-            return await _session.TryEnterAsync(_key, timeout.Elapsed, ending.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
-        {
-            throw ErrorMapper.Overdue("An earlier request of this client for the same lock has had no response within the timeout.");
-        }
     }
 
     private async ValueTask<bool> JoinAsync(LineKey own, LockTimeout timeout, CancellationToken cancellation)
@@ -97,13 +79,16 @@ public sealed class EtcdMutex
     }
 
     // Create the key only if no one is waiting, so that a try never delays others.
-    private async ValueTask<bool> JoinIfEmptyAsync(LineKey own, LockTimeout timeout, CancellationToken cancellation)
+    private async ValueTask<bool> JoinIfEmptyAsync(LineKey own, LocalLocks.Hold hold, LockTimeout timeout, CancellationToken cancellation)
     {
         EtcdCompare nobody = EtcdCompare.CreateRevision(_line.Range).EqualTo(0);
         LineLook look = await own.CreateAsync(nobody, _session.DescribeHolder(), _line.Look(), cancellation).ConfigureAwait(false);
         if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
             return true;
         // A condition cannot leave out the keys of locks with longer names, so join the line and see who is ahead.
-        return look.Others.Items is [{ } first] && !_line.Contains(first.Key) && await JoinAsync(own, timeout, cancellation).ConfigureAwait(false);
+        if (look.Others.Items is [{ } first] && !_line.Contains(first.Key))
+            return await JoinAsync(own, timeout, cancellation).ConfigureAwait(false);
+        hold.OnRefused();
+        return false;
     }
 }

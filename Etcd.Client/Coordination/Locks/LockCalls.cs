@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using Etcd.Protocol.Testing;
+using Etcd.Protocol.Threading;
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -18,6 +20,28 @@ internal static class LockCalls
     /// <exception cref="EtcdSessionLostException">The session is lost.</exception>
     public static ValueTask<EtcdLock?> TakeAsync(EtcdSession session, Take take, LockTimeout limit) =>
         SessionCalls.RunAsync(session, token => take(limit, token), limit.Token);
+
+    /// <summary>
+    /// Waits for other requests of this client, such as a release that is being retried. An attempt without a timeout waits no longer for them than
+    /// for a request of its own.
+    /// </summary>
+    public static async ValueTask<T> AfterEarlierRequestsAsync<T>(
+        EtcdSession session, LockTimeout limit, Func<CancellationToken, ValueTask<T>> wait, CancellationToken cancellation)
+    {
+        if (!limit.IsZero)
+            return await wait(cancellation).ConfigureAwait(false);
+
+        using var call = new CancellationTokenSource(session.Connection.Options.Timeout.ForTimer(), session.Time.ForDeadlines);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, call.Token);
+        try
+        {
+            return await wait(ending.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
+        {
+            throw ErrorMapper.Overdue("An earlier request of this client for the same lock has had no response within the timeout.");
+        }
+    }
 
     /// <returns>The lock. Null if somebody else had it, or after an outage that was logged.</returns>
     public static async ValueTask<EtcdLock?> RunAsync(

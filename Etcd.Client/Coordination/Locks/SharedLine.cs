@@ -12,7 +12,25 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line,
         LockCalls.TakeAsync(session, TakeAsync, timeout, cancellation);
 
     /// <inheritdoc cref="LockCalls.Take"/>
-    public ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
+    public async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
+    {
+        // A key that this session has released may still be in the store. It is no holder, so a refusal counts only once it is gone.
+        Task? removals = session.Removals.In(line);
+        EtcdLock? taken = await TakeOnceAsync(timeout, cancellation).ConfigureAwait(false);
+        if (taken is not null || removals is null)
+            return taken;
+
+        await LockCalls.AfterEarlierRequestsAsync(session, timeout, UntilRemovedAsync, cancellation).ConfigureAwait(false);
+        return await TakeOnceAsync(timeout, cancellation).ConfigureAwait(false);
+
+        async ValueTask<bool> UntilRemovedAsync(CancellationToken token)
+        {
+            await removals.WaitAsync(token).ConfigureAwait(false);
+            return true;
+        }
+    }
+
+    private ValueTask<EtcdLock?> TakeOnceAsync(LockTimeout timeout, CancellationToken cancellation)
     {
         var own = new LineKey(session, UniqueKeys.Below(folder, session.Time), null);
         return own.LockAsync(line, () => JoinAsync(own, timeout, cancellation), timeout.Overdue);

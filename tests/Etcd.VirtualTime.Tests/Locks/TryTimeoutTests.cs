@@ -77,6 +77,43 @@ public sealed class TryTimeoutTests : ClientSuite
     }
 
     [Fact]
+    public async Task Concurrent_tries_of_a_held_lock_share_one_response()
+    {
+        await using EtcdLock held = await Keep(new EtcdLocks(NewClient())).AcquireAsync("a", Token);
+        var process = new VirtualProcess(World) { Link = new(TimeSpan.FromMilliseconds(75), TimeSpan.Zero) };
+        EtcdLocks locks = Keep(new EtcdLocks(Keep(process.NewClient(Url))));
+        long started = Time.GetTimestamp();
+
+        EtcdLock?[] taken = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => locks.TryAcquireAsync("a", cancellationToken: Token).AsTask()));
+
+        Assert.All(taken, Assert.Null);
+        Assert.InRange(Time.GetElapsedTime(started), TimeSpan.Zero, TimeSpan.FromSeconds(1.5));
+    }
+
+    [Theory]
+    [InlineData("Mutex")]
+    [InlineData("Write")]
+    [InlineData("Semaphore")]
+    public async Task A_try_does_not_count_a_key_that_its_own_process_is_still_removing(string kindName)
+    {
+        LockModel.Kind kind = Enum.Parse<LockModel.Kind>(kindName);
+        VirtualPort port = NewPort();
+        EtcdLocks locks = Keep(new EtcdLocks(NewClient(port.Url), new() { TimeToLive = TimeSpan.FromHours(1) }));
+        EtcdLock? held = await LockModel.TryAsync(locks, kind, "a", TimeSpan.Zero);
+        for (int seconds = 1; seconds <= 10; seconds++)
+        {
+            port.Close();
+            await held!.DisposeAsync();
+            await World.PassAsync(TimeSpan.FromSeconds(seconds));
+            port.Open();
+
+            held = await LockModel.TryAsync(locks, kind, "a", TimeSpan.Zero);
+
+            Assert.NotNull(held);
+        }
+    }
+
+    [Fact]
     public async Task The_longest_timeout_waits_for_the_holder()
     {
         EtcdLocks locks = Keep(new EtcdLocks(NewClient()));

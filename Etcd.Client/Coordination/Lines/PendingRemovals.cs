@@ -1,0 +1,33 @@
+namespace Etcd.Client;
+
+/// <summary>The keys of a session that were released, and are being deleted in the background. Safe for concurrent use.</summary>
+internal sealed class PendingRemovals
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<LineKey, TaskCompletionSource> _pending = [];
+
+    public void Add(LineKey key)
+    {
+        lock (_gate)
+            _pending.Add(key, new(TaskCreationOptions.RunContinuationsAsynchronously));
+    }
+
+    public void Remove(LineKey key)
+    {
+        lock (_gate)
+        {
+            if (_pending.Remove(key, out TaskCompletionSource? removed))
+                removed.SetResult();
+        }
+    }
+
+    /// <returns>A task that completes when the keys that are now pending in this line are gone; null if there are none.</returns>
+    public Task? In(Line line)
+    {
+        lock (_gate)
+        {
+            Task[] found = _pending.Count == 0 ? [] : [.. _pending.Where(pair => line.Contains(pair.Key.Key)).Select(static pair => pair.Value.Task)];
+            return found is [] ? null : Task.WhenAll(found);
+        }
+    }
+}
