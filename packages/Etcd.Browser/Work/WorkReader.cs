@@ -35,7 +35,7 @@ internal sealed class WorkReader(IEtcdClient client, KeyRanges readable)
         List<T> found = [];
         foreach (string name in names.Where(name => name.Length > 0 && readable.Covers(PrefixOf(root, name))))
         {
-            if (await read(name, cancellation) is { } status)
+            if (await read(WorkNames.Quote(name), cancellation) is { } status)
                 found.Add(status);
         }
 

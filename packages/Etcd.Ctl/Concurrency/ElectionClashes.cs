@@ -12,7 +12,7 @@ internal static class ElectionClashes
         {
             try
             {
-                if (await client.GetElectionAsync(info.Name.ToString(), cancellation) is { Clash: { } clash })
+                if (await client.GetElectionAsync(WorkNames.Quote(info.Name.ToString()), cancellation) is { Clash: { } clash })
                     clashes[info] = clash;
             }
             catch (EtcdAuthException)

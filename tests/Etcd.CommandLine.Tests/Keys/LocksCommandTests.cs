@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Etcd.Client;
+using Etcd.Ctl.Concurrency;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
 
@@ -48,6 +49,18 @@ public sealed class LocksCommandTests : IAsyncLifetime
         Assert.False(exact.TryGetProperty("held_bound", out _));
         Assert.Equal("at least", bound.GetProperty("held_bound").GetString());
         Assert.InRange(bound.GetProperty("held_since").GetDateTimeOffset(), Start.AddMinutes(20), Start.AddMinutes(40));
+    }
+
+    [Fact]
+    public async Task A_listed_election_with_a_literal_placeholder_may_end_before_it_is_looked_up()
+    {
+        foreach (EtcdSession session in new[] { await NewSessionAsync(), await NewSessionAsync() })
+            await _client.Kv.PutAsync($"[service]/a/{session.LeaseId.Value:x}", "me", new EtcdPutOptions { Lease = session.LeaseId }, Token);
+        IReadOnlyList<EtcdLockInfo> locks = await new EtcdLockInspector(_client).ListAsync(EtcdRange.All, Token);
+        Assert.Equal(EtcdLockKind.Election, Assert.Single(locks).Kind);
+        await _client.Kv.DeleteAsync(EtcdRange.All, null, Token);
+
+        Assert.Empty(await ElectionClashes.FindAsync(_client, locks, Token));
     }
 
     [Fact]
