@@ -35,7 +35,7 @@ internal sealed class ConnectionSettings
 
     /// <summary>Reads the flags.</summary>
     /// <exception cref="CommandFailedException">They contradict each other, or name what does not exist.</exception>
-    public static ConnectionSettings Of(Invocation call)
+    public static ConnectionSettings Of(Invocation call, CancellationToken cancellation = default)
     {
         var flags = GlobalFlags.Of(call);
         if (!flags.WriteOut.Choices.Contains(call.Get(flags.WriteOut)))
@@ -61,7 +61,7 @@ internal sealed class ConnectionSettings
             MaxReceiveMessageSize = call.Get(flags.MaxReceiveBytes) is > 0 and <= int.MaxValue and var receive ? (int)receive : null,
         };
         Credentials.Apply(call, flags, options);
-        IReadOnlyList<string> endpoints = ServiceRecords.Find(call, flags);
+        IReadOnlyList<string> endpoints = ServiceRecords.Find(call, flags, cancellation);
         endpoints = endpoints.Count > 0 ? endpoints : [.. call.Get(flags.Endpoints).Select(e => e.Trim())];
         // Go dials all endpoints at once. Here, only the client's own timeout would get past a silent one.
         if (call.Get(flags.DialTimeout) > TimeSpan.Zero || endpoints.Count == 1)

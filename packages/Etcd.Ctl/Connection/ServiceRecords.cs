@@ -14,7 +14,7 @@ internal static class ServiceRecords
 {
     /// <summary>The addresses that the flags ask for; none if they do not.</summary>
     /// <exception cref="CommandFailedException">There are no such records.</exception>
-    public static IReadOnlyList<string> Find(Invocation call, GlobalFlags flags)
+    public static IReadOnlyList<string> Find(Invocation call, GlobalFlags flags, CancellationToken cancellation)
     {
         string domain = call.Get(flags.DiscoveryDomain);
         if (domain.Length == 0)
@@ -22,7 +22,7 @@ internal static class ServiceRecords
 
         SrvResolver dns = NameServers.SrvResolverOfSystem()
             ?? throw new CommandFailedException(ExitCodes.Error, "--discovery-srv needs DNS, and no name server is configured on this machine");
-        return Find(dns, domain, call.Get(flags.DiscoveryName), call.Get(flags.InsecureDiscovery), call.Terminal.Error);
+        return Find(dns, domain, call.Get(flags.DiscoveryName), call.Get(flags.InsecureDiscovery), call.Terminal.Error, cancellation);
     }
 
     /// <summary>Asks a name server.</summary>
@@ -31,14 +31,16 @@ internal static class ServiceRecords
     /// <param name="name">What the name of the service ends in; empty for nothing.</param>
     /// <param name="acceptsInsecure">Whether addresses without TLS are wanted.</param>
     /// <param name="error">Is told of those that are not.</param>
-    public static IReadOnlyList<string> Find(SrvResolver dns, string domain, string name, bool acceptsInsecure, ByteOutput error)
+    /// <param name="cancellation">Ends the lookup.</param>
+    public static IReadOnlyList<string> Find(
+        SrvResolver dns, string domain, string name, bool acceptsInsecure, ByteOutput error, CancellationToken cancellation)
     {
         string suffix = name.Length > 0 ? "-" + name : "";
         var found = new List<string>();
         var problems = new List<string>();
         foreach ((string scheme, string service) in new[] { ("https", "etcd-client-ssl" + suffix), ("http", "etcd-client" + suffix) })
         {
-            (SrvRecord[] records, string? problem) = dns.LookUpAsync($"_{service}._tcp.{domain}", CancellationToken.None).GetAwaiter().GetResult();
+            (SrvRecord[] records, string? problem) = dns.LookUpAsync($"_{service}._tcp.{domain}", cancellation).GetAwaiter().GetResult();
             found.AddRange(records.Select(r => $"{scheme}://{r.Target.Value.TrimEnd('.')}:{r.Port}"));
             if (problem is not null)
                 problems.Add(problem);

@@ -40,12 +40,21 @@ public sealed class ServiceRecordsTests
         Assert.StartsWith("dns lookup errors: lookup _etcd-client-ssl._tcp.example.com: ", failure.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void An_interrupted_command_does_not_wait_for_DNS()
+    {
+        using var dns = new DnsServer([]);
+        Assert.ThrowsAny<OperationCanceledException>(() => ServiceRecords.Find(
+            new(new LookupClient(dns.Address), [], ndots: 1), "example.com", "", true, new ByteOutput(Stream.Null), new CancellationToken(canceled: true)));
+    }
+
     private static (IReadOnlyList<string> Endpoints, string Told) Find(DnsServer dns, string name, bool acceptsInsecure)
     {
         using var error = new MemoryStream();
         var output = new ByteOutput(error);
         IReadOnlyList<string> endpoints = ServiceRecords.Find(
-            new(new LookupClient(dns.Address), ["cluster.local"], ndots: 5), "example.com", name, acceptsInsecure, output);
+            new(new LookupClient(dns.Address), ["cluster.local"], ndots: 5), "example.com", name, acceptsInsecure, output,
+            TestContext.Current.CancellationToken);
         output.Flush();
         return (endpoints, RawText.Decode(error.ToArray()));
     }

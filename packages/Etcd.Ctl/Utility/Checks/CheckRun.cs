@@ -15,12 +15,12 @@ internal sealed class CheckRun : IAsyncDisposable
 
     private readonly ByteOutput _output;
 
-    private CheckRun(Invocation call, CheckLoad load, string prefix)
+    private CheckRun(Invocation call, CheckLoad load, string prefix, CancellationToken cancellation)
     {
         _output = call.Terminal.Output;
         Load = load;
         Prefix = prefix;
-        Settings = ConnectionSettings.Of(call);
+        Settings = ConnectionSettings.Of(call, cancellation);
         Settings.Options.Timeout = CallTimeout;
         var log = DebugLog.Of(call);
         Clients = [.. Enumerable.Range(0, load.Clients).Select(_ => new EtcdClient(Settings.Options, log))];
@@ -46,7 +46,7 @@ internal sealed class CheckRun : IAsyncDisposable
     {
         (string name, string prefix) = (call.Get(flags.Load), call.Get(flags.Prefix));
         CheckLoad load = CheckLoad.Find(name) ?? throw new CommandFailedException(ExitCodes.BadFeature, $"unknown load option {name}");
-        var run = new CheckRun(call, load, prefix);
+        var run = new CheckRun(call, load, prefix, cancellation);
         try
         {
             if (await run.Clients[0].Kv.CountAsync(EtcdRange.Prefix(run.Prefix), null, cancellation) == 0)

@@ -53,7 +53,7 @@ internal sealed class MakeMirrorCommand : ClientCommand
         if (call.Get(_operations) is < 0 or > int.MaxValue)
             throw Refuse("--max-txn-ops is out of range");
 
-        EtcdClientOptions settings = ConnectionSettings.Of(call).Options;
+        EtcdClientOptions settings = ConnectionSettings.Of(call, cancellation).Options;
         settings.Timeout = call.Has(GlobalFlags.Of(call).CommandTimeout) ? settings.Timeout : CallTimeout;
         var log = DebugLog.Of(call);
         await using var source = new EtcdClient(settings, log);
