@@ -81,7 +81,7 @@ internal sealed class LockCommand : ClientCommand
         }
         catch (EtcdException e)
         {
-            cause = e.Message;
+            cause = Failures.MessageOf(e);
         }
 
         throw new CommandFailedException(

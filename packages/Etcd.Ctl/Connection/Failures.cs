@@ -35,6 +35,9 @@ internal static class Failures
         : EndsWithTheTime(failure) ? "context deadline exceeded" + LimitOf(failure)
         : StatusTextOf(failure);
 
+    /// <summary>The client's message, but etcd's text for a denial, whose message differs with each key.</summary>
+    public static string MessageOf(EtcdException failure) => failure.ErrorId == EtcdErrorId.PermissionDenied ? TextOf(failure) : failure.Message;
+
     /// <summary>The failure as Go prints a gRPC status.</summary>
     public static string StatusTextOf(EtcdException failure)
     {

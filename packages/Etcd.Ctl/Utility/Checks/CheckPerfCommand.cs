@@ -2,6 +2,7 @@ using System.Globalization;
 using Etcd.Client;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
+using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Utility.Checks;
 
@@ -53,7 +54,7 @@ internal sealed class CheckPerfCommand : ClientCommand
         }
         catch (EtcdException e)
         {
-            run.Tell($"FAIL: Cleanup failed during key deletion: ERROR({e.Message})");
+            run.Tell($"FAIL: Cleanup failed during key deletion: ERROR({Failures.MessageOf(e)})");
         }
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Client;
+using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Utility.Checks;
 
@@ -74,7 +75,7 @@ internal sealed class WriteLoad(IReadOnlyList<IEtcdClient> clients, EtcdKey pref
             }
             catch (EtcdException e)
             {
-                statistics.Failed(e.Message);
+                statistics.Failed(Failures.MessageOf(e));
             }
 
             onWritten();
