@@ -9,4 +9,7 @@ namespace Etcd.Ctl;
 internal abstract class ClientCommand(string usage, string summary, CommandGroup? group = null) : ConsoleCommand(usage, summary, group)
 {
     public override bool ReadsVariables => true;
+
+    /// <summary>The arguments that are keys, prefixes or names of work, as opposed to values, files and programs.</summary>
+    public virtual IEnumerable<string> KeysOf(Invocation call) => [];
 }

@@ -22,6 +22,8 @@ internal sealed class ElectCommand : ClientCommand
 
     public override bool IsInterruptibleInBackground => true;
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Take(1);
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count is not (1 or 2))

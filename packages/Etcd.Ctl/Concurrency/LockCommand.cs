@@ -34,6 +34,8 @@ internal sealed class LockCommand : ClientCommand
 
     public override bool IsInterruptibleInBackground => true;
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Take(1);
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count == 0)

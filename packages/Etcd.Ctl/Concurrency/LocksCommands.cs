@@ -28,6 +28,8 @@ internal static class LocksCommands
             Callers in one process share a key while they wait for a lock, so they are listed once.
             """;
 
+        public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments;
+
         public override async Task RunAsync(Invocation call, CancellationToken cancellation)
         {
             if (call.Arguments.Count > 1)
@@ -61,6 +63,8 @@ internal static class LocksCommands
 
             With a name, evicts whoever holds the lock now. With a key from "locks list", evicts only that holder or waiter.
             """;
+
+        public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments;
 
         public override async Task RunAsync(Invocation call, CancellationToken cancellation)
         {

@@ -28,6 +28,8 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         RejectsUnknownCommands = true,
     };
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Take(1);
+
     public sealed override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count != arguments || call.Arguments.Contains(""))

@@ -27,8 +27,7 @@ internal sealed class ServerConnection : IAsyncDisposable
         Client = new EtcdClient(settings.Options, DebugLog.Of(call));
         _log = new CallLog(call.Terminal.Error, string.Join(',', settings.Endpoints), settings.RequestBytesMax);
         Style = new AnswerStyle(call.Get(GlobalFlags.Of(call).WriteOut), call.Get(GlobalFlags.Of(call).Hex));
-        // An argument with white space is text, such as a systemd unit, not a name.
-        if (call.Arguments.Any(static word => word.Contains("[service]", StringComparison.OrdinalIgnoreCase) && !word.Any(char.IsWhiteSpace)))
+        if (call.Command is ClientCommand command && command.KeysOf(call).Any(static key => key.Contains("[service]", StringComparison.OrdinalIgnoreCase)))
             call.Terminal.Error.WriteLine("Warning: etcdctl does not replace [service] with the name of a service");
     }
 

@@ -52,6 +52,8 @@ internal sealed class DelCommand : ClientCommand
         return new DeleteRangeRequest { Key = range.Key, RangeEnd = range.End, PrevKv = call.Get(_prevKv) };
     }
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments;
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         DeleteRangeRequest request = await RequestOfAsync(call, cancellation);

@@ -79,6 +79,8 @@ internal sealed class GetCommand : ClientCommand
         };
     }
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments;
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         RangeRequest request = RequestOf(call);

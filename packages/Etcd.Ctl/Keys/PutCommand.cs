@@ -60,6 +60,8 @@ internal sealed class PutCommand : ClientCommand
         };
     }
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Take(1);
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         PutRequest request = RequestOf(call);

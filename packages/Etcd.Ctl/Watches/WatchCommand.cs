@@ -35,6 +35,8 @@ internal sealed class WatchCommand : ClientCommand
         The key and the end of the range may also come from the variables ETCDCTL_WATCH_KEY and ETCDCTL_WATCH_RANGE_END.
         """;
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Take(call.ArgumentsBeforeSeparator);
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         var keys = VariableKeys.Of(call.Terminal);

@@ -24,6 +24,8 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
         },
     ];
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments;
+
     public sealed override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count > 1 || call.Arguments.Contains("") || (needsName && call.Arguments.Count == 0))

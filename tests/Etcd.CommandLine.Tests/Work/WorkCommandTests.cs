@@ -60,6 +60,17 @@ public sealed class WorkCommandTests : IAsyncLifetime
         Assert.StartsWith("Warning: etcdctl does not replace [service]", result.Stderr);
     }
 
+    [Theory]
+    [InlineData("unit", "[Service]", false)]
+    [InlineData("settings", """{"name":"[service]/a"}""", false)]
+    [InlineData("[service]/a b", "1", true)]
+    public async Task Only_a_key_is_checked_for_the_placeholder(string key, string value, bool warns)
+    {
+        CommandResult result = await _member.RunAsync(["put", key, value]);
+
+        Assert.Equal(new CommandResult(0, "OK\n", warns ? "Warning: etcdctl does not replace [service] with the name of a service\n" : ""), result);
+    }
+
     [Fact]
     public async Task A_pause_shows_until_the_schedule_is_resumed()
     {

@@ -54,6 +54,8 @@ internal sealed class RollbackCommand : ClientCommand
           etcdctl rollback --prefix config/ --to 10m
         """;
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments;
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         EtcdRange range = RangeOf(call);

@@ -18,6 +18,8 @@ internal sealed class RoleGrantPermissionCommand : ClientCommand
         : base("grant-permission [options] <role name> <permission type> <key> [endkey]", "Grants a role read, write or readwrite permission on keys") =>
         _range = new PermissionRange(this);
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Skip(2);
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count < 3)

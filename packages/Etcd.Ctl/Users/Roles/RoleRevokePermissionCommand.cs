@@ -16,6 +16,8 @@ internal sealed class RoleRevokePermissionCommand : ClientCommand
     public RoleRevokePermissionCommand()
         : base("revoke-permission <role name> <key> [endkey]", "Revokes a permission from a role") => _range = new PermissionRange(this);
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments.Skip(1);
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count < 2)

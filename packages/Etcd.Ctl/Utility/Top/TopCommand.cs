@@ -51,6 +51,8 @@ internal sealed class TopCommand : ClientCommand
           etcdctl top --once /registry/
         """;
 
+    public override IEnumerable<string> KeysOf(Invocation call) => call.Arguments;
+
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count > 1)
