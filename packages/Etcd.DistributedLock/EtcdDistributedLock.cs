@@ -3,11 +3,11 @@ using Medallion.Threading;
 
 namespace Etcd.DistributedLock;
 
-internal sealed class EtcdDistributedLock(LockName name, IEtcdLocks locks) : IDistributedLock
+internal sealed class EtcdDistributedLock(string name, IEtcdLocks locks) : IDistributedLock
 {
-    private readonly Acquisition _lock = new("lock", name, locks.TryAcquireAsync);
+    private readonly Acquisition _lock = new("lock", (timeout, cancellation) => locks.TryAcquireAsync(name, timeout, cancellation));
 
-    public string Name => name.Text;
+    public string Name => name;
 
     public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
         _lock.Try(timeout, cancellationToken);

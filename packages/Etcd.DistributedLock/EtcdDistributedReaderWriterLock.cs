@@ -3,12 +3,12 @@ using Medallion.Threading;
 
 namespace Etcd.DistributedLock;
 
-internal sealed class EtcdDistributedReaderWriterLock(LockName name, IEtcdLocks locks) : IDistributedReaderWriterLock
+internal sealed class EtcdDistributedReaderWriterLock(string name, IEtcdLocks locks) : IDistributedReaderWriterLock
 {
-    private readonly Acquisition _read = new("read lock", name, locks.TryAcquireReadAsync);
-    private readonly Acquisition _write = new("write lock", name, locks.TryAcquireWriteAsync);
+    private readonly Acquisition _read = new("read lock", (timeout, cancellation) => locks.TryAcquireReadAsync(name, timeout, cancellation));
+    private readonly Acquisition _write = new("write lock", (timeout, cancellation) => locks.TryAcquireWriteAsync(name, timeout, cancellation));
 
-    public string Name => name.Text;
+    public string Name => name;
 
     public IDistributedSynchronizationHandle? TryAcquireReadLock(TimeSpan timeout, CancellationToken cancellationToken) =>
         _read.Try(timeout, cancellationToken);

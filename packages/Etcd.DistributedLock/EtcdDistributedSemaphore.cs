@@ -3,12 +3,12 @@ using Medallion.Threading;
 
 namespace Etcd.DistributedLock;
 
-internal sealed class EtcdDistributedSemaphore(LockName name, int maxCount, IEtcdLocks locks) : IDistributedSemaphore
+internal sealed class EtcdDistributedSemaphore(string name, int maxCount, IEtcdLocks locks) : IDistributedSemaphore
 {
     private readonly Acquisition _place = new(
-        "semaphore", name, (text, timeout, cancellation) => locks.TryAcquirePlaceAsync(text, maxCount, timeout, cancellation));
+        "semaphore", (timeout, cancellation) => locks.TryAcquirePlaceAsync(name, maxCount, timeout, cancellation));
 
-    public string Name => name.Text;
+    public string Name => name;
 
     public int MaxCount => maxCount;
 

@@ -16,23 +16,16 @@ namespace Etcd.DistributedLock;
 public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchronizationHandle
 {
     private readonly EtcdLock _held;
-    private readonly EtcdLock? _second;
-    private readonly CancellationTokenSource? _eitherLost;
-    private readonly CancellationToken _lost;
     private volatile bool _isDisposed;
 
-    internal EtcdDistributedSynchronizationHandle(EtcdLock held, EtcdLock? second)
-    {
-        (_held, _second) = (held, second);
-        _eitherLost = second is null ? null : CancellationTokenSource.CreateLinkedTokenSource(held.LostToken, second.LostToken);
-        _lost = _eitherLost?.Token ?? held.LostToken;
-    }
+    internal EtcdDistributedSynchronizationHandle(EtcdLock held) => _held = held;
 
     /// <summary>Releases a lock whose handle was dropped.</summary>
     ~EtcdDistributedSynchronizationHandle()
     {
         // A request must not run on the finalizer's thread.
-        ThreadPool.UnsafeQueueUserWorkItem(static handle => _ = handle.DisposeAsync().AsTask(), this, preferLocal: false);
+        EtcdLock held = _held;
+        ThreadPool.UnsafeQueueUserWorkItem(static held => _ = held.DisposeAsync().AsTask(), held, preferLocal: false);
     }
 
     /// <summary>Fires when the lock is lost; see <see cref="EtcdLock.LostToken"/>. A release does not trigger it.</summary>
@@ -42,7 +35,7 @@ public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchroni
         get
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            return _lost;
+            return _held.LostToken;
         }
     }
 
@@ -60,13 +53,10 @@ public sealed class EtcdDistributedSynchronizationHandle : IDistributedSynchroni
     }
 
     /// <inheritdoc cref="Dispose"/>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         GC.SuppressFinalize(this);
         _isDisposed = true;
-        _eitherLost?.Dispose();
-        if (_second is not null)
-            await _second.DisposeAsync().ConfigureAwait(false);
-        await _held.DisposeAsync().ConfigureAwait(false);
+        return _held.DisposeAsync();
     }
 }

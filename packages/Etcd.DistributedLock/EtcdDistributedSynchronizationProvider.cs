@@ -56,19 +56,19 @@ public sealed class EtcdDistributedSynchronizationProvider
 
     /// <summary>Creates a lock that one process holds at a time. Sends no request.</summary>
     /// <param name="name">The lock's name; see <see cref="GetSafeName"/>.</param>
-    public IDistributedLock CreateLock(string name) => new EtcdDistributedLock(LockName.Of(name, _prefix), _locks);
+    public IDistributedLock CreateLock(string name) => new EtcdDistributedLock(_prefix + GetSafeName(name), _locks);
 
     /// <summary>Creates a lock for many readers or one writer. Sends no request.</summary>
     /// <param name="name">The lock's name; see <see cref="GetSafeName"/>.</param>
     public IDistributedReaderWriterLock CreateReaderWriterLock(string name) =>
-        new EtcdDistributedReaderWriterLock(LockName.Of(name, _prefix), _locks);
+        new EtcdDistributedReaderWriterLock(_prefix + GetSafeName(name), _locks);
 
     /// <summary>Creates a semaphore. Sends no request.</summary>
     /// <param name="name">The semaphore's name; see <see cref="GetSafeName"/>.</param>
     /// <param name="maxCount">How many can hold it at a time. All its users must pass the same number.</param>
     public IDistributedSemaphore CreateSemaphore(string name, int maxCount)
     {
-        var safe = LockName.Of(name, _prefix);
+        string safe = _prefix + GetSafeName(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(maxCount, 1);
         return new EtcdDistributedSemaphore(safe, maxCount, _locks);
     }

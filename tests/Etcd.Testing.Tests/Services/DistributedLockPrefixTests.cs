@@ -1,6 +1,5 @@
 using Etcd.Client;
 using Etcd.DistributedLock;
-using Etcd.TestKit;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -34,44 +33,12 @@ public sealed class DistributedLockPrefixTests(ServiceUser etcd) : IClassFixture
         Assert.Null(await Of(other).TryAcquireSemaphoreAsync(name, 1, default, Cancel));
     }
 
-    [Theory]
-    [InlineData("[service]/report", true, true)]
-    [InlineData("[service]/report", true, false)]
-    [InlineData("[service]/report", false, true)]
-    [InlineData("[service]/orders/17", true, true)]
-    public async Task A_name_in_the_service_needs_no_prefix_and_excludes_users_with_other_grants(string name, bool isHolderLimited, bool isOtherLimited)
+    [Fact]
+    public async Task Without_the_prefix_the_grant_does_not_cover_a_hashed_name()
     {
-        using IHost one = BuildAs(isHolderLimited);
-        using IHost other = BuildAs(isOtherLimited);
+        using IHost host = Build(etcd.ConnectionString, static services => services.AddEtcdDistributedLock());
 
-        await using (await Of(one).AcquireLockAsync(name, null, Cancel))
-        await using (await Of(one).AcquireReadLockAsync(name, null, Cancel))
-        await using (await Of(one).AcquireSemaphoreAsync(name, 1, null, Cancel))
-        {
-            Assert.Null(await Of(other).TryAcquireLockAsync(name, TimeSpan.FromMilliseconds(1), Cancel));
-            Assert.Null(await Of(other).TryAcquireWriteLockAsync(name, default, Cancel));
-            Assert.Null(await Of(other).TryAcquireSemaphoreAsync(name, 1, default, Cancel));
-        }
-
-        // Neither the refusals nor the releases have left one of the two keys behind.
-        using IHost last = BuildAs(isLimited: false);
-        await using IDistributedSynchronizationHandle next = await Of(last).AcquireLockAsync(name, Waiting.Patience, Cancel);
-
-        IHost BuildAs(bool isLimited) =>
-            Build(isLimited ? etcd.ConnectionString : etcd.Server.ConnectionString, static services => services.AddEtcdDistributedLock());
-    }
-
-    [Theory]
-    [InlineData("locks/Orders/evicted/")]
-    [InlineData("locks/Orders_evicted")]
-    public async Task A_handle_with_two_keys_is_lost_with_either(string evicted)
-    {
-        using IHost host = Build(etcd.Server.ConnectionString, static services => services.AddEtcdDistributedLock());
-        await using IDistributedSynchronizationHandle handle = await Of(host).AcquireLockAsync("[service]/evicted", null, Cancel);
-
-        await host.Services.GetRequiredService<IEtcdClient>().Kv.DeleteAsync(EtcdRange.Prefix(evicted), null, Cancel);
-
-        await Waiting.UntilAsync(() => handle.HandleLostToken.IsCancellationRequested);
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await Of(host).AcquireLockAsync("[service]/report", null, Cancel));
     }
 
     [Fact]
