@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
@@ -151,6 +152,12 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         {
             return held = await join().ConfigureAwait(false) ? new EtcdLock(this, line) : null;
         }
+        catch
+        {
+            // The caller may return before even the first attempt to remove the key has ended.
+            session.Removals.Add(this);
+            throw;
+        }
         finally
         {
             if (held is null)
@@ -238,6 +245,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
 
     private void Removed()
     {
+        session.Removals.Remove(this);
         hold?.Dispose();
         if (_wasUnknown)
             _ = Background.Run(RemoveLateCreateAsync);
@@ -256,7 +264,6 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             await backoff.WaitAsync(session.ClientEnding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        session.Removals.Remove(this);
         Removed();
     }
 
@@ -277,9 +284,10 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         {
             return true;
         }
-        catch (EtcdException)
+        catch (EtcdException e)
         {
-            return false;
+            // A user who may not read the key cannot have created it, since that transaction reads it too.
+            return Revision == 0 && e.ErrorId == EtcdErrorId.PermissionDenied;
         }
     }
 
@@ -293,9 +301,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             while (true)
                 await RemoveNextAsync(backoff, ending.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException or EtcdException)
         {
-            // No late key appeared, or the session has ended and its keys with it.
+            // No late key appeared or can appear, or the session has ended and its keys with it.
         }
     }
 
@@ -313,7 +321,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
                     return;
             }
         }
-        catch (EtcdException)
+        catch (EtcdException e) when (e.ErrorId != EtcdErrorId.PermissionDenied)
         {
             await backoff.WaitAsync(cancellation).ConfigureAwait(false);
         }

@@ -9,7 +9,7 @@ internal sealed class PendingRemovals
     public void Add(LineKey key)
     {
         lock (_gate)
-            _pending.Add(key, new(TaskCreationOptions.RunContinuationsAsynchronously));
+            _pending.TryAdd(key, new(TaskCreationOptions.RunContinuationsAsynchronously));
     }
 
     public void Remove(LineKey key)

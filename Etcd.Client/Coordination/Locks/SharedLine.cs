@@ -15,9 +15,9 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line,
     public async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
         // A key that this session has released may still be in the store. It is no holder, so a refusal counts only once it is gone.
-        Task? removals = session.Removals.In(line);
+        bool isRemoving = session.Removals.In(line) is not null;
         EtcdLock? taken = await TakeOnceAsync(timeout, cancellation).ConfigureAwait(false);
-        if (taken is not null || removals is null)
+        if (taken is not null || !isRemoving)
             return taken;
 
         await LockCalls.AfterEarlierRequestsAsync(session, timeout, UntilRemovedAsync, cancellation).ConfigureAwait(false);
@@ -25,7 +25,8 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line,
 
         async ValueTask<bool> UntilRemovedAsync(CancellationToken token)
         {
-            await removals.WaitAsync(token).ConfigureAwait(false);
+            if (session.Removals.In(line) is { } removals)
+                await removals.WaitAsync(token).ConfigureAwait(false);
             return true;
         }
     }

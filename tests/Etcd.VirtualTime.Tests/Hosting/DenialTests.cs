@@ -49,6 +49,20 @@ public sealed class DenialTests : HostSuite
     }
 
     [Fact]
+    public async Task A_cancelled_attempt_at_a_denied_lock_does_not_block_the_next()
+    {
+        (_, EtcdClient user) = await RestrictAsync("other/");
+        await using EtcdSession session = await user.Leases.CreateSessionAsync(TimeSpan.FromMinutes(1), Token);
+        var mutex = new EtcdMutex(session, "locks/a");
+        using var cancellation = new CancellationTokenSource();
+        Task first = mutex.LockAsync(cancellation.Token).AsTask();
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => first);
+
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await mutex.TryLockAsync(cancellationToken: Token));
+    }
+
+    [Fact]
     public async Task A_denied_election_is_logged_once_although_each_attempt_has_another_key()
     {
         (_, EtcdClient user) = await RestrictAsync("other/");
