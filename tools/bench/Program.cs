@@ -40,6 +40,7 @@ var root = new RootCommand("Benchmarks for the server and the SDK.")
     SharesCommand.Create(),
     StartupCommand.Create(),
     TokensCommand.Create(),
+    ZonesCommand.Create(),
 };
 root.SetAction(typed => new HelpAction().Invoke(typed));
 ParseResult typed = root.Parse(args is ["help"] ? [] : args);
