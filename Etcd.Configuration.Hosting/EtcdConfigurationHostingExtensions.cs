@@ -1,3 +1,4 @@
+using System.Globalization;
 using Etcd.Client.Hosting;
 using Etcd.Configuration;
 using Etcd.Configuration.Hosting;
@@ -72,6 +73,9 @@ public static class EtcdConfigurationHostingExtensions
         section.Bind(settings);
         if (prefixes.Value is { Length: > 0 } only)
             settings.Prefixes = [only];
+        // The binder takes a whole number for days, but a connection string's timeouts are seconds.
+        if (int.TryParse(section[nameof(settings.LoadTimeout)], CultureInfo.InvariantCulture, out int seconds))
+            settings.LoadTimeout = TimeSpan.FromSeconds(seconds);
     }
 
     private static void AddServices(IHostApplicationBuilder builder, EtcdConfigurationSettings settings)

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Client.Hosting;
@@ -55,6 +56,8 @@ internal static class ClientSection
         section.Bind(settings);
         // The binder appends to a list, and ignores one that is written as a single value.
         (settings.Endpoints, settings.HealthCheckTags) = (endpoints, tags);
+        if (int.TryParse(section[nameof(settings.HealthCheckTimeout)], CultureInfo.InvariantCulture, out int seconds))
+            settings.HealthCheckTimeout = TimeSpan.FromSeconds(seconds);
 
         foreach (string option in Options)
         {

@@ -184,6 +184,19 @@ public sealed class AspireTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
     }
 
     [Fact]
+    public void A_whole_number_as_the_load_timeout_means_seconds()
+    {
+        HostApplicationBuilder builder = NewHost(
+            ("ConnectionStrings:etcd", Url), ("Aspire:Etcd:Configuration:Prefixes", Prefix), ("Aspire:Etcd:Configuration:LoadTimeout", "90"));
+        TimeSpan? timeout = null;
+
+        builder.AddEtcdConfiguration("etcd", null, source => timeout = source.LoadTimeout);
+        using IHost host = builder.Build();
+
+        Assert.Equal(TimeSpan.FromSeconds(90), timeout);
+    }
+
+    [Fact]
     public void The_schema_has_the_section_and_its_settings()
     {
         string file = Path.Combine(Repository.Root, "Etcd.Configuration.Hosting/ConfigurationSchema.json");

@@ -37,6 +37,16 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
 
     /// <summary>The section, then the section of the name, then the connection string, then the delegates.</summary>
     [Fact]
+    public void A_whole_number_as_the_health_checks_timeout_means_seconds()
+    {
+        EtcdClientSettings? seen = null;
+
+        NewBuilder(("Aspire:Etcd:Client:HealthCheckTimeout", "2")).AddEtcdClient("etcd", settings => seen = settings);
+
+        Assert.Equal(TimeSpan.FromSeconds(2), seen!.HealthCheckTimeout);
+    }
+
+    [Fact]
     public void Later_sources_win_over_earlier_ones()
     {
         HostApplicationBuilder builder = NewBuilder(
