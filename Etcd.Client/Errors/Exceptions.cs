@@ -81,6 +81,19 @@ public sealed class EtcdTimeoutException : EtcdException
 /// <summary>The client could not sign in, or lacks permission for the request. The message of a denial names the operation, the user and the keys.</summary>
 public sealed class EtcdAuthException : EtcdException
 {
+    /// <summary>Creates an exception that explains another one, and has its code and error ID.</summary>
+    /// <param name="message">The new message.</param>
+    /// <param name="innerException">The refusal.</param>
+    public EtcdAuthException(string message, EtcdAuthException innerException)
+        : base(Failure.Of(innerException ?? throw new ArgumentNullException(nameof(innerException))) with
+        {
+            Message = message,
+            MessageWithoutKeys = innerException.MessageWithoutKeys,
+            Cause = innerException,
+        })
+    {
+    }
+
     internal EtcdAuthException(Failure failure)
         : base(failure)
     {

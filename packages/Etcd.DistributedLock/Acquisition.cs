@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Protocol.Errors;
 using Medallion.Threading;
 
 namespace Etcd.DistributedLock;
@@ -26,8 +27,18 @@ internal sealed class Acquisition(string what, Func<TimeSpan, CancellationToken,
     public ValueTask<IDistributedSynchronizationHandle> RunAsync(TimeSpan? timeout, CancellationToken cancellation) =>
         RequireAsync(TryAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellation));
 
-    private async ValueTask<IDistributedSynchronizationHandle?> TakeAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        await take(timeout, cancellation).ConfigureAwait(false) is { } held ? new EtcdDistributedSynchronizationHandle(held) : null;
+    private async ValueTask<IDistributedSynchronizationHandle?> TakeAsync(TimeSpan timeout, CancellationToken cancellation)
+    {
+        try
+        {
+            return await take(timeout, cancellation).ConfigureAwait(false) is { } held ? new EtcdDistributedSynchronizationHandle(held) : null;
+        }
+        catch (EtcdAuthException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            throw new EtcdAuthException(
+                $"{e.Message}. A name with a slash is hashed, so a grant for \"[service]/\" needs AddEtcdDistributedLock(prefix: \"[service]/\").", e);
+        }
+    }
 
     private async ValueTask<IDistributedSynchronizationHandle> RequireAsync(ValueTask<IDistributedSynchronizationHandle?> trying) =>
         await trying.ConfigureAwait(false) ?? throw new TimeoutException($"Timed out waiting for the {what}.");

@@ -38,7 +38,10 @@ public sealed class DistributedLockPrefixTests(ServiceUser etcd) : IClassFixture
     {
         using IHost host = Build(etcd.ConnectionString, static services => services.AddEtcdDistributedLock());
 
-        await Assert.ThrowsAsync<EtcdAuthException>(async () => await Of(host).AcquireLockAsync("[service]/report", null, Cancel));
+        EtcdAuthException denial = await Assert.ThrowsAsync<EtcdAuthException>(async () => await Of(host).AcquireLockAsync("[service]/report", null, Cancel));
+
+        Assert.Equal(Protocol.Errors.EtcdErrorId.PermissionDenied, denial.ErrorId);
+        Assert.Contains("AddEtcdDistributedLock(prefix: \"[service]/\")", denial.Message, StringComparison.Ordinal);
     }
 
     [Fact]
