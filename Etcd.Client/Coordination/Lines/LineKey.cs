@@ -286,7 +286,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         }
         catch (EtcdException e)
         {
-            // A user who may not read the key cannot have created it, since that transaction reads it too.
+            // The create was denied too, unless the grant has just been revoked. The watch for a late key covers that for a while.
             return Revision == 0 && e.ErrorId == EtcdErrorId.PermissionDenied;
         }
     }
@@ -301,9 +301,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             while (true)
                 await RemoveNextAsync(backoff, ending.Token).ConfigureAwait(false);
         }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException or EtcdException)
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
-            // No late key appeared or can appear, or the session has ended and its keys with it.
+            // No late key appeared, or the session has ended and its keys with it.
         }
     }
 
@@ -321,7 +321,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
                     return;
             }
         }
-        catch (EtcdException e) when (e.ErrorId != EtcdErrorId.PermissionDenied)
+        catch (EtcdException)
         {
             await backoff.WaitAsync(cancellation).ConfigureAwait(false);
         }

@@ -66,7 +66,8 @@ internal static class LockCalls
         }
         catch (OperationCanceledException) when (limit.Overdue.IsCancellationRequested)
         {
-            outage = limit.LastFailure ?? connection?.Contact.Outage ?? ErrorMapper.Overdue("The request had no response two seconds after that timeout, so it is unknown whether the lock is free.");
+            outage = limit.LastFailure ?? connection?.Contact.Outage
+                ?? ErrorMapper.Overdue("The request had no response two seconds after that timeout, so it is unknown whether the lock is free.");
         }
         catch (EtcdException e) when (e.IsTransient && !limit.IsZero && limit.Elapsed.IsCancellationRequested)
         {
