@@ -36,7 +36,7 @@ internal sealed class Acquisition(string what, Func<TimeSpan, CancellationToken,
         catch (EtcdAuthException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {
             throw new EtcdAuthException(
-                $"{e.Message}. A name with a slash is hashed, so a grant for \"[service]/\" needs AddEtcdDistributedLock(prefix: \"[service]/\").", e);
+                $"{e.Message}. If the user's grant is \"[service]/\", the provider needs the same prefix: AddEtcdDistributedLock(prefix: \"[service]/\").", e);
         }
     }
 

@@ -52,7 +52,7 @@ public sealed class SchemaTests
         return type == typeof(bool) ? "boolean"
             : type == typeof(IList<string>) ? """["array","string"]"""
             : type == typeof(int) || type == typeof(long) ? "integer"
-            : type == typeof(TimeSpan) && setting != nameof(EtcdClientSettings.HealthCheckTimeout) ? """["string","number"]"""
+            : type == typeof(TimeSpan) ? """["string","number"]"""
             : "string";
     }
 }
