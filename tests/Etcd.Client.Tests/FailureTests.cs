@@ -169,8 +169,10 @@ public abstract class FailureTests : ClientSuite
     private async Task<string> StartAsync(HttpProtocols protocols, RequestDelegate answer) =>
         Keep(await ScriptedServer.StartAsync(protocols, answer, Token)).Url;
 
+    // The base classes for mocks have no code.
     private static IEnumerable<MethodInfo> Methods() =>
         from type in typeof(EtcdClient).Assembly.GetExportedTypes()
+        where !(type.IsClass && type.IsAbstract && type.Name.EndsWith("Base", StringComparison.Ordinal))
         where !typeof(Delegate).IsAssignableFrom(type)
         from method in type.GetMethods(BindingFlags.Public | BindingFlags.Instance | BindingFlags.Static | BindingFlags.DeclaredOnly)
         where IsAsynchronous(method.ReturnType) && !NotCalled.Contains(method.Name) && !NotCalled.Contains($"{type.Name}.{method.Name}")

@@ -50,7 +50,8 @@ internal sealed class NullArguments(Assembly assembly)
             foreach (MethodInfo method in type.GetMethods(BindingFlags.Public | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly))
             {
                 bool isGenerated = method.IsSpecialName || method.IsDefined(typeof(CompilerGeneratedAttribute));
-                if (!isGenerated && method.GetBaseDefinition().DeclaringType != typeof(object))
+                bool hasNoCode = type.IsClass && method.IsAbstract && !_known.ContainsKey(type);
+                if (!isGenerated && !hasNoCode && method.GetBaseDefinition().DeclaringType != typeof(object))
                     await CheckAsync(type, method, (flags, binder, arguments, culture) => Call(type, method, flags, binder, arguments, culture));
             }
         }

@@ -170,10 +170,13 @@ public abstract class LockSuite : CoordinationSuite
         proxy.Reset();
 
         await held.DisposeAsync();
-        EtcdLock? refused = await new EtcdMutex(session, Name).TryLockAsync(cancellationToken: Token);
+        Task<EtcdLock?> trying = new EtcdMutex(session, Name).TryLockAsync(cancellationToken: Token).AsTask();
+        Assert.False(trying.IsCompleted);
         proxy.Accept();
 
-        Assert.Null(refused);
+        // The try has waited for the release, since nobody holds the lock.
+        await using (EtcdLock? next = await trying.WaitAsync(Patience, Token))
+            Assert.True(next?.FencingRevision > held.FencingRevision);
         await UntilKeysAsync(Name + "/", 0);
         await using EtcdLock again = await InTimeAsync(new EtcdMutex(session, Name).LockAsync(Token));
     }
