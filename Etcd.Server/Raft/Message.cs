@@ -96,7 +96,10 @@ internal readonly record struct Message()
     /// <summary>The sender's term; zero for local messages.</summary>
     public Term Term { get; init; }
 
-    /// <summary>The term of the entry before <see cref="Entries"/>.</summary>
+    /// <summary>
+    /// The term of the entry before <see cref="Entries"/>. In a <see cref="MessageType.ReadIndex"/>, where etcd ignores it: the term in which
+    /// the follower sent the request.
+    /// </summary>
     public Term LogTerm { get; init; }
 
     /// <summary>

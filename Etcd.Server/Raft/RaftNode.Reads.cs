@@ -9,7 +9,7 @@ internal sealed partial class RaftNode
     private StepResult ReadIndex(in Message message, bool mine)
     {
         if (Role != RaftRole.Leader)
-            return Forward(message, mine);
+            return Forward(mine && LeaderHasExtensions ? message with { LogTerm = Term } : message, mine);
 
         if (!mine && _members.Find(message.From) is null)
             return StepResult.Ignored;
@@ -25,9 +25,20 @@ internal sealed partial class RaftNode
             return StepResult.Accepted;
         }
 
-        TakeRead(new Read(from, message.Context, _log.Committed));
+        var read = new Read(from, message.Context, _log.Committed);
+        if (!mine && ConfirmsItself(message))
+            Answer(read);
+        else
+            TakeRead(read);
         return StepResult.Accepted;
     }
+
+    /// <summary>
+    /// Whether the asking follower and this leader are a majority that was in this term after the read began, as a round of heartbeats would
+    /// show. docs/internals/raft.md has the argument.
+    /// </summary>
+    private bool ConfirmsItself(in Message request) =>
+        _options.Extensions && request.LogTerm == Term && _members.Voters == 3 && _members.IsVoter(request.From);
 
     private void TakeRead(in Read read)
     {

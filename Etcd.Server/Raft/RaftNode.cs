@@ -6,7 +6,7 @@ namespace Etcd.Server.Raft;
 
 /// <summary>
 /// Raft as in Ongaro's thesis, with etcd's choices: pre-vote, check-quorum, learners, one membership change at a time, reads confirmed by a
-/// round of heartbeats, and leader transfer. docs/internals/raft.md describes the contract.
+/// majority, and leader transfer. docs/internals/raft.md describes the contract.
 /// </summary>
 /// <remarks>
 /// In the steady state, allocates nothing beyond an entry's slot in the log; <see cref="EntryChunks"/> explains why a message's entries need
