@@ -33,9 +33,9 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
 
     public EtcdLeaderElectionOptions Options { get; }
 
-    public bool IsLeader => Leadership is { IsLost: false };
+    public bool IsLeader => Leadership is not null;
 
-    public EtcdLeadership? Leadership => _leadership;
+    public EtcdLeadership? Leadership => _leadership is { IsLost: false } held ? held : null;
 
     public ValueTask<EtcdKeyValue?> GetLeaderAsync(CancellationToken cancellationToken) => EtcdElection.GetLeaderAsync(Client, Name, cancellationToken);
 
