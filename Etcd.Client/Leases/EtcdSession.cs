@@ -113,9 +113,9 @@ public sealed class EtcdSession : IAsyncDisposable
 
     /// <summary>Waits until no other caller with this lease uses the key.</summary>
     internal async ValueTask<LocalLocks.Hold> EnterAsync(EtcdKey key, CancellationToken cancellation) =>
-        (await TryEnterAsync(key, CancellationToken.None, cancellation).ConfigureAwait(false))!;
+        (await TryEnterAsync(key, null, CancellationToken.None, cancellation).ConfigureAwait(false))!;
 
     /// <inheritdoc cref="LocalLocks.EnterAsync"/>
-    internal ValueTask<LocalLocks.Hold?> TryEnterAsync(EtcdKey key, CancellationToken elapsed, CancellationToken cancellation) =>
-        Connection.LocalLocks.EnterAsync(LeaseId, _prefix.Append(key), elapsed, cancellation);
+    internal ValueTask<LocalLocks.Hold?> TryEnterAsync(EtcdKey key, Successor? successor, CancellationToken elapsed, CancellationToken cancellation) =>
+        Connection.LocalLocks.EnterAsync(LeaseId, _prefix.Append(key), successor, elapsed, cancellation);
 }

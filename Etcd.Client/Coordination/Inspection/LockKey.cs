@@ -45,7 +45,7 @@ internal readonly partial record struct LockKey(EtcdKey Name, EtcdLockKind Kind,
     /// <summary>Whether a key of this name with this lease is a lock's.</summary>
     public bool Accepts(EtcdLeaseId lease) => !lease.IsNone && (Kind != EtcdLockKind.Mutex || lease == Lease);
 
-    // As UniqueKeys writes them; Go's have only the time.
-    [GeneratedRegex(@"\A[0-9]{17,19}(-[0-9a-f]{16})?\z")]
+    // As UniqueKeys writes them; Go's have only the time. A leading zero marks a successor's key.
+    [GeneratedRegex(@"\A[1-9][0-9]{16,18}(-[0-9a-f]{16})?\z")]
     private static partial Regex UniqueName();
 }

@@ -22,7 +22,12 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     private readonly EtcdPutOptions _put = new() { Lease = session.LeaseId };
     private readonly LossSignal _loss = new(session.Loss);
     private KeyMonitor? _monitor;
+    // The key that this one's release has created, or may have.
+    private (Successor Caller, LineKey Key)? _next;
+
+    // Whether a create request has had no answer, and whether it may still be carried out.
     private bool _wasUnknown;
+    private bool _mayArriveLate;
     private int _removed;
 
     public EtcdKey Key => key;
@@ -198,9 +203,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         bool isSessionLost = session.IsLost;
         _loss.Dispose();
         _monitor?.Dispose();
-        if (!isSessionLost && await TryRemoveAsync(AtOnce).ConfigureAwait(false))
+        if (!isSessionLost && await TryRemoveAsync(AtOnce, hold?.Successor).ConfigureAwait(false))
         {
-            Removed();
+            await OnRemovedAsync().ConfigureAwait(false);
             return;
         }
 
@@ -233,21 +238,24 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             }
             catch (EtcdException e) when (e.OutcomeUnknown)
             {
-                _wasUnknown = true;
+                _wasUnknown = _mayArriveLate = true;
             }
             catch (Exception e) when (e is not EtcdException)
             {
-                _wasUnknown = true;
+                _wasUnknown = _mayArriveLate = true;
                 throw;
             }
         }
     }
 
-    private void Removed()
+    private async ValueTask OnRemovedAsync()
     {
         session.Removals.Remove(this);
-        hold?.Dispose();
-        if (_wasUnknown)
+        if (_next is not ({ } successor, { } next))
+            hold?.Dispose();
+        else if (next.Revision == 0 || !hold!.TryPassOn(successor, next))
+            await next.DisposeAsync().ConfigureAwait(false);
+        if (_mayArriveLate)
             _ = Background.Run(RemoveLateCreateAsync);
     }
 
@@ -256,7 +264,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     {
         var backoff = new Backoff(session.Retry, session.Time);
         bool isLogged = false;
-        while (!await TryRemoveAsync(null).ConfigureAwait(false))
+        while (!await TryRemoveAsync(null, null).ConfigureAwait(false))
         {
             if (!isLogged)
                 ClientLog.ReleaseFailed(session.Log, session.LeaseId);
@@ -264,20 +272,20 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             await backoff.WaitAsync(session.ClientEnding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        Removed();
+        await OnRemovedAsync().ConfigureAwait(false);
     }
 
     /// <returns>Whether the key is gone or will go with its lease.</returns>
-    private async ValueTask<bool> TryRemoveAsync(TimeSpan? timeout)
+    private async ValueTask<bool> TryRemoveAsync(TimeSpan? timeout, Successor? successor)
     {
         if ((Revision == 0 && !_wasUnknown) || (session.IsLost && session.HasEnded))
             return true;
         try
         {
-            if (Revision != 0)
-                await RemoveAsync(Revision, timeout, session.ClientEnding).ConfigureAwait(false);
-            else
+            if (Revision == 0)
                 await FindAndRemoveAsync(timeout, session.ClientEnding).ConfigureAwait(false);
+            else if (successor is null || !await TryReplaceAsync(successor, timeout).ConfigureAwait(false))
+                await RemoveAsync(Revision, timeout, session.ClientEnding).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
@@ -288,6 +296,33 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         {
             // The create was denied too, unless the grant has just been revoked. The watch for a late key covers that for a while.
             return Revision == 0 && e.ErrorId == EtcdErrorId.PermissionDenied;
+        }
+    }
+
+    /// <summary>
+    /// Removes this key and creates the successor's in one transaction. That requires this key, so it cannot be carried out once the key is gone.
+    /// After a failure it is therefore enough to remove this key first, and then the other.
+    /// </summary>
+    private async ValueTask<bool> TryReplaceAsync(Successor successor, TimeSpan? timeout)
+    {
+        var next = new LineKey(session, successor.KeyAfter(key), hold) { _wasUnknown = true };
+        _next = (successor, next);
+        EtcdOp<EtcdRangeResult> count = successor.Line.Count();
+        EtcdTxn replace = new EtcdTxn()
+            .If(Exists, EtcdCompare.Lease(key).EqualTo(Lease.Value), EtcdCompare.NotExists(next.Key))
+            .Then(EtcdOp.Delete(key), EtcdOp.Put(next.Key, session.DescribeHolder(), _put), count);
+        try
+        {
+            EtcdTxnResult result = await session.Client.Kv.CommitAsync(replace, new EtcdCallOptions { Timeout = timeout }, session.ClientEnding).ConfigureAwait(false);
+            next._wasUnknown = false;
+            if (result.Succeeded)
+                (next.Revision, successor.IsAtFront) = (result.Revision, successor.Line.IsShort(result.ResultOf(count), next.Key));
+            return result.Succeeded;
+        }
+        catch (EtcdException e) when (e is not EtcdTimeoutException)
+        {
+            // A cluster that refuses puts, as when it is full, may still delete.
+            return false;
         }
     }
 

@@ -7,82 +7,79 @@ namespace Etcd.Client;
 internal sealed class LocalLocks
 {
     private readonly Lock _gate = new();
+
+    // A key is here while a caller has its turn.
     private readonly Dictionary<(long Lease, EtcdKey Key), Entry> _entries = [];
 
     /// <summary>Waits for the key's local lock. Dispose of the result to release it.</summary>
     /// <param name="lease">The lease.</param>
     /// <param name="key">The key.</param>
+    /// <param name="successor">Lets the previous caller create this one's key; null if it may not.</param>
     /// <param name="elapsed">
     /// Ends the wait, but only once there is proof that the lock is taken: another caller has the key, or has been refused since. One that is still
     /// creating or already removing the key proves nothing.
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Null with that proof.</returns>
-    public async ValueTask<Hold?> EnterAsync(EtcdLeaseId lease, EtcdKey key, CancellationToken elapsed, CancellationToken cancellation)
+    public async ValueTask<Hold?> EnterAsync(EtcdLeaseId lease, EtcdKey key, Successor? successor, CancellationToken elapsed, CancellationToken cancellation)
     {
-        Entry entry = Use(lease, key);
-        if (entry.Turn.Wait(0, CancellationToken.None))
-            return entry.BeginTurn(this);
+        Entry? entry;
+        LinkedListNode<Waiter> waiter;
+        lock (_gate)
+        {
+            if (!_entries.TryGetValue((lease.Value, key), out entry))
+                return new Hold(this, _entries[(lease.Value, key)] = new Entry((lease.Value, key)));
+            waiter = entry.Waiters.AddLast(new Waiter(successor));
+        }
 
-        using var leaving = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        Task turn = entry.Turn.WaitAsync(leaving.Token);
-        await turn.WaitAsync(elapsed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task<Hold> turn = waiter.Value.Turn.Task;
+        using var leaving = CancellationTokenSource.CreateLinkedTokenSource(elapsed, cancellation);
+        await ((Task)turn).WaitAsync(leaving.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         long turnsBefore = entry.Turns;
         while (!turn.IsCompleted)
         {
             Task news = entry.News;
-            if (entry.IsTakenAfter(turnsBefore))
+            if ((cancellation.IsCancellationRequested || entry.IsTakenAfter(turnsBefore)) && TryLeave(waiter))
             {
-                await leaving.CancelAsync().ConfigureAwait(false);
-                break;
+                cancellation.ThrowIfCancellationRequested();
+                return null;
             }
 
-            await Task.WhenAny(turn, news).ConfigureAwait(false);
+            await ((Task)Task.WhenAny(turn, news)).WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (turn.IsCompletedSuccessfully)
-            return entry.BeginTurn(this);
-
-        LetGo(entry);
-        cancellation.ThrowIfCancellationRequested();
-        return null;
+        return await turn.ConfigureAwait(false);
     }
 
-    private Entry Use(EtcdLeaseId lease, EtcdKey key)
+    /// <returns>False if it has got its turn.</returns>
+    private bool TryLeave(LinkedListNode<Waiter> waiter)
     {
         lock (_gate)
         {
-            if (!_entries.TryGetValue((lease.Value, key), out Entry? entry))
-                _entries.Add((lease.Value, key), entry = new Entry((lease.Value, key)));
-            entry.Users++;
-            return entry;
+            waiter.List?.Remove(waiter);
+            return !waiter.Value.Turn.Task.IsCompleted;
         }
     }
 
-    private void LetGo(Entry entry)
+    internal sealed class Waiter(Successor? successor)
     {
-        lock (_gate)
-        {
-            if (--entry.Users != 0)
-                return;
-            _entries.Remove(entry.Name);
-        }
+        public Successor? Successor => successor;
 
-        entry.Turn.Dispose();
+        public TaskCompletionSource<Hold> Turn { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
     /// <summary>Only the caller whose turn it is changes what is known of the lock.</summary>
     internal sealed class Entry((long Lease, EtcdKey Key) name)
     {
         private TaskCompletionSource _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private long _turns;
+        private long _turns = 1;
         private long _refusedTurn;
         private volatile bool _hasKey;
 
         public (long Lease, EtcdKey Key) Name { get; } = name;
 
-        public SemaphoreSlim Turn { get; } = new(1);
+        /// <summary>Guarded by the lock of <see cref="LocalLocks"/>.</summary>
+        public LinkedList<Waiter> Waiters { get; } = [];
 
         /// <summary>How many turns have begun.</summary>
         public long Turns => Volatile.Read(ref _turns);
@@ -90,16 +87,16 @@ internal sealed class LocalLocks
         /// <summary>Completes when <see cref="IsTakenAfter"/> may have become true.</summary>
         public Task News => Volatile.Read(ref _news).Task;
 
-        /// <summary>The number of callers that hold or await the lock.</summary>
-        public int Users { get; set; }
-
         /// <summary>Whether a caller has the key now, as holder or waiter, or a later turn than this one has found a foreign key.</summary>
         public bool IsTakenAfter(long turn) => _hasKey || Volatile.Read(ref _refusedTurn) > turn;
 
-        public Hold BeginTurn(LocalLocks locks)
+        /// <summary>Begins the turn of the first waiter.</summary>
+        public void PassTurn(Hold hold)
         {
+            Waiter next = Waiters.First!.Value;
+            Waiters.RemoveFirst();
             Interlocked.Increment(ref _turns);
-            return new Hold(locks, this);
+            next.Turn.SetResult(hold);
         }
 
         public void OnKeyCreated()
@@ -119,9 +116,20 @@ internal sealed class LocalLocks
         private void Announce() => Interlocked.Exchange(ref _news, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
+    /// <summary>The local lock. It passes from caller to caller with a <see cref="Successor"/>'s key, and otherwise ends with a turn.</summary>
     internal sealed class Hold(LocalLocks locks, Entry entry) : IDisposable
     {
-        private int _released;
+        private bool _isReleased;
+
+        /// <summary>The caller whose turn is next, if it lets this one create its key.</summary>
+        public Successor? Successor
+        {
+            get
+            {
+                lock (locks._gate)
+                    return entry.Waiters.First?.Value.Successor;
+            }
+        }
 
         public void OnKeyCreated() => entry.OnKeyCreated();
 
@@ -130,12 +138,32 @@ internal sealed class LocalLocks
         /// <summary>Shares the answer that another session is ahead with the callers that asked before this turn.</summary>
         public void OnRefused() => entry.OnRefused();
 
+        /// <summary>Passes the lock on, with the key that was created for this successor. Returns false if it no longer waits.</summary>
+        public bool TryPassOn(Successor successor, LineKey key)
+        {
+            lock (locks._gate)
+            {
+                if (entry.Waiters.First?.Value.Successor != successor)
+                    return false;
+                successor.Key = key;
+                entry.OnKeyCreated();
+                entry.PassTurn(this);
+                return true;
+            }
+        }
+
         public void Dispose()
         {
-            if (Interlocked.Exchange(ref _released, 1) != 0)
-                return;
-            entry.Turn.Release();
-            locks.LetGo(entry);
+            lock (locks._gate)
+            {
+                if (_isReleased)
+                    return;
+                _isReleased = true;
+                if (entry.Waiters.Count == 0)
+                    locks._entries.Remove(entry.Name);
+                else
+                    entry.PassTurn(new Hold(locks, entry));
+            }
         }
     }
 }

@@ -36,6 +36,12 @@ public sealed class EtcdMutex
         _line = new Line(session.Client, name.Append("/"), isFlat: true);
     }
 
+    /// <summary>
+    /// Whether a release may create the next local caller's key, which then has another name. Only for a lease that nobody else uses: whoever
+    /// shares or resumes it would not recognize that key as its own.
+    /// </summary>
+    internal bool CombinesTurns { get; init; }
+
     /// <summary>Waits for the lock and takes it.</summary>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public async ValueTask<EtcdLock> LockAsync(CancellationToken cancellationToken = default) =>
@@ -55,14 +61,23 @@ public sealed class EtcdMutex
     /// <inheritdoc cref="LockCalls.Take"/>
     internal async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
+        Successor? successor = CombinesTurns && !timeout.IsZero ? new Successor(_key, _line) : null;
         LocalLocks.Hold? hold = await LockCalls.AfterEarlierRequestsAsync(
-            _session, timeout, token => _session.TryEnterAsync(_key, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
+            _session, timeout, token => _session.TryEnterAsync(_key, successor, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
         if (hold is null)
         {
             // The other caller may be no holder, but a waiter in an outage.
             if (!timeout.IsZero)
                 await _session.Client.Kv.GetAsync(_key, null, cancellation).ConfigureAwait(false);
             return null;
+        }
+
+        if (successor is { Key: { } created })
+        {
+            return await created.LockAsync(
+                _line,
+                async () => successor.IsAtFront || await created.TryWaitAsync(_line, timeout.Elapsed, cancellation).ConfigureAwait(false),
+                timeout.Overdue).ConfigureAwait(false);
         }
 
         var own = new LineKey(_session, _key, hold);

@@ -54,6 +54,30 @@ public abstract class NamedLockSuite : CoordinationSuite
     }
 
     [Fact]
+    public async Task A_release_and_the_next_local_request_are_one_write()
+    {
+        EtcdLocks locks = NewLocks();
+        EtcdLock held = await locks.AcquireAsync(Name, Token);
+        IEtcdClient own = Client.WithNamespace(Prefix);
+        await using EtcdWatcher watcher = await own.Watch.StartAsync(EtcdRange.All, null, Token);
+        await using IAsyncEnumerator<EtcdWatchBatch> changes = watcher.GetAsyncEnumerator(Token);
+
+        foreach (Task<EtcdLock> waiting in Enumerable.Range(0, 3).Select(_ => locks.AcquireAsync(Name, Token).AsTask()).ToArray())
+        {
+            EtcdLock released = held;
+            await released.DisposeAsync();
+            held = await InTimeAsync(waiting);
+
+            EtcdWatchBatch change = await NextAsync(changes);
+            Assert.Equal([(EtcdEventType.Delete, released.Key), (EtcdEventType.Put, held.Key)], change.Events.Select(one => (one.Type, one.Key)));
+            Assert.Equal(change.Revision, held.FencingRevision);
+            Assert.Matches($"^locks/report/0?{change.Events[1].KeyValue.Lease.Value:x}$", held.Key.ToString());
+            EtcdLockInfo listed = Assert.Single(await new EtcdLockInspector(own).ListAsync(EtcdRange.All, Token));
+            Assert.Equal(held.Key, Assert.Single(listed.Entries).Key);
+        }
+    }
+
+    [Fact]
     public async Task Readers_share_a_writer_does_not_and_a_semaphore_has_its_places()
     {
         EtcdLocks locks = NewLocks();
