@@ -16,7 +16,7 @@ internal static class ClientSection
     private static readonly string[] Options =
     [
         .. Tokens, "Namespace", "Timeout", "ConnectTimeout", "KeepAliveInterval", "KeepAliveTimeout", "HangTimeout", "EndpointSyncInterval",
-        "RequireLeader", "MaxReceiveMessageSize", "MaxSendMessageSize", "WatchBufferEvents", "WatchBufferBytes", "LockHolder",
+        "LoadBalancing", "RequireLeader", "MaxReceiveMessageSize", "MaxSendMessageSize", "WatchBufferEvents", "WatchBufferBytes", "LockHolder",
         "Retry:ExactlyOnceWrites", "Retry:MaxRetries", "Retry:BaseDelay", "Retry:MaxDelay", "Retry:AttemptTimeout",
         "Tls:CaFile", "Tls:CaData", "Tls:CertFile", "Tls:KeyFile", "Tls:ServerName", "Tls:SkipServerVerification",
     ];

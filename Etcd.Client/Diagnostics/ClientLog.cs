@@ -47,6 +47,9 @@ internal static partial class ClientLog
     [LoggerMessage(11, LogLevel.Warning, "Failed to renew the token; calls, watches and locks will fail when it expires at {Expires:u}: {Reason}")]
     public static partial void TokenNotRenewed(ILogger log, DateTimeOffset expires, string reason);
 
+    [LoggerMessage(14, LogLevel.Debug, "{Endpoint} is {Verdict} among the nearest endpoints; its round trip takes {Milliseconds:0.0} ms.")]
+    public static partial void EndpointDistance(ILogger log, string endpoint, string verdict, double milliseconds);
+
     [LoggerMessage(20, LogLevel.Debug, "The watch stream to {Endpoint} broke; resuming {Watches} watches: {Reason}")]
     public static partial void WatchStreamBroke(ILogger log, string endpoint, int watches, string reason);
 

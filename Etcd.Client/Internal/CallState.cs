@@ -29,6 +29,9 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     /// <summary>Whether an attempt is cancelled when its endpoint hangs.</summary>
     public virtual bool LeavesHungEndpoint => Repeatable;
 
+    /// <summary>Whether the call should go to the leader, if that is as near as any other member.</summary>
+    public virtual bool PrefersLeader => false;
+
     public DateTime Deadline { get; } = deadline;
 
     public List<Endpoint> Tried { get; } = [];

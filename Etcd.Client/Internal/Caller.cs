@@ -20,6 +20,7 @@ internal sealed class Caller
     private readonly ILogger _log;
     private readonly ClusterContact _contact;
     private readonly RecentPosition _position;
+    private readonly PositionRefresher _refresher;
 
     public Caller(EndpointPool pool, TokenSource tokens, EtcdClientOptions options, ClusterContact contact, ILogger log)
     {
@@ -29,6 +30,7 @@ internal sealed class Caller
         _contact = contact;
         _log = log;
         _position = new RecentPosition(options.TimeProvider);
+        _refresher = new PositionRefresher(_position, options.TimeProvider);
     }
 
     // Built on first use: Polly validates its options by reflection, which slows an application's startup. A race only builds it twice.
@@ -75,7 +77,8 @@ internal sealed class Caller
         try
         {
             headers = _tokens.Current ?? await _tokens.GetAsync(cancellation).ConfigureAwait(false);
-            endpoint = _pool.Enter();
+            endpoint = _pool.Enter(options?.Asked);
+            options?.Asked?.Add(endpoint);
             bool several = rpc.Repeatable && _pool.Count > 1 && _options.Retry.AttemptTimeout != Timeout.InfiniteTimeSpan;
             DateTime end = several ? Earlier(deadline, Now + _options.Retry.AttemptTimeout) : deadline;
             using CancellationTokenSource? attempt = rpc.Repeatable && CanFailOver ? endpoint.CancelOnHang(cancellation) : null;
@@ -91,7 +94,7 @@ internal sealed class Caller
         }
         finally
         {
-            endpoint?.Leave();
+            Leave(endpoint, cancellation);
         }
 
         NoteFailure(failure, endpoint, headers);
@@ -228,6 +231,13 @@ internal sealed class Caller
         _ => null,
     };
 
+    private static void Leave(Endpoint? endpoint, CancellationToken cancellation)
+    {
+        if (cancellation.IsCancellationRequested)
+            endpoint?.WasAbandoned = true;
+        endpoint?.Leave();
+    }
+
     private static bool IsCancellation(RpcException rpc) =>
         rpc.StatusCode == StatusCode.Cancelled || (rpc.Status.DebugException is { } cause && TransportFailure.IsDisposedResponse(cause));
 
@@ -261,7 +271,7 @@ internal sealed class Caller
         where TResponse : class
     {
         cancellation.ThrowIfCancellationRequested();
-        var state = new WriteState<TRequest, TResponse>(method, request, _position, DeadlineOf(options), cancellation);
+        var state = new WriteState<TRequest, TResponse>(method, request, _position, _refresher, DeadlineOf(options), cancellation);
         long started = Stopwatch.GetTimestamp();
         using Activity? activity = Telemetry.Start(state.Operation);
         bool requireLeader = options?.RequireLeader ?? _options.RequireLeader;
@@ -324,7 +334,7 @@ internal sealed class Caller
         try
         {
             headers = _tokens.Current ?? await _tokens.GetAsync(cancellation).ConfigureAwait(false);
-            endpoint = _pool.Enter(state.Tried);
+            endpoint = _pool.Enter(state.Tried, state.PrefersLeader);
             state.LastEndpoint = endpoint;
             state.Tried.Add(endpoint);
             DateTime end = state.AttemptDeadline(_options.Retry.AttemptTimeout, _pool.Count, Now);
@@ -347,7 +357,7 @@ internal sealed class Caller
         }
         finally
         {
-            endpoint?.Leave();
+            Leave(endpoint, cancellation);
         }
     }
 

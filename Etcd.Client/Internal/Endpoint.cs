@@ -64,6 +64,27 @@ internal sealed class Endpoint
     /// <summary>Whether <see cref="HangDetector"/> has taken it out of use.</summary>
     public bool IsHung => _hung.IsCancellationRequested;
 
+    /// <summary>Whether <see cref="LatencyMonitor"/> has found other endpoints to be nearer.</summary>
+    public bool IsFar
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Whether its member was the leader at the last retryable write.</summary>
+    public bool IsLeader
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
+    /// <summary>Whether a caller has cancelled a call here since the last success. It may have been too slow, and must not get every retry.</summary>
+    public bool WasAbandoned
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     public WriteSupport RetryableWrites { get; }
 
     /// <summary>Whether the member is known to lack RangeStream (3.6 and older).</summary>
@@ -116,8 +137,9 @@ internal sealed class Endpoint
 
     public void Succeeded()
     {
-        if (HasFailed || _channel.Traffic.IsDown)
+        if (HasFailed || WasAbandoned || _channel.Traffic.IsDown)
         {
+            WasAbandoned = false;
             _channel.Traffic.IsDown = false;
             Volatile.Write(ref _failures, 0);
             Volatile.Write(ref _avoidUntil, 0);
@@ -132,7 +154,7 @@ internal sealed class Endpoint
         TimeSpan penalty = FirstPenalty * Math.Pow(2, failures - 1);
         if (isStalled || penalty > LongestPenalty)
             penalty = LongestPenalty;
-        Volatile.Write(ref _avoidUntil, After(penalty));
+        Volatile.Write(ref _avoidUntil, Time.TimestampAfter(penalty));
     }
 
     /// <summary>
@@ -142,7 +164,7 @@ internal sealed class Endpoint
     public bool TryAdmit(long now)
     {
         long until = AvoidUntil;
-        return until <= now && (!HasFailed || Interlocked.CompareExchange(ref _avoidUntil, After(LongestPenalty), until) == until);
+        return until <= now && (!HasFailed || Interlocked.CompareExchange(ref _avoidUntil, Time.TimestampAfter(LongestPenalty), until) == until);
     }
 
     /// <summary>Takes the place of the call that <see cref="TryAdmit"/> has admitted. After a response, it admits the next one.</summary>
@@ -158,6 +180,4 @@ internal sealed class Endpoint
             Failed(isStalled: false);
         }
     }
-
-    private long After(TimeSpan span) => Time.GetTimestamp() + (long)(span.TotalSeconds * Time.TimestampFrequency);
 }

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client;
 
 /// <summary>
-/// The endpoints in use. Calls are spread round-robin over the healthy ones. If none is healthy, calls go to the one whose penalty ends first.
+/// The endpoints in use. Calls are spread over the nearest healthy ones. If none is healthy, calls go to the one whose penalty ends first.
 /// An endpoint that hangs gets none. Safe for concurrent use.
 /// </summary>
 internal sealed class EndpointPool : IDisposable
@@ -13,11 +13,16 @@ internal sealed class EndpointPool : IDisposable
     private readonly ChannelFactory _channels;
     private readonly TimeProvider _time;
     private readonly HangDetector _hangs;
+    private readonly LatencyMonitor? _latencies;
+    private readonly bool _isRoundRobin;
     private readonly bool _sendsProbes;
     private readonly bool _expectsTls;
     private readonly Lock _gate = new();
     private Endpoint[] _endpoints;
     private uint _turn;
+
+    // Writes have their own rotation, so they find the leader whatever the pattern of calls.
+    private uint _writeTurn;
     private bool _disposed;
 
     public EndpointPool(EtcdClientOptions options, ILogger log)
@@ -26,10 +31,12 @@ internal sealed class EndpointPool : IDisposable
         _time = options.TimeProvider.ForRetries;
         _hangs = new HangDetector(this, options, log);
         _sendsProbes = options.HangTimeout != Timeout.InfiniteTimeSpan;
+        _isRoundRobin = options.LoadBalancing == EtcdLoadBalancing.RoundRobin;
+        _latencies = _sendsProbes && !_isRoundRobin ? new LatencyMonitor(this, options.TimeProvider, log) : null;
         _endpoints = [.. options.Endpoints.Distinct(StringComparer.Ordinal).Select(Create)];
         // Without CaData, TLS may end at a proxy in front of plaintext members.
         _expectsTls = options.Tls?.CaData is not null && _endpoints.All(static endpoint => endpoint.Address.IsTls);
-        _turn = (uint)_time.Random.Next(_endpoints.Length);
+        _turn = _writeTurn = (uint)_time.Random.Next(_endpoints.Length);
     }
 
     public bool IsDisposed => Volatile.Read(ref _disposed);
@@ -43,12 +50,13 @@ internal sealed class EndpointPool : IDisposable
 
     /// <summary>Picks an endpoint for an attempt and enters it. The caller must call <see cref="Endpoint.Leave"/>.</summary>
     /// <param name="tried">Endpoints that this call has tried; the others are preferred. Cleared once all were tried.</param>
-    public Endpoint Enter(List<Endpoint>? tried = null)
+    /// <param name="prefersLeader">Whether it is a retryable write. Other writes are safer at a follower, which outlives its leader's death.</param>
+    public Endpoint Enter(List<Endpoint>? tried = null, bool prefersLeader = false)
     {
         while (true)
         {
             ObjectDisposedException.ThrowIf(IsDisposed, typeof(EtcdClient));
-            Endpoint picked = Pick(Volatile.Read(ref _endpoints), tried);
+            Endpoint picked = Pick(Volatile.Read(ref _endpoints), tried, prefersLeader && !_isRoundRobin);
             // It may have been removed since it was picked.
             if (!picked.TryEnter())
                 continue;
@@ -112,6 +120,11 @@ internal sealed class EndpointPool : IDisposable
     private static bool HasUntried(Endpoint[] endpoints, List<Endpoint> tried) =>
         Array.Exists(endpoints, endpoint => !endpoint.IsHung && !tried.Contains(endpoint));
 
+    private static bool IsInDoubt(Endpoint endpoint) => endpoint.HasFailed || endpoint.WasAbandoned;
+
+    // Lower is better.
+    private static int RankOf(Endpoint endpoint, bool prefersLeader) => (endpoint.IsFar ? 2 : 0) + (prefersLeader && !endpoint.IsLeader ? 1 : 0);
+
     private IEnumerable<string> Addresses() => _endpoints.Select(endpoint => endpoint.Address.Text);
 
     private Endpoint FindOrCreate(string address) =>
@@ -132,14 +145,39 @@ internal sealed class EndpointPool : IDisposable
         return true;
     }
 
-    private Endpoint Pick(Endpoint[] endpoints, List<Endpoint>? tried)
+    private Endpoint Pick(Endpoint[] endpoints, List<Endpoint>? tried, bool prefersLeader)
     {
         if (endpoints.Length == 1)
             return endpoints[0];
         if (tried is { Count: > 0 } && !HasUntried(endpoints, tried))
             tried.Clear();
-        uint first = Interlocked.Increment(ref _turn);
         long now = _time.GetTimestamp();
+        _latencies?.OnCall(now);
+        Endpoint next = NextInRotation(endpoints, tried, Interlocked.Increment(ref prefersLeader ? ref _writeTurn : ref _turn), now);
+        // An endpoint in doubt keeps its place in the rotation even if it is far, since only a call can clear it.
+        return IsInDoubt(next) ? next : BestInsteadOf(next, endpoints, tried, prefersLeader);
+    }
+
+    /// <summary>Picks one of the best healthy endpoints at random, unless this one is as good. Equals thus get equal shares.</summary>
+    private Endpoint BestInsteadOf(Endpoint next, Endpoint[] endpoints, List<Endpoint>? tried, bool prefersLeader)
+    {
+        (Endpoint best, int bestRank, int equals) = (next, RankOf(next, prefersLeader), 0);
+        foreach (Endpoint endpoint in endpoints)
+        {
+            if (IsInDoubt(endpoint) || endpoint.IsHung || tried?.Contains(endpoint) == true)
+                continue;
+            int rank = RankOf(endpoint, prefersLeader);
+            if (rank < bestRank)
+                (best, bestRank, equals) = (endpoint, rank, 1);
+            else if (rank == bestRank && equals > 0 && _time.Random.Next(++equals) == 0)
+                best = endpoint;
+        }
+
+        return best;
+    }
+
+    private Endpoint NextInRotation(Endpoint[] endpoints, List<Endpoint>? tried, uint first, long now)
+    {
         Endpoint? best = null;
         for (uint i = 0; i < endpoints.Length; i++)
         {

@@ -32,6 +32,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 
     // Leases dropped while a renewal was under way: the next answer for such a lease does not belong to its current keeper's request.
     private readonly List<long> _unawaited = [];
+    // Where the stream has broken since it last worked. The nearest endpoint must not get every attempt.
+    private readonly List<Endpoint> _tried = [];
     private readonly ITimer _timer;
     private readonly HedgedRenewals _hedges;
     private readonly IDisposable? _clockHold;
@@ -316,7 +318,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         {
             SetSession(ending);
             (headers, CallOptions options) = await _connection.Caller.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
-            endpoint = _connection.Pool.Enter();
+            endpoint = _connection.Pool.Enter(_tried);
             using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
                 endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options.WithCancellationToken(attempt.Token));
@@ -325,6 +327,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             while (await call.ResponseStream.MoveNext(attempt.Token).ConfigureAwait(false))
             {
                 _connection.Caller.NoteSuccess(endpoint, hasLeader: true);
+                _tried.Clear();
                 backoff.Reset();
                 Take(call.ResponseStream.Current);
             }
@@ -359,6 +362,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private EtcdException Broke(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
         _connection.Caller.NoteFailure(failure, endpoint, headers);
+        if (endpoint is not null && !_tried.Contains(endpoint))
+            _tried.Add(endpoint);
         ClientLog.KeepAliveStreamBroke(_connection.Log, endpoint?.Address.Text ?? "none", _leases.Count, failure.Message);
         return failure;
     }

@@ -18,6 +18,7 @@ internal static partial class ConnectionString
     {
         ["Endpoints"] = AddEndpoints,
         ["Endpoint"] = AddEndpoints,
+        ["LoadBalancing"] = static (o, v) => o.LoadBalancing = LoadBalancing(v),
         ["Username"] = static (o, v) => o.Username = v,
         ["User"] = static (o, v) => o.Username = v,
         ["Password"] = static (o, v) => o.Password = v,
@@ -144,6 +145,12 @@ internal static partial class ConnectionString
         options.Password = parts.Length == 2 ? Uri.UnescapeDataString(parts[1]) : "";
         return $"{uri.Scheme}://{uri.Authority}{uri.PathAndQuery}";
     }
+
+    // Enum.Parse would also accept numbers and lists.
+    private static EtcdLoadBalancing LoadBalancing(string text) =>
+        text.Equals(nameof(EtcdLoadBalancing.Nearest), StringComparison.OrdinalIgnoreCase) ? EtcdLoadBalancing.Nearest
+        : text.Equals(nameof(EtcdLoadBalancing.RoundRobin), StringComparison.OrdinalIgnoreCase) ? EtcdLoadBalancing.RoundRobin
+        : throw new FormatException();
 
     /// <summary>Seconds, or hh:mm:ss.</summary>
     private static TimeSpan Time(string text) => double.TryParse(text, CultureInfo.InvariantCulture, out double seconds)

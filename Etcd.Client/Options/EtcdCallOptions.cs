@@ -14,4 +14,7 @@ public record EtcdCallOptions
     /// <see cref="EtcdClientOptions.RequireLeader"/>.
     /// </summary>
     public bool? RequireLeader { get; init; }
+
+    /// <summary>For reads that are repeated after an outdated answer: the endpoints that were asked, so that each repeat goes to another one.</summary>
+    internal List<Endpoint>? Asked { get; init; }
 }

@@ -20,11 +20,14 @@ namespace Etcd.Client;
 public sealed class EtcdClientOptions
 {
     /// <summary>
-    /// The members' client addresses: http, https (or etcd, etcds), unix and unixs URIs, or host:port for http. Calls are spread over all of them and
-    /// avoid those that fail.
+    /// The members' client addresses: http, https (or etcd, etcds), unix and unixs URIs, or host:port for http. Calls avoid those that fail; see
+    /// <see cref="LoadBalancing"/>.
     /// </summary>
     [SuppressMessage("Usage", "CA2227:Collection properties should be read only", Justification = "Options are bound from configuration.")]
     public IList<string> Endpoints { get; set; } = [];
+
+    /// <summary>Which healthy endpoints get the calls: the nearest ones (the default), or all of them round-robin.</summary>
+    public EtcdLoadBalancing LoadBalancing { get; set; }
 
     /// <summary>
     /// The user name; requires <see cref="Password"/> or <see cref="PasswordFile"/>. The client signs in and renews its token when it expires.
@@ -89,7 +92,7 @@ public sealed class EtcdClientOptions
     /// <summary>
     /// With several endpoints: how long one with open calls may send nothing before calls, watches and renewals move to another. Halfway
     /// through, the client sends a health check, so slow calls and quiet watches stay where they are. The default is 1.5 seconds;
-    /// <see cref="System.Threading.Timeout.InfiniteTimeSpan"/> for no health checks.
+    /// <see cref="System.Threading.Timeout.InfiniteTimeSpan"/> for no health checks, in which case all endpoints count as equally near.
     /// </summary>
     public TimeSpan HangTimeout { get; set; } = TimeSpan.FromSeconds(1.5);
 
@@ -169,6 +172,8 @@ public sealed class EtcdClientOptions
         problems.AddRange(EndpointAddress.FindProblems(Endpoints ?? []));
         CheckCredentials(problems);
         CheckTimes(problems);
+        if (!Enum.IsDefined(LoadBalancing))
+            problems.Add("LoadBalancing must be Nearest or RoundRobin.");
         if (WatchBufferEvents < 1 || WatchBufferBytes < 1)
             problems.Add("WatchBufferEvents and WatchBufferBytes must be positive.");
         if (MaxReceiveMessageSize is < 1 || MaxSendMessageSize is < 1)

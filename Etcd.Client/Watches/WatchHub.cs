@@ -34,6 +34,9 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private long _lastId;
     // Endpoints that would refuse again.
     private readonly List<Endpoint> _refusing = [];
+
+    // Where the stream has broken since it last worked. The nearest endpoint must not get every attempt.
+    private readonly List<Endpoint> _tried = [];
     private int _refusedTokens;
     private int _responsesTaken;
     private int _eventsTaken;
@@ -192,7 +195,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         try
         {
             (headers, CallOptions options) = await connection.Caller.StreamOptionsAsync(requireLeader, ending.Token).ConfigureAwait(false);
-            endpoint = connection.Pool.Enter();
+            endpoint = connection.Pool.Enter(_tried);
             using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<WatchRequest, WatchResponseFields> call =
                 endpoint.Streams.AsyncDuplexStreamingCall(_method, null, options.WithCancellationToken(attempt.Token));
@@ -203,6 +206,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             {
                 connection.Caller.NoteSuccess(endpoint, hasLeader: requireLeader);
                 _refusing.Clear();
+                _tried.Clear();
                 backoff.Reset();
                 Take(session, call.ResponseStream.Current, endpoint.Address.Text);
             }
@@ -250,6 +254,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private EtcdException? Broke(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
         connection.Caller.NoteFailure(failure, endpoint, headers);
+        if (endpoint is not null && !_tried.Contains(endpoint))
+            _tried.Add(endpoint);
         if (failure.Advice == RetryAdvice.Elsewhere && endpoint is not null)
             _refusing.Add(endpoint);
         if (_substreams.Count == 0)

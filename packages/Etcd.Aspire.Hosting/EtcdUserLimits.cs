@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Aspire.Hosting;
 
 /// <summary>
-/// What a service's user may do through each member. A client spreads its calls over all members, so it can reach each limit once per member.
+/// What a service's user may do through each member. All of its instances may use the same member, so a limit must cover them together.
 /// Null means no limit. Calls beyond a limit fail with "too many requests".
 /// </summary>
 public sealed record EtcdUserLimits

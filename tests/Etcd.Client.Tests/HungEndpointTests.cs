@@ -103,7 +103,7 @@ public sealed class HungEndpointTests(OurMember member) : ClientSuite, IClassFix
 
     private EtcdClient Connect(string endpoints)
     {
-        var options = EtcdClientOptions.Parse($"Endpoints={endpoints};Timeout=60;ConnectTimeout=60;KeepAliveInterval=-1");
+        var options = EtcdClientOptions.Parse($"Endpoints={endpoints};Timeout=60;ConnectTimeout=60;KeepAliveInterval=-1;LoadBalancing=RoundRobin");
         (options.TimeProvider, options.Retry.AttemptTimeout) = (_time, Timeout.InfiniteTimeSpan);
         return Keep(new EtcdClient(options, _log.Factory));
     }

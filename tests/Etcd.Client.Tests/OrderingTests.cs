@@ -1,5 +1,6 @@
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit.Members;
+using Etcd.TestKit.Network;
 
 namespace Etcd.Client.Tests;
 
@@ -17,7 +18,7 @@ public sealed class OrderingTests : ClientSuite, IAsyncLifetime
     private InProcessMember? _ahead;
     private InProcessMember? _behind;
 
-    protected override string Url => $"{_ahead!.Url},{_behind!.Url}";
+    protected override string Url => $"Endpoints={_ahead!.Url},{_behind!.Url};LoadBalancing=RoundRobin";
 
     public async ValueTask InitializeAsync()
     {
@@ -60,6 +61,26 @@ public sealed class OrderingTests : ClientSuite, IAsyncLifetime
 
             Assert.Equal(Ahead, listed.Count);
         }
+    }
+
+    [Fact]
+    public async Task A_read_that_is_outdated_at_the_nearest_member_is_repeated_at_a_far_one()
+    {
+        FaultProxy far = Keep(FaultProxy.Start(_ahead!.Url));
+        far.Delay = TimeSpan.FromMilliseconds(50);
+        var time = new FakeTimeProvider();
+        EtcdClient client = NewClient($"{far.Url},{_behind!.Url}", options => (options.TimeProvider, options.HangTimeout) = (time, TimeSpan.FromDays(1)));
+        IEtcdKv ordered = client.Kv.WithOrdering(new EtcdOrderingOptions { MaxAttempts = 2, OnBehind = EtcdBehindPolicy.Throw });
+        await UntilAsync(async () => await ReadAsync(ordered) == $"{Ahead}");
+        await UntilAsync(async () =>
+        {
+            time.Advance(TimeSpan.FromMinutes(1));
+            return await ReadAsync(client.Kv) == $"{Behind}" && await ReadAsync(client.Kv) == $"{Behind}";
+        });
+
+        Assert.Equal($"{Ahead}", await ReadAsync(ordered));
+
+        static async Task<string> ReadAsync(IEtcdKv kv) => (await kv.GetAsync("k", Serializable, Token))!.Value.ToString();
     }
 
     [Fact]

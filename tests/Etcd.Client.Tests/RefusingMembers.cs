@@ -42,7 +42,7 @@ internal sealed class RefusingMembers(EtcdError refusal, byte[] response) : IAsy
 
     private async Task AnswerAsync(HttpContext http)
     {
-        if (http.Request.Path == "/oncepb.KV/Position")
+        if (http.Request.Path.Value is "/oncepb.KV/Position" or "/grpc.health.v1.Health/Check")
         {
             http.Response.StatusCode = StatusCodes.Status404NotFound;
             return;

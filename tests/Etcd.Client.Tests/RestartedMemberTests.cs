@@ -16,7 +16,7 @@ public sealed class RestartedMemberTests : ClientSuite, IAsyncLifetime
     private int _probes;
     private int _reads;
 
-    protected override string Url => $"{_other.Url},http://127.0.0.1:{_port}";
+    protected override string Url => $"Endpoints={_other.Url},http://127.0.0.1:{_port};LoadBalancing=RoundRobin";
 
     public async ValueTask InitializeAsync() => _other = Keep(await ScriptedServer.StartAsync(
         HttpProtocols.Http2, http => _hasLeader ? RespondAsync(http) : FailAsync(http, "14", "etcdserver: no leader"), Token));

@@ -19,7 +19,7 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
     }
 
     public ValueTask<EtcdRangeResult> GetRangeAsync(EtcdRange range, EtcdRangeOptions? get, CancellationToken cancellationToken) => ReadAsync(
-        serializable => kv.GetRangeAsync(range, serializable ? get : Linearizable(get), cancellationToken),
+        asked => kv.GetRangeAsync(range, asked is null ? Linearizable(get) : get! with { Asked = asked }, cancellationToken),
         static result => result.Header,
         get is { Serializable: true },
         get is { Revision: not 0 });
@@ -47,11 +47,11 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
                 await pages.DisposeAsync().ConfigureAwait(false);
         }
 
-        async ValueTask<bool> BeginAsync(bool serializable)
+        async ValueTask<bool> BeginAsync(List<Endpoint>? asked)
         {
             if (pages is not null)
                 await pages.DisposeAsync().ConfigureAwait(false);
-            EtcdListOptions? how = serializable || list is null ? list : list with { Serializable = false };
+            EtcdListOptions? how = list is null ? null : list with { Serializable = asked is not null, Asked = asked };
             pages = kv.ListPagesAsync(range, how, cancellationToken).GetAsyncEnumerator(cancellationToken);
             return await pages.MoveNextAsync().ConfigureAwait(false);
         }
@@ -77,7 +77,9 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
         if (transaction.OnlyReads)
         {
             return await ReadAsync(
-                serializable => kv.CommitAsync(serializable ? transaction : transaction.Linearizable(), call, cancellationToken),
+                asked => asked is null
+                    ? kv.CommitAsync(transaction.Linearizable(), call, cancellationToken)
+                    : kv.CommitAsync(transaction, (call ?? new EtcdCallOptions()) with { Asked = asked }, cancellationToken),
                 static result => result.Header,
                 isSerializable: true,
                 isPinned: false).ConfigureAwait(false);
@@ -120,14 +122,16 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
 
     private static EtcdHeader HeaderOf(EtcdPage page) => new(page.ClusterId, 0, page.Revision, 0);
 
-    private async ValueTask<T> ReadAsync<T>(Func<bool, ValueTask<T>> read, Func<T, EtcdHeader> headerOf, bool isSerializable, bool isPinned)
+    // The read gets the endpoints that were asked if it may be serializable, and null if it must be linearizable.
+    private async ValueTask<T> ReadAsync<T>(Func<List<Endpoint>?, ValueTask<T>> read, Func<T, EtcdHeader> headerOf, bool isSerializable, bool isPinned)
     {
         // Answers that arrive while this read is under way may be ordered before or after it.
         long seen = Volatile.Read(ref _seen);
+        List<Endpoint>? asked = isSerializable ? [] : null;
         for (int attempt = 1; ; attempt++)
         {
             bool last = attempt > options.MaxAttempts;
-            T result = await read(isSerializable && !last).ConfigureAwait(false);
+            T result = await read(last ? null : asked).ConfigureAwait(false);
             EtcdHeader header = headerOf(result);
             if (isPinned)
                 return result;

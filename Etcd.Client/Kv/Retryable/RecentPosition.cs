@@ -8,7 +8,7 @@ namespace Etcd.Client;
 internal sealed class RecentPosition(TimeProvider time)
 {
     // Members remember a limited number of writes, so a position's age shortens the time for retries.
-    private static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan AgeMax = TimeSpan.FromSeconds(2);
 
     private volatile Received? _last;
 
@@ -17,6 +17,9 @@ internal sealed class RecentPosition(TimeProvider time)
 
     /// <summary>The position; null if it is too old for a new write.</summary>
     public LogPosition? Value => _last is { } last && time.GetElapsedTime(last.At) < AgeMax ? last.Position : null;
+
+    /// <summary>How long ago the position was received. Valid once there is one.</summary>
+    public TimeSpan Age => time.GetElapsedTime(_last!.At);
 
     public void Set(LogPosition? position)
     {

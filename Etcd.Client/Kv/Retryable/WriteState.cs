@@ -14,7 +14,8 @@ namespace Etcd.Client;
 /// Invariant: while an attempt is in doubt, all further attempts send the same request, and all failures have OutcomeUnknown.
 /// </summary>
 internal sealed class WriteState<TRequest, TResponse>(
-    WriteMethod<TRequest, TResponse> method, TRequest request, RecentPosition recent, DateTime deadline, CancellationToken cancellation)
+    WriteMethod<TRequest, TResponse> method, TRequest request, RecentPosition recent, PositionRefresher refresher, DateTime deadline,
+    CancellationToken cancellation)
     : CallState<TResponse>(method.Plain.Operation, repeatable: false, deadline)
     where TRequest : class
     where TResponse : class
@@ -41,6 +42,8 @@ internal sealed class WriteState<TRequest, TResponse>(
 
     public override bool LeavesHungEndpoint => true;
 
+    public override bool PrefersLeader => true;
+
     public override object Request => request;
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -54,6 +57,8 @@ internal sealed class WriteState<TRequest, TResponse>(
                 WriteResponse response =
                     await endpoint.Invoker.AsyncUnaryCall(method.Retryable, null, options, _sent!).ResponseAsync.ConfigureAwait(false);
                 recent.Set(response.Position);
+                refresher.OnWritten(endpoint, options.Headers);
+                endpoint.IsLeader = response.IsLeader;
                 return method.Unwrap(response) ?? throw new RpcException(new Status(StatusCode.Internal, "The response has no result."));
             }
             catch (RpcException e) when (_doubt is null)
@@ -158,6 +163,7 @@ internal sealed class WriteState<TRequest, TResponse>(
     private async Task<TResponse> SendPlainAsync(Endpoint endpoint, CallOptions options)
     {
         _step = Step.Plain;
+        endpoint.IsLeader = false;
         // It cannot be sent again, so its best chance is to wait even for a member that hangs.
         TResponse response = await endpoint.Invoker
             .AsyncUnaryCall(method.Plain.Method, null, options.WithCancellationToken(cancellation), request).ResponseAsync.ConfigureAwait(false);

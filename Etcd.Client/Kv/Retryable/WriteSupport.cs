@@ -18,9 +18,13 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     private static readonly TimeSpan FirstQueryTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(30);
 
+    // A write takes several times as long, so saving this is not worth a query in the background.
+    private static readonly TimeSpan CheapQueryMax = TimeSpan.FromMilliseconds(2);
+
     private readonly Lock _gate = new();
     private Task<(LogPosition? Position, EtcdException? Failure)>? _query;
     private volatile bool _isConfirmed;
+    private volatile bool _isQueryCheap;
     private volatile Refusal? _refusal;
 
     // Since the last response to Position. Counting inferences would not do: concurrent writes share one failed call.
@@ -28,6 +32,9 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     private volatile bool _hasRecheckFailed;
 
     public bool IsConfirmed => _isConfirmed;
+
+    /// <summary>Whether the endpoint is so near that a write may as well ask for its position. One quick response proves that.</summary>
+    public bool IsQueryCheap => _isQueryCheap;
 
     /// <summary>Whether support was missing recently. This expires, because members get upgraded and leaders change.</summary>
     public bool IsMissing => _refusal is { } refusal && time.GetElapsedTime(refusal.At) < refusal.Recheck;
@@ -60,6 +67,18 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
         }
     }
 
+    /// <summary>Calls Position, and draws no conclusion about support. Throws gRPC's exceptions.</summary>
+    public async Task<PositionResponse> SendAsync(Metadata? headers, TimeSpan timeout)
+    {
+        long started = time.GetTimestamp();
+        var options = new CallOptions(headers, time.DeadlineNow + timeout);
+        PositionResponse response = await endpoint.Invoker
+            .AsyncUnaryCall(Methods.Position, null, options, new PositionRequest()).ResponseAsync.ConfigureAwait(false);
+        if (time.GetElapsedTime(started) <= CheapQueryMax)
+            _isQueryCheap = true;
+        return response;
+    }
+
     private void Missing(TimeSpan recheck)
     {
         _refusal = new Refusal(time.GetTimestamp(), recheck);
@@ -68,12 +87,10 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
 
     private async Task<(LogPosition? Position, EtcdException? Failure)> SendQueryAsync(RecentPosition recent, Metadata? headers)
     {
-        var options = new CallOptions(headers, time.DeadlineNow + (recent.WasEverSet ? QueryTimeout : FirstQueryTimeout));
         bool isRecheck = _wasInferred;
         try
         {
-            PositionResponse response = await endpoint.Invoker
-                .AsyncUnaryCall(Methods.Position, null, options, new PositionRequest()).ResponseAsync.ConfigureAwait(false);
+            PositionResponse response = await SendAsync(headers, recent.WasEverSet ? QueryTimeout : FirstQueryTimeout).ConfigureAwait(false);
             _wasInferred = false;
             _hasRecheckFailed = false;
             if (response.Unsupported || response.Position is null)

@@ -19,6 +19,7 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
     private const byte IdTag = (WriteRequest.IdFieldNumber << 3) | 2;
     private const byte SinceTag = (WriteRequest.SinceFieldNumber << 3) | 2;
     private const byte PositionTag = (WriteResponse.PositionFieldNumber << 3) | 2;
+    private const byte IsLeaderTag = WriteResponse.IsLeaderFieldNumber << 3;
     private const byte IndexTag = LogPosition.IndexFieldNumber << 3;
     private const byte RevisionTag = LogPosition.RevisionFieldNumber << 3;
 
@@ -124,7 +125,8 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
         int position = FieldWriter.VarintFieldSize(index) + FieldWriter.VarintFieldSize((ulong)revision);
         Span<byte> header = stackalloc byte[ResponseHeader.BytesMax];
         int headerLength = ResponseHeader.Write(header, api.Status, outcome.Revision);
-        int length = FieldWriter.FieldSize(position) + FieldWriter.FieldSize(headerLength + outcome.Body.Length);
+        ulong isLeader = api.Status.Leader == api.Status.MemberId ? 1UL : 0;
+        int length = FieldWriter.FieldSize(position) + FieldWriter.VarintFieldSize(isLeader) + FieldWriter.FieldSize(headerLength + outcome.Body.Length);
         _metrics.SentBytes.Add(length);
         to.SetPayloadLength(length);
 
@@ -132,6 +134,7 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
         fields.Length(PositionTag, position);
         fields.VarintUnlessZero(IndexTag, index);
         fields.VarintUnlessZero(RevisionTag, (ulong)revision);
+        fields.VarintUnlessZero(IsLeaderTag, isLeader);
         fields.Length(TagOf(kind), headerLength + outcome.Body.Length);
         fields.Raw(header[..headerLength]);
         fields.Raw(outcome.Body.Span);

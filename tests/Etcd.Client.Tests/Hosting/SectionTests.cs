@@ -136,6 +136,7 @@ public sealed class SectionTests
         Type? type = property is null ? null : Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType;
         return key is "Endpoint" or "Endpoints" ? "http://b:1,http://c:1"
             : type == typeof(bool) ? $"{!(bool)property!.GetValue(Activator.CreateInstance(property.DeclaringType!))!}"
+            : type is { IsEnum: true } ? Enum.GetNames(type)[^1]
             : type is { IsValueType: true } ? "7"
             : "a;b=\"c\"";
     }

@@ -42,6 +42,7 @@ internal sealed class Exchange : IDisposable
         }
 
         Port?.Member.Calls.Add(this);
+        Port?.Methods.Add(method);
         if (Port is null)
             World.Send(0, () => client.Run(Refuse));
         else
@@ -137,7 +138,7 @@ internal sealed class Exchange : IDisposable
     // Each timer takes the oldest message, so they stay in order even if the link changes.
     private void Travel(Queue<Action> underWay, TimeSpan wait, Action arrive)
     {
-        TimeSpan delay = wait + _client.Link.Latency;
+        TimeSpan delay = wait + _client.Link.Latency + (Port?.Latency() ?? TimeSpan.Zero);
         underWay.Enqueue(arrive);
         if (delay == TimeSpan.Zero)
             underWay.Dequeue()();

@@ -13,6 +13,12 @@ public sealed class VirtualPort
 
     public bool IsRefusing { get; private set; }
 
+    /// <summary>Added to each message, in both directions.</summary>
+    public Func<TimeSpan> Latency { get; set; } = static () => TimeSpan.Zero;
+
+    /// <summary>The methods that clients have called, in order.</summary>
+    public List<string> Methods { get; } = [];
+
     public int OpenCalls => Calls.Count();
 
     internal ProxyDirection Held { get; private set; }
