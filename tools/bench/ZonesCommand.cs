@@ -3,6 +3,7 @@ using System.Globalization;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Options;
 using Etcd.Bench.Zones;
+using Etcd.Client;
 
 namespace Etcd.Bench;
 
@@ -13,9 +14,11 @@ internal static class ZonesCommand
     private static readonly Option<double> RoundTrip = Values.Number("--round-trip", "round-trip time between zones, in milliseconds", 50, 1);
     private static readonly Option<int> Rounds = Values.Whole("--rounds", "calls per member, for each row without silence", 6);
 
+    private static readonly Option<bool> RoundRobin = new("--round-robin") { Description = "balance the calls over all members, as etcd's Go client does" };
+
     public static Command Create()
     {
-        var command = new Command("zones", "Counts the round trips between zones that the SDK's calls take.") { Members, RoundTrip, Rounds };
+        var command = new Command("zones", "Counts the round trips between zones that the SDK's calls take.") { Members, RoundTrip, Rounds, RoundRobin };
         command.AddSides();
         command.SetAction(RunAsync);
         return command;
@@ -26,6 +29,7 @@ internal static class ZonesCommand
         var roundTrip = TimeSpan.FromMilliseconds(typed.GetValue(RoundTrip));
         List<Side> sides = Side.Choose(
             !typed.GetValue(ServerOptions.OursOnly), !typed.GetValue(ServerOptions.EtcdOnly), typed.GetValue(ServerOptions.Server)?.FullName, stop);
+        var calls = new ZoneCalls(roundTrip, typed.GetValue(Rounds), typed.GetValue(RoundRobin) ? EtcdLoadBalancing.RoundRobin : EtcdLoadBalancing.Nearest);
         string folder = WorkFolder.Create(ServerOptions.WorkFolderOf(typed));
         List<(string Title, double[] RoundTrips)> columns = [];
         foreach (Side side in sides)
@@ -35,7 +39,7 @@ internal static class ZonesCommand
             foreach ((string zone, ServerMember near) in new[] { ("leader's zone", leader), ("another zone", server.Members.First(member => member != leader)) })
             {
                 Console.WriteLine($"{side.Name}, {zone} ...");
-                columns.Add(($"{side.Name}, {zone}", await ZoneCalls.MeasureAsync(server, near, roundTrip, typed.GetValue(Rounds), stop).ConfigureAwait(false)));
+                columns.Add(($"{side.Name}, {zone}", await calls.MeasureAsync(server, near, stop).ConfigureAwait(false)));
             }
 
             if (server.WaitForLeader(stop) != leader)

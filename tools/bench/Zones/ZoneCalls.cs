@@ -5,9 +5,11 @@ using Etcd.Client;
 namespace Etcd.Bench.Zones;
 
 /// <summary>Times the sequential calls of a client that knows all members, and is in the zone of one of them.</summary>
-internal static class ZoneCalls
+internal sealed class ZoneCalls(TimeSpan roundTrip, int rounds, EtcdLoadBalancing balancing)
 {
     private const int RoundsAfterSilence = 2;
+
+    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(2);
 
     // Longer than the time for which the SDK trusts the position that a retryable write needs.
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(2.5);
@@ -24,18 +26,23 @@ internal static class ZoneCalls
     public static IEnumerable<string> Titles => Rows.Select(static row => row.Title);
 
     /// <returns>The mean for each of <see cref="Titles"/>, in round trips.</returns>
-    public static async Task<double[]> MeasureAsync(RunningServer server, ServerMember near, TimeSpan roundTrip, int rounds, CancellationToken stop)
+    public async Task<double[]> MeasureAsync(RunningServer server, ServerMember near, CancellationToken stop)
     {
         DelayProxy[] far = [.. server.Members.Where(member => member != near).Select(member => new DelayProxy(member.Port, roundTrip / 2))];
         try
         {
-            var client = new EtcdClient(string.Join(',', far.Select(static proxy => proxy.Port).Append(near.Port).Select(static port => $"http://127.0.0.1:{port}")));
+            string[] endpoints = [.. far.Select(static proxy => proxy.Port).Append(near.Port).Select(static port => $"http://127.0.0.1:{port}")];
+            var client = new EtcdClient(new EtcdClientOptions { Endpoints = endpoints, LoadBalancing = balancing });
             await using (client.ConfigureAwait(false))
             {
                 var locks = new EtcdLocks(client);
                 await using (locks.ConfigureAwait(false))
                 {
-                    // Whole rounds, so that a client that takes turns uses each member equally often. The first one opens the connections.
+                    // The client opens its connections and measures the distances.
+                    for (var running = Stopwatch.StartNew(); running.Elapsed < WarmUp + (10 * roundTrip);)
+                        await PutAsync(client, locks, stop).ConfigureAwait(false);
+
+                    // Whole rounds, so that round-robin uses each member equally often. The first one is not counted.
                     int members = server.Members.Count;
                     var means = new List<double>();
                     foreach (Row row in Rows)
