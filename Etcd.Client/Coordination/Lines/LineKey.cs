@@ -56,6 +56,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
 
     public bool IsReleased => Volatile.Read(ref _removed) != 0;
 
+    /// <summary>The name that a <see cref="Successor"/>'s key has in place of this one; null if the line has no successors.</summary>
+    public EtcdKey? Alternate { get; init; }
+
     /// <summary>Creates the key, or finds it if the session already has it.</summary>
     /// <param name="condition">Must hold for the key to be created.</param>
     /// <param name="value">Its value.</param>
@@ -66,7 +69,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         EtcdCompare condition, EtcdValue value, EtcdOp<EtcdRangeResult> look, CancellationToken cancellation)
     {
         var own = EtcdOp.Get(key);
-        EtcdTxn transaction = new EtcdTxn().If(condition).Then(EtcdOp.Put(key, value, _put), look).Else(own, look);
+        EtcdOp<EtcdRangeResult>[] reads = Alternate is { } alternate ? [look, EtcdOp.Get(alternate)] : [look];
+        EtcdTxn transaction = new EtcdTxn().If(condition).Then([EtcdOp.Put(key, value, _put), .. reads]).Else([own, .. reads]);
         EtcdTxnResult result = await CommitCreateAsync(transaction, cancellation).ConfigureAwait(false);
         EtcdKeyValue? found = result.Succeeded ? null : result.ResultOf(own).Items.SingleOrDefault();
         if (found is not null && found.Lease != session.LeaseId)
@@ -74,7 +78,12 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         Revision = result.Succeeded ? result.Revision : found?.CreateRevision ?? 0;
         if (Revision != 0)
             hold?.OnKeyCreated();
-        return new LineLook(result.ResultOf(look), found);
+        if (reads is not [_, var other] || result.ResultOf(other).Items is not [var revived] || revived.Lease != session.LeaseId)
+            return new LineLook(result.ResultOf(look), found);
+
+        // A restore has brought back a successor's key. It has no owner, since this caller has the session's turn.
+        await RemoveAsync(revived.Key, revived.CreateRevision, null, cancellation).ConfigureAwait(false);
+        return await CreateAsync(condition, value, look, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Makes <see cref="LostToken"/> follow the created key, not only the session.</summary>
@@ -285,7 +294,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             if (Revision == 0)
                 await FindAndRemoveAsync(timeout, session.ClientEnding).ConfigureAwait(false);
             else if (successor is null || !await TryReplaceAsync(successor, timeout).ConfigureAwait(false))
-                await RemoveAsync(Revision, timeout, session.ClientEnding).ConfigureAwait(false);
+                await RemoveAsync(key, Revision, timeout, session.ClientEnding).ConfigureAwait(false);
             return true;
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
@@ -326,39 +335,46 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         }
     }
 
+    // The last look comes after the time limit: a successor's key may have kept the turn until then, while the late key waited behind it.
     private async Task RemoveLateCreateAsync()
     {
         try
         {
             using var limit = new CancellationTokenSource(LatestCreate, session.Time);
-            using var ending = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, session.LostToken);
+            using var watching = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, session.LostToken);
             var backoff = new Backoff(session.Retry, session.Time);
             while (true)
-                await RemoveNextAsync(backoff, ending.Token).ConfigureAwait(false);
+            {
+                bool isLast = limit.IsCancellationRequested;
+                try
+                {
+                    long seen = await RemoveUnownedAsync(session.LostToken).ConfigureAwait(false);
+                    if (isLast)
+                        return;
+                    await UntilCreatedAsync(seen, watching.Token).ConfigureAwait(false);
+                }
+                catch (OperationCanceledException) when (!isLast && limit.IsCancellationRequested)
+                {
+                }
+                catch (EtcdException e) when (!isLast || e.IsTransient)
+                {
+                    await backoff.WaitAsync(session.LostToken).ConfigureAwait(false);
+                }
+            }
         }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException or EtcdException)
         {
-            // No late key appeared, or the session has ended and its keys with it.
+            // The session has ended and its keys with it, or it may not touch them.
         }
     }
 
-    /// <summary>Removes the key if it exists, then waits until it is created again.</summary>
-    private async ValueTask RemoveNextAsync(Backoff backoff, CancellationToken cancellation)
+    private async ValueTask UntilCreatedAsync(long seen, CancellationToken cancellation)
     {
-        try
+        var options = new EtcdWatchOptions { StartRevision = seen + 1, NoDeletes = true };
+        await foreach (EtcdWatchBatch batch in session.Client.Watch.WatchAsync(EtcdRange.Single(key), options, cancellation).ConfigureAwait(false))
         {
-            long seen = await RemoveUnownedAsync(cancellation).ConfigureAwait(false);
-            var options = new EtcdWatchOptions { StartRevision = seen + 1, NoDeletes = true };
-            await foreach (EtcdWatchBatch batch in session.Client.Watch.WatchAsync(
-                EtcdRange.Single(key), options, cancellation).ConfigureAwait(false))
-            {
-                if (batch.Events.Count != 0)
-                    return;
-            }
-        }
-        catch (EtcdException)
-        {
-            await backoff.WaitAsync(cancellation).ConfigureAwait(false);
+            if (batch.Events.Count != 0)
+                return;
         }
     }
 
@@ -374,7 +390,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     {
         EtcdRangeResult found = await ReadAsync(timeout, cancellation).ConfigureAwait(false);
         if (found.Items.SingleOrDefault() is { } own && own.Lease == session.LeaseId)
-            await RemoveAsync(own.CreateRevision, timeout, cancellation).ConfigureAwait(false);
+            await RemoveAsync(key, own.CreateRevision, timeout, cancellation).ConfigureAwait(false);
         return found.Header.Revision;
     }
 
@@ -384,15 +400,15 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
 
     // A delayed delete must not remove a later key of the same name, or one that another lease has taken over. A key that a plain put has
     // detached from its lease has no other owner, and would block the line forever.
-    private async ValueTask RemoveAsync(long revision, TimeSpan? timeout, CancellationToken cancellation)
+    private async ValueTask RemoveAsync(EtcdKey name, long revision, TimeSpan? timeout, CancellationToken cancellation)
     {
         if (!(await DeleteAsync(session.LeaseId).ConfigureAwait(false)).Succeeded)
             await DeleteAsync(default).ConfigureAwait(false);
 
         ValueTask<EtcdTxnResult> DeleteAsync(EtcdLeaseId lease) => session.Client.Kv.CommitAsync(
             new EtcdTxn()
-                .If(EtcdCompare.CreateRevision(key).EqualTo(revision), EtcdCompare.Lease(key).EqualTo(lease.Value))
-                .Then(EtcdOp.Delete(key)),
+                .If(EtcdCompare.CreateRevision(name).EqualTo(revision), EtcdCompare.Lease(name).EqualTo(lease.Value))
+                .Then(EtcdOp.Delete(name)),
             new EtcdCallOptions { Timeout = timeout },
             cancellation);
     }

@@ -61,9 +61,9 @@ public sealed class EtcdMutex
     /// <inheritdoc cref="LockCalls.Take"/>
     internal async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
-        Successor? successor = CombinesTurns && !timeout.IsZero ? new Successor(_key, _line) : null;
+        Successor? successor = CombinesTurns ? new Successor(_key, _line) : null;
         LocalLocks.Hold? hold = await LockCalls.AfterEarlierRequestsAsync(
-            _session, timeout, token => _session.TryEnterAsync(_key, successor, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
+            _session, timeout, token => _session.TryEnterAsync(_key, timeout.IsZero ? null : successor, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
         if (hold is null)
         {
             // The other caller may be no holder, but a waiter in an outage.
@@ -80,7 +80,7 @@ public sealed class EtcdMutex
                 timeout.Overdue).ConfigureAwait(false);
         }
 
-        var own = new LineKey(_session, _key, hold);
+        var own = new LineKey(_session, _key, hold) { Alternate = successor?.KeyAfter(_key) };
         return await own.LockAsync(
             _line,
             () => timeout.IsZero ? JoinIfEmptyAsync(own, hold, timeout, cancellation) : JoinAsync(own, timeout, cancellation),
