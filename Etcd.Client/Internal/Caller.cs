@@ -204,6 +204,8 @@ internal sealed class Caller
     {
         if (failure.Advice == RetryAdvice.WithNewToken && headers is not null)
             _tokens.Refused(headers, failure);
+        if (failure.IsTransient)
+            endpoint?.IsSuspect = true;
         if (!IsOfTheMember(failure))
             return;
         endpoint?.Failed(isStalled: failure.ErrorId == Protocol.Errors.EtcdErrorId.MemberStalled);
@@ -234,7 +236,7 @@ internal sealed class Caller
     private static void Leave(Endpoint? endpoint, CancellationToken cancellation)
     {
         if (cancellation.IsCancellationRequested)
-            endpoint?.WasAbandoned = true;
+            endpoint?.IsSuspect = true;
         endpoint?.Leave();
     }
 

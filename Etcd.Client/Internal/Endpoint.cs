@@ -78,8 +78,11 @@ internal sealed class Endpoint
         set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Whether a caller has cancelled a call here since the last success. It may have been too slow, and must not get every retry.</summary>
-    public bool WasAbandoned
+    /// <summary>
+    /// Whether a call was cancelled here, or failed transiently, since the last success. That is no proof against the member, but it must not get
+    /// every retry.
+    /// </summary>
+    public bool IsSuspect
     {
         get => Volatile.Read(ref field);
         set => Volatile.Write(ref field, value);
@@ -137,9 +140,9 @@ internal sealed class Endpoint
 
     public void Succeeded()
     {
-        if (HasFailed || WasAbandoned || _channel.Traffic.IsDown)
+        if (HasFailed || IsSuspect || _channel.Traffic.IsDown)
         {
-            WasAbandoned = false;
+            IsSuspect = false;
             _channel.Traffic.IsDown = false;
             Volatile.Write(ref _failures, 0);
             Volatile.Write(ref _avoidUntil, 0);

@@ -120,7 +120,7 @@ internal sealed class EndpointPool : IDisposable
     private static bool HasUntried(Endpoint[] endpoints, List<Endpoint> tried) =>
         Array.Exists(endpoints, endpoint => !endpoint.IsHung && !tried.Contains(endpoint));
 
-    private static bool IsInDoubt(Endpoint endpoint) => endpoint.HasFailed || endpoint.WasAbandoned;
+    private static bool IsInDoubt(Endpoint endpoint) => endpoint.HasFailed || endpoint.IsSuspect;
 
     // Lower is better.
     private static int RankOf(Endpoint endpoint, bool prefersLeader) => (endpoint.IsFar ? 2 : 0) + (prefersLeader && !endpoint.IsLeader ? 1 : 0);

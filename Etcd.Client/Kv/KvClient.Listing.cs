@@ -26,6 +26,8 @@ internal sealed partial class KvClient
         while (true)
         {
             RangeAnswer page = await GetPageAsync(rest, options, revision, cancellationToken).ConfigureAwait(false);
+            // The first page has settled the revision, so any member will do for the others.
+            options = options with { Asked = null };
             revision = revision != 0 ? revision : page.Header.Revision;
             cluster = RequireSame(cluster, page);
             rest = page.More ? Behind(page) : rest;

@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
@@ -76,7 +77,9 @@ internal sealed class RangeStreamCall : IAsyncDisposable
             _connection.Caller.NoteFailure(failure, _endpoint, _headers);
             if (ErrorMapper.IsAnswerTooLong(failure))
                 return RangeStep.TooLong;
-            return failure.Advice != RetryAdvice.No ? RangeStep.Broken : throw _connection.Caller.Explain(failure, "range", _request);
+            // The first page may have come from a member that is ahead of this one.
+            bool mayRepeat = failure.Advice != RetryAdvice.No || failure.ErrorId == EtcdErrorId.FutureRevision;
+            return mayRepeat ? RangeStep.Broken : throw _connection.Caller.Explain(failure, "range", _request);
         }
         finally
         {

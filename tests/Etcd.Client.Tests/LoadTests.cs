@@ -33,7 +33,7 @@ public sealed class LoadTests(OurMember member) : ClientSuite, IClassFixture<Our
         const int Writers = 32;
         const int Writes = 100;
         FaultProxy dying = NewProxy();
-        EtcdClient client = NewClient($"{dying.Url},{Url}");
+        EtcdClient client = NewClient($"Endpoints={dying.Url},{Url};LoadBalancing=RoundRobin");
         int written = 0;
 
         Task[] writers = [.. Enumerable.Range(0, Writers).Select(WriteAsync)];

@@ -19,7 +19,7 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
     }
 
     public ValueTask<EtcdRangeResult> GetRangeAsync(EtcdRange range, EtcdRangeOptions? get, CancellationToken cancellationToken) => ReadAsync(
-        asked => kv.GetRangeAsync(range, asked is null ? Linearizable(get) : get! with { Asked = asked }, cancellationToken),
+        asked => kv.GetRangeAsync(range, asked is null ? Linearizable(get) : Avoiding(asked, get), cancellationToken),
         static result => result.Header,
         get is { Serializable: true },
         get is { Revision: not 0 });
@@ -51,7 +51,7 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
         {
             if (pages is not null)
                 await pages.DisposeAsync().ConfigureAwait(false);
-            EtcdListOptions? how = list is null ? null : list with { Serializable = asked is not null, Asked = asked };
+            EtcdListOptions? how = asked is not null ? Avoiding(asked, list) : list is null ? null : list with { Serializable = false };
             pages = kv.ListPagesAsync(range, how, cancellationToken).GetAsyncEnumerator(cancellationToken);
             return await pages.MoveNextAsync().ConfigureAwait(false);
         }
@@ -79,7 +79,7 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
             return await ReadAsync(
                 asked => asked is null
                     ? kv.CommitAsync(transaction.Linearizable(), call, cancellationToken)
-                    : kv.CommitAsync(transaction, (call ?? new EtcdCallOptions()) with { Asked = asked }, cancellationToken),
+                    : kv.CommitAsync(transaction, Avoiding(asked, call), cancellationToken),
                 static result => result.Header,
                 isSerializable: true,
                 isPinned: false).ConfigureAwait(false);
@@ -121,6 +121,10 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
     private static EtcdRangeOptions? Linearizable(EtcdRangeOptions? get) => get is null ? null : get with { Serializable = false };
 
     private static EtcdHeader HeaderOf(EtcdPage page) => new(page.ClusterId, 0, page.Revision, 0);
+
+    // Another implementation, such as a mock, gets the caller's options unchanged.
+    private T? Avoiding<T>(List<Endpoint> asked, T? call)
+        where T : EtcdCallOptions, new() => kv is KvClient ? (call ?? new T()) with { Asked = asked } : call;
 
     // The read gets the endpoints that were asked if it may be serializable, and null if it must be linearizable.
     private async ValueTask<T> ReadAsync<T>(Func<List<Endpoint>?, ValueTask<T>> read, Func<T, EtcdHeader> headerOf, bool isSerializable, bool isPinned)

@@ -65,8 +65,11 @@ internal sealed class PositionRefresher(RecentPosition recent, TimeProvider time
         {
             using var root = new Activity(UntracedProbes.Root);
             root.Start();
+            long started = time.GetTimestamp();
             PositionResponse response = await endpoint.RetryableWrites.SendAsync(headers, QueryTimeout).ConfigureAwait(false);
-            recent.Set(response.Position);
+            // A write may have brought a newer one meanwhile.
+            if (recent.Age > time.GetElapsedTime(started))
+                recent.Set(response.Position);
             return response is { Unsupported: false, Position: not null };
         }
         catch (Exception)
