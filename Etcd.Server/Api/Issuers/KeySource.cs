@@ -1,5 +1,5 @@
-using System.Security.Cryptography.X509Certificates;
 using System.Text.Json.Nodes;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Server.Api.Issuers;
 
@@ -25,16 +25,7 @@ internal sealed record KeySource(string Issuer, string? KeysUrl, string? KeysFil
         var url = new Uri(KeysUrl ?? Issuer.TrimEnd('/') + "/.well-known/openid-configuration");
         using var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = TokenFile is null && !url.IsLoopback };
         if (CaFile is not null)
-        {
-            var policy = new X509ChainPolicy
-            {
-                TrustMode = X509ChainTrustMode.CustomRootTrust,
-                RevocationMode = X509RevocationMode.NoCheck,
-                DisableCertificateDownloads = true,
-            };
-            policy.CustomTrustStore.ImportFromPem(IssuerList.ReadText(CaFile));
-            handler.SslOptions.CertificateChainPolicy = policy;
-        }
+            handler.SslOptions = new TrustAnchors(PemFiles.Certificates("its caFile", IssuerList.ReadText(CaFile))).ForHttp();
 
         using var http = new HttpClient(handler) { Timeout = RequestTimeout, MaxResponseContentBufferSize = ResponseBytesMax };
         http.DefaultRequestHeaders.UserAgent.ParseAdd("etcd");

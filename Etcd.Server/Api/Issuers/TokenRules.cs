@@ -106,9 +106,27 @@ internal static class TokenRules
     // Not the library's claims, which reformat strings that look like dates.
     private static IEnumerable<string> ValuesOf(JsonElement claims, string name)
     {
-        JsonElement[] values = !claims.TryGetProperty(name, out JsonElement claim) ? [] : claim.ValueKind == JsonValueKind.Array ? [.. claim.EnumerateArray()] : [claim];
+        JsonElement[] values = Find(claims, name) is not { } claim ? [] : claim.ValueKind == JsonValueKind.Array ? [.. claim.EnumerateArray()] : [claim];
         return values.Where(static value => value.ValueKind != JsonValueKind.Null)
             .Select(static value => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText());
+    }
+
+    /// <summary>Finds a claim by its name, or else by a path such as realm_access.roles. Names may contain dots, as kubernetes.io does.</summary>
+    private static JsonElement? Find(JsonElement parent, string path)
+    {
+        if (parent.ValueKind != JsonValueKind.Object)
+            return null;
+
+        if (parent.TryGetProperty(path, out JsonElement claim))
+            return claim;
+
+        for (int dot = path.IndexOf('.', StringComparison.Ordinal); dot >= 0; dot = path.IndexOf('.', dot + 1))
+        {
+            if (parent.TryGetProperty(path[..dot], out JsonElement child) && Find(child, path[(dot + 1)..]) is { } nested)
+                return nested;
+        }
+
+        return null;
     }
 
     /// <summary>The identity of a token, or else the cause of its refusal.</summary>

@@ -1,4 +1,5 @@
 using System.Net.Security;
+using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -48,6 +49,15 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
             Distrust? distrust = skipsVerification ? null : Verify(leaf, chain, host);
             return accepts?.Invoke(leaf, distrust) ?? distrust is null;
         },
+    };
+
+    /// <summary>The options for an HTTP handler, which names the host for each connection. A refused handshake fails with its cause.</summary>
+    public SslClientAuthenticationOptions ForHttp() => new()
+    {
+        CertificateChainPolicy = NewPolicy(),
+        AllowTlsResume = false,
+        RemoteCertificateValidationCallback = (stream, shown, chain, _) => shown is X509Certificate2 leaf && chain is not null
+            && (Verify(leaf, chain, ((SslStream)stream).TargetHostName) is { } distrust ? throw new AuthenticationException(distrust.Cause) : true),
     };
 
     /// <summary>The chain policy for one handshake.</summary>

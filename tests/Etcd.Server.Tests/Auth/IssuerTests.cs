@@ -172,6 +172,27 @@ public sealed class IssuerTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("realm_access.roles", "{'realm_access':{'roles':['other','editor']}}", true)]
+    [InlineData("resource_access.etcd.v2.roles", "{'resource_access':{'etcd':{},'etcd.v2':{'roles':['editor']}}}", true)]
+    [InlineData("https://example.com/role", "{'https://example.com/role':'editor'}", true)]
+    [InlineData("realm_access.roles", "{'realm_access.roles':'other','realm_access':{'roles':'editor'}}", false)]
+    [InlineData("realm_access.roles", "{'realm_access':'editor','roles':'editor'}", false)]
+    [InlineData("realm_access.roles", "{'realm_access':[{'roles':'editor'}]}", false)]
+    public async Task A_rule_finds_a_claim_by_its_name_or_else_by_its_path(string name, string json, bool matches)
+    {
+        _issuer.List(new { issuer = _issuer.Url, audience = "etcd", rules = new[] { new { claims = new JsonObject { [name] = "editor" }, user = "alice" } } });
+        await StartAsync();
+
+        string token = _issuer.Token("alice", change: claims =>
+        {
+            foreach ((string claim, JsonNode? value) in JsonNode.Parse(json.Replace('\'', '"'))!.AsObject())
+                claims[claim] = value!.DeepClone();
+        });
+
+        Assert.Equal(matches ? "alice" : "InvalidAuthToken", await UserOfAsync(token));
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task The_members_token_names_the_issuer_and_goes_only_to_the_trusted_keys_url(bool isInline)

@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Diagnostics.Causes;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Tls;
@@ -39,6 +40,23 @@ public sealed class TrustTests : IDisposable
     {
         CertificateShape shape = CertificateShapes.All[name];
         Assert.Contains(shape.ServerRefusal ?? "accepted", await DialAsync(Trusting(shape), shape), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [MemberData(nameof(Shapes))]
+    public async Task A_token_issuer_is_verified(string name)
+    {
+        CertificateShape shape = CertificateShapes.All[name];
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var issuer = new KeySource($"https://localhost:{((IPEndPoint)listener.LocalEndpoint).Port}", null, null, _folder.Write("ca.pem", shape.TrustedPem), null);
+
+        Task<string> reading = issuer.ReadAsync(Cancel);
+        bool isAccepted = await shape.ServeAsync(listener, Cancel);
+        listener.Stop();
+
+        string cause = (await Assert.ThrowsAsync<HttpRequestException>(() => reading)).GetBaseException().Message;
+        Assert.Contains(shape.ServerRefusal ?? "accepted", isAccepted ? "accepted" : cause, StringComparison.Ordinal);
     }
 
     [Theory]
