@@ -1,5 +1,6 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Api.Provisioning;
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
@@ -23,6 +24,7 @@ internal sealed partial class EtcdMember
     public void Start()
     {
         LogStart();
+        Audit?.LoadedIssuers(_auth.Issuers?.List ?? IssuerList.None);
         // Before the steps start: the first entries that they apply are the members.
         _peers.Start(_node);
         bool alone = _recovered.IsNew && _cluster.Current.Members.Count == 1;
@@ -35,7 +37,7 @@ internal sealed partial class EtcdMember
         _ = new ReplacedMember(MemberId, _node, _cluster, _peers.Calls, _starts, _settings.RequestTimeout, _clock, _log)
             .VoteAgainAsync(_stopping.Token);
         _monitoring = _versions.RunAsync(_stopping.Token);
-        _followingIssuers = _auth.Issuers?.RunAsync() ?? Task.CompletedTask;
+        _followingIssuers = _auth.Issuers?.RunAsync(list => Audit?.LoadedIssuers(list)) ?? Task.CompletedTask;
         _upkeep.Start(_stopping.Token);
         _restores.Start();
     }

@@ -234,11 +234,13 @@ internal sealed partial class EtcdMember : IMemberStatus, IReads, IWatchesAndLea
         Clock = _settings.Leases.Clock ?? _clock,
         Auth = _auth,
         ManagedUsers = _managedUsers,
-        Audit = AuditOutput is null ? null : new AuditLog(AuditOutput, _auth, this, _clock),
+        Audit = Audit,
         Downgrades = _downgrades,
         Restores = _restores,
         ArchiveLineage = _archive is null ? null : () => _archive.Lineage?.ToString(),
     };
+
+    private AuditLog? Audit => AuditOutput is null ? null : new AuditLog(AuditOutput, _auth, this, _clock);
 
     /// <inheritdoc/>
     public ValueTask LinearizeAsync(CancellationToken cancellation) => _node.LinearizeAsync(cancellation);

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Etcd.Server.Node;
@@ -42,11 +43,11 @@ internal sealed class AuditLog(IAuditOutput output, CallerAuth auth, IMemberStat
     public void WroteFor(ServerCallContext call, object request, ApplyOutcome outcome) => Write(RecordOf(call, request) with { Response = outcome });
 
     /// <summary>Records a change to users or roles that the member's flags asked for. It has no user and no address.</summary>
-    public void ChangedAtStartup(RaftCommandKind kind, object request)
-    {
-        string operation = kind == RaftCommandKind.AuthEnable ? kind.ToString() : kind.ToString()["Auth".Length..];
-        Write(new AuditRecord(User: "", Address: "", operation, request));
-    }
+    public void ChangedAtStartup(string operation, object request, string? error) =>
+        Write(new AuditRecord(User: "", Address: "", operation, request) { Error = error });
+
+    /// <summary>Records whose external tokens the member accepts from now on. An empty list counts: an earlier start may have had rules.</summary>
+    public void LoadedIssuers(IssuerList list) => Write(new AuditRecord(User: "", Address: "", "IssuersLoad", list));
 
     /// <summary>Records that open watches have lost their access.</summary>
     public void WatchEnded(AuthInfo who, string address, string reason) =>

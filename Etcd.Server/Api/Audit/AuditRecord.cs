@@ -3,6 +3,7 @@ using System.Text.Json;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Restorepb;
 using Etcd.Protocol.Wire;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Api.Kv;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
@@ -49,6 +50,13 @@ internal readonly record struct AuditRecord(string User, string Address, string 
 
         if (Revision is { } revision)
             json.WriteNumber("revision", revision);
+
+        if (Request is IssuerList issuers)
+        {
+            json.WriteString("rules_hash", issuers.HashOfRules());
+            json.WritePropertyName("auth_issuers");
+            json.WriteRawValue(issuers.ToJson());
+        }
 
         try
         {

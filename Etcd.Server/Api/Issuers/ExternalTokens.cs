@@ -28,13 +28,17 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     private VerifiedTokens _verified = new(cacheBytes);
     private volatile string? _reloadError;
 
+    /// <summary>The issuers and rules in effect.</summary>
+    public IssuerList List => _list;
+
     /// <summary>Runs until the member stops.</summary>
-    public async Task RunAsync()
+    /// <param name="changed">Gets each list that replaces the one in effect.</param>
+    public async Task RunAsync(Action<IssuerList>? changed = null)
     {
         IssuerLog.Loaded(parts.Logger, _list.Issuers.Length);
         while (!parts.Stopping.IsCancellationRequested)
         {
-            Reload();
+            Reload(changed);
             foreach (IssuerEntry entry in _list.Issuers)
                 KeysOf(entry.Source).RefreshIfDue();
 
@@ -139,13 +143,17 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
 
     private void Invalidate() => Interlocked.Exchange(ref _verified, new VerifiedTokens(cacheBytes)).Outdated.SetResult();
 
-    private void Reload()
+    private void Reload(Action<IssuerList>? changed)
     {
         try
         {
             var list = IssuerList.Read(flag, _list);
-            if (_reloadError is null && list.ToJson() == _list.ToJson())
+            bool isSame = list.ToJson() == _list.ToJson();
+            if (_reloadError is null && isSame)
                 return;
+
+            if (!isSame)
+                changed?.Invoke(list);
 
             (_list, _reloadError) = (list, null);
             Invalidate();

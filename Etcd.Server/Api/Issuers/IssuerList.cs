@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -9,6 +10,10 @@ namespace Etcd.Server.Api.Issuers;
 internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 {
     private const string Base64 = "base64:";
+    private const int HashBytes = 8;
+
+    /// <summary>The list of a member without --auth-issuers.</summary>
+    public static IssuerList None { get; } = new([]);
 
     /// <summary>Reads a file, or decodes its contents after "base64:".</summary>
     public static string ReadText(string source) => source.StartsWith(Base64, StringComparison.Ordinal)
@@ -17,6 +22,18 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 
     /// <summary>Equal for lists with equal contents.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);
+
+    /// <summary>Equal for lists that admit the same tokens as the same users. It leaves out where the keys come from, which may differ by host.</summary>
+    public string HashOfRules()
+    {
+        IssuerEntry[] entries =
+        [
+            .. from entry in Issuers.OrderBy(static entry => entry.Issuer, StringComparer.Ordinal)
+               let rules = entry.Rules.Select(static rule => rule with { Claims = new(rule.Claims.OrderBy(static c => c.Key, StringComparer.Ordinal)) })
+               select new IssuerEntry(entry.Audience, [.. rules], entry.Issuer),
+        ];
+        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(new IssuerList(entries).ToJson())), 0, HashBytes);
+    }
 
     /// <param name="flag">A path, or the JSON itself, also after "base64:".</param>
     /// <param name="previous">The list in effect; null at startup.</param>

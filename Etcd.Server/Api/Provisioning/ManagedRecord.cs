@@ -35,9 +35,9 @@ internal sealed record ManagedRecord(string Kind, string Name, ulong Revision, p
 
     private static readonly ConditionalWeakTable<AuthRole, ManagedRecord[]> Parsed = [];
 
-    public AuthChange Add => new(RaftCommandKind.AuthRoleGrantPermission, new AuthRoleGrantPermissionRequest { Name = Role, Perm = new Permission { Key = Key } });
+    public AuthChange Add => Change(RaftCommandKind.AuthRoleGrantPermission, new AuthRoleGrantPermissionRequest { Name = Role, Perm = new Permission { Key = Key } });
 
-    public AuthChange Remove => new(RaftCommandKind.AuthRoleRevokePermission, new AuthRoleRevokePermissionRequest { Role = Role, Key = Key });
+    public AuthChange Remove => Change(RaftCommandKind.AuthRoleRevokePermission, new AuthRoleRevokePermissionRequest { Role = Role, Key = Key });
 
     private ByteString Key =>
         ByteString.CopyFromUtf8(string.Create(CultureInfo.InvariantCulture, $"{Kind} {Uri.EscapeDataString(Name)} {Revision} {string.Join(' ', Values)}"));
@@ -57,6 +57,8 @@ internal sealed record ManagedRecord(string Kind, string Name, ulong Revision, p
     /// <summary>Whether a request concerns the records, whose hashes must stay out of logs.</summary>
     public static bool IsIn(IMessage request) =>
         request is AuthRoleAddRequest { Name: Role } or AuthRoleGrantPermissionRequest { Name: Role } or AuthRoleRevokePermissionRequest { Role: Role };
+
+    private AuthChange Change(RaftCommandKind kind, IMessage request) => new(kind, request) { OverlapOf = Kind == Overlap ? Name : null };
 
     // Only what Remove can name counts: a permission that somebody has added by hand must not block a start.
     private static ManagedRecord? Parse(KeyPermission permission) =>

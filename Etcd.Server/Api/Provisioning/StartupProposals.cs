@@ -1,9 +1,11 @@
 using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Etcd.Server.Node;
 using Google.Protobuf;
+using Grpc.Core;
 
 namespace Etcd.Server.Api.Provisioning;
 
@@ -26,16 +28,33 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
         try
         {
             await proposals.ProposeAsync(command).WaitAsync(_timeout, clock, stopping);
-            if (!ManagedRecord.IsIn(request))
-                audit?.ChangedAtStartup(kind, request);
-
+            Record(change, error: null);
             return true;
         }
         catch (Exception e) when (e is EtcdErrorException or TimeoutException)
         {
+            // It may still commit, and then nobody would record it.
+            if (e is TimeoutException or EtcdErrorException { Error.Code: StatusCode.Unavailable, Error.Id: not EtcdErrorId.NoLeader })
+                Record(change, (e as EtcdErrorException)?.Error.Text ?? EtcdErrors.Timeout.Text);
+
             _timeout *= e is TimeoutException ? 2 : 1;
             await Task.Delay(RetryDelay, clock, stopping);
             return false;
+        }
+    }
+
+    // The cluster's own records contain hashes, and only an overlap among them changes who can sign in.
+    private void Record(AuthChange change, string? error)
+    {
+        if (change.OverlapOf is { } user)
+        {
+            string operation = change.Kind == RaftCommandKind.AuthRoleGrantPermission ? "UserAddPassword" : "UserRemovePassword";
+            audit?.ChangedAtStartup(operation, new AuthUserChangePasswordRequest { Name = user }, error);
+        }
+        else if (!ManagedRecord.IsIn(change.Request))
+        {
+            string operation = change.Kind == RaftCommandKind.AuthEnable ? change.Kind.ToString() : change.Kind.ToString()["Auth".Length..];
+            audit?.ChangedAtStartup(operation, change.Request, error);
         }
     }
 }
@@ -45,4 +64,7 @@ internal readonly record struct AuthChange(RaftCommandKind Kind, IMessage Reques
 {
     /// <summary>Access that follows from it, although an administrator may have revoked it; null if there is none.</summary>
     public string? Restores { get; init; }
+
+    /// <summary>The user whose second password it adds or removes; null for other changes.</summary>
+    public string? OverlapOf { get; init; }
 }

@@ -1,6 +1,7 @@
 using Etcd.Protocol.Usagepb;
 using Etcd.Server.Admission;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Api.Maintenance;
 using Etcd.Server.Primitives;
 using Grpc.Core;
@@ -48,6 +49,7 @@ internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.U
             Differences = { api.ManagedUsers?.Differences() ?? [] },
             Overlaps = { signIns.Overlaps() },
             IssuerProblems = { api.Auth.Issuers?.Problems(api.Auth.Current) ?? [] },
+            IssuerRulesHash = (api.Auth.Issuers?.List ?? IssuerList.None).HashOfRules(),
         };
     }
 

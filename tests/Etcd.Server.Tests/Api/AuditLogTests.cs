@@ -3,6 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Restorepb;
 using Etcd.Protocol.V3Electionpb;
 using Etcd.Protocol.V3Lockpb;
+using Etcd.Server.Api.Issuers;
 using Etcd.Server.Primitives;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;
@@ -174,6 +175,7 @@ public sealed class AuditLogTests : IAsyncLifetime
     {
         string[] startup =
         [
+            $"user:,operation:IssuersLoad,result:ok,rules_hash:{IssuerList.None.HashOfRules()},auth_issuers:{{issuers:[]}}",
             "user:,operation:UserAdd,result:ok,target_user:root",
             "user:,operation:RoleAdd,result:ok,role:root",
             "user:,operation:UserGrantRole,result:ok,target_user:root,role:root",

@@ -50,6 +50,22 @@ public sealed class ExternalCallerTests : IAsyncLifetime
                 .Select(static r => $"{r["operation"]} {r["result"]} {r["user"]} {r["issuer"]} {r["subject"]} {r["name"]}".TrimEnd()));
     }
 
+    [Fact]
+    public async Task The_audit_log_has_the_rules_of_the_start_and_of_each_change()
+    {
+        using var folder = new TempFolder();
+        await using (AuthHost host = await StartAsync(o => _issuer.Configure(o) with { AuditLog = folder.File("audit.log") }, _clock))
+        {
+            _issuer.Map("bob");
+            await UntilAsync(() => host.Host.Api.Auth.Issuers!.List.Issuers[0].Rules.Length == 1);
+        }
+
+        Assert.Equal(
+            ["alice bob root", "bob"],
+            File.ReadLines(folder.File("audit.log")).Select(static line => JsonNode.Parse(line)!["auth_issuers"]).OfType<JsonNode>()
+                .Select(static list => string.Join(' ', list["issuers"]![0]!["rules"]!.AsArray().Select(static rule => rule!["user"]))));
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

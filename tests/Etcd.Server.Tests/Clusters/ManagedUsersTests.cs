@@ -1,7 +1,9 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Auth;
 using Etcd.Server.Hosting.Flags;
+using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Testing;
 
@@ -15,6 +17,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
 
     private InProcessCluster? _cluster;
     private ServerOptions _flags = new();
+    private string _auditLog = "";
 
     private RunningMember First => _cluster!["m1"];
 
@@ -45,6 +48,22 @@ public sealed class ManagedUsersTests : IAsyncDisposable
         Assert.Equal(revision, State.Revision);
         await DeployAsync("", "2");
         Assert.Equal(["root"], State.Users.Keys);
+    }
+
+    [Fact]
+    public async Task The_audit_log_has_the_start_and_the_end_of_an_overlap_but_no_hash()
+    {
+        using var folder = new TempFolder();
+        _auditLog = folder.File("audit.log");
+        foreach (string passwords in (string[])["1", "2+1", "2"])
+            await DeployAsync(OnlyA, passwords);
+        await _cluster!.KillAsync("m1");
+
+        string[] lines = await File.ReadAllLinesAsync(_auditLog, TestContext.Current.CancellationToken);
+        Assert.DoesNotContain("$2", string.Concat(lines), StringComparison.Ordinal);
+        Assert.Equal(
+            ["UserAdd", "UserGrantRole", "UserAddPassword", "UserChangePassword", "UserRemovePassword"],
+            lines.Select(static line => JsonNode.Parse(line)!).Where(static r => $"{r["target_user"]} {r["result"]}" == "a ok").Select(static r => $"{r["operation"]}"));
     }
 
     [Fact]
@@ -208,7 +227,8 @@ public sealed class ManagedUsersTests : IAsyncDisposable
         if (_cluster is null)
         {
             _cluster = await InProcessCluster.StartAsync(
-                members, o => o with { InitialRootPassword = _flags.InitialRootPassword, ManagedUsers = _flags.ManagedUsers, BcryptCost = 4 });
+                members,
+                o => o with { InitialRootPassword = _flags.InitialRootPassword, ManagedUsers = _flags.ManagedUsers, BcryptCost = 4, AuditLog = _auditLog });
         }
         else
         {

@@ -58,7 +58,8 @@ public sealed class AuditOutputTests
         await using (ApiHost host = await ApiHost.StartAsync(o => o with { AuditLog = flags.AuditLog, AuditLogRotation = flags.AuditLogRotation }))
             await WriteAsync(host, 15);
 
-        Assert.Equal([5, 10], Directory.GetFiles(folder.Path).Select(static file => File.ReadAllLines(file).Length).Order());
+        // The first file also has the record of the start.
+        Assert.Equal([5, 11], Directory.GetFiles(folder.Path).Select(static file => File.ReadAllLines(file).Length).Order());
     }
 
     /// <summary>Each record has about 100 KB.</summary>
