@@ -65,6 +65,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
         IReadOnlyList<string> sealing = await store.ReviewSealedValuesAsync(plan, cancellation);
         ChangeOutput.Warn(call, sealing);
+        if (gradual is not null && !isCheck)
+            WarnOfTokenExpiry(call, server, gradual);
         // A missing permission on the reports should fail the command before it writes.
         if (call.Get(_wait))
             await store.GetInstancesAsync(cancellation);
@@ -104,6 +106,17 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         server.Answer(RolloutOutput.OfWait(rollout));
         if (!rollout.IsComplete)
             throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
+    }
+
+    // Only a warning, because something may renew the file, as the kubelet does.
+    private static void WarnOfTokenExpiry(Invocation call, ServerConnection server, EtcdRolloutOptions rollout)
+    {
+        DateTimeOffset end = DateTimeOffset.UtcNow + (rollout.Stages.Count * rollout.Bake);
+        if (Credentials.ExpiryOf(server.Settings.Options) is { } expiry && expiry < end)
+        {
+            ChangeOutput.Warn(call, [FormattableString.Invariant($"The token expires at {expiry:u}, but the stages may last until {end:u}. ")
+                + "Unless the --token-file is renewed in time, the rollout is taken back."]);
+        }
     }
 
     /// <returns>The revision of the commit.</returns>

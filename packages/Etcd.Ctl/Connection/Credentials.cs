@@ -40,20 +40,11 @@ internal static class Credentials
     }
 
     /// <summary>The user, or the subject of the token in the file; null if there is neither.</summary>
-    public static string? NameOf(EtcdClientOptions options)
-    {
-        try
-        {
-            return options.TokenFile is { } file && File.ReadAllText(file).Split('.') is [_, var claims, _]
-                ? (string?)JsonNode.Parse(Base64Url.DecodeFromChars(claims))?["sub"]
-                : options.Username;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidOperationException)
-        {
-            // The first call reports it.
-            return null;
-        }
-    }
+    public static string? NameOf(EtcdClientOptions options) => options.Username ?? ReadToken(options, static claims => (string?)claims?["sub"]);
+
+    /// <summary>When the token that is now in the file expires; null if that is unknown.</summary>
+    public static DateTimeOffset? ExpiryOf(EtcdClientOptions options) =>
+        ReadToken<DateTimeOffset?>(options, static claims => (double?)claims?["exp"] is { } seconds ? DateTimeOffset.FromUnixTimeSeconds((long)seconds) : null);
 
     /// <summary>Reads the flags for a user, <c>name[:password]</c>, and for a password.</summary>
     /// <param name="terminal">Where to ask for a password that is missing.</param>
@@ -67,5 +58,20 @@ internal static class Credentials
 
         int end = user.IndexOf(':', StringComparison.Ordinal);
         return end < 0 ? (user, Prompt.AskSecret(terminal, question)) : (user[..end], user[(end + 1)..]);
+    }
+
+    private static T? ReadToken<T>(EtcdClientOptions options, Func<JsonNode?, T?> read)
+    {
+        try
+        {
+            return options.TokenFile is { } file && File.ReadAllText(file).Split('.') is [_, var claims, _]
+                ? read(JsonNode.Parse(Base64Url.DecodeFromChars(claims)))
+                : default;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or FormatException or JsonException or InvalidOperationException or ArgumentException)
+        {
+            // The first call reports it.
+            return default;
+        }
     }
 }

@@ -1,3 +1,5 @@
+using System.Buffers.Text;
+using System.Text;
 using System.Text.Json.Nodes;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
@@ -27,6 +29,22 @@ public sealed class RolloutCommandTests : IAsyncLifetime
             Assert.Contains("no rollout of exactly app/", await RunAsync(1, $"config {command} app"));
 
         Assert.Contains("no history of app/", await RunAsync(0, "config history app"));
+    }
+
+    [Theory]
+    [InlineData("--stages 1,100% --bake 3m", true)]
+    [InlineData("--stages 1,100% --bake 1m", false)]
+    [InlineData("--stages 1,100% --bake 3m --check", false)]
+    public async Task A_token_that_expires_before_the_last_stage_ends_gets_a_warning(string flags, bool warns)
+    {
+        using var folder = new TempFolder();
+        string claims = $$"""{"sub":"pipeline","exp":{{DateTimeOffset.UtcNow.AddMinutes(5).ToUnixTimeSeconds()}}}""";
+        string file = folder.Write("token", $"e30.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.AA");
+
+        string output = await RunAsync(1, $"{Import} {flags} --token-file {file}");
+
+        Assert.Contains("No instance can take part", output);
+        Assert.Equal(warns, output.Contains("Warning: The token expires at", StringComparison.Ordinal));
     }
 
     [Fact]
