@@ -20,6 +20,7 @@ internal sealed class DiagnosisReport
             .. DataRules.OfIntegrity(facts),
             .. ResourceRules.OfSpace(facts), .. ResourceRules.OfMembers(facts), .. DataRules.OfArchive(facts), .. UpkeepRules.OfVersions(facts),
             .. UpkeepRules.OfCertificates(facts), .. UserRules.OfDeclarations(facts), .. UserRules.OfRotations(facts), .. UserRules.OfIssuers(facts),
+            .. UserRules.OfTokenRules(facts),
             .. DataRules.OfSettings(facts),
             .. DataRules.OfOrigin(facts),
         ];

@@ -67,6 +67,30 @@ public sealed class SecurityFindingTests
     }
 
     [Fact]
+    public async Task Users_that_may_change_everything_are_named()
+    {
+        await using var cluster = new DiagnosedCluster(1);
+        await cluster.LaunchAsync();
+        string[] rest = ["no-audit-log", "no-authentication", "no-backup", "plaintext-allowed", "plaintext-clients"];
+        await ReviewAsync(cluster, rest);
+        foreach (string user in (string[])["root", "admin", "all", "halves", "most", "reader"])
+            await cluster.FollowAsync($"etcdctl user add {user} --no-password", $"etcdctl role add {user}", $"etcdctl user grant-role {user} {user}");
+        await cluster.FollowAsync(
+            "etcdctl user grant-role admin root",
+            "etcdctl role grant-permission all readwrite --prefix ''",
+            "etcdctl role grant-permission reader read --prefix ''",
+            "etcdctl role grant-permission most write --from-key m",
+            "etcdctl user grant-role halves most");
+        await using var client = new EtcdClient(cluster[0].Url);
+        await client.Auth.GrantPermissionAsync("halves", EtcdPermissionType.Write, EtcdRange.Between(new byte[1], "m"), null, Cancel);
+
+        Report report = await ReviewAsync(cluster, [.. rest, "further-root-users", "unrestricted-users"]);
+
+        Assert.EndsWith(": admin.", report.Summary("further-root-users"), StringComparison.Ordinal);
+        Assert.EndsWith(": all, halves.", report.Summary("unrestricted-users"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Members_list_https_URLs_only_to_callers_that_use_TLS()
     {
         MadeCa ca = await MadeCa.CreateAsync();
@@ -118,7 +142,7 @@ public sealed class SecurityFindingTests
     {
         Report report = null!;
         await UntilAsync(
-            async () => (report = await cluster.DiagnoseAsync("5s", "--security")).Codes.SequenceEqual(codes), string.Join(", ", codes), () => $"{report}\n{cluster[0].Log}");
+            async () => (report = await cluster.DiagnoseAsync("5s", "--security")).Codes.SequenceEqual(codes.Order(StringComparer.Ordinal)), string.Join(", ", codes), () => $"{report}\n{cluster[0].Log}");
         Assert.Equal(codes.Length == 0 ? 0 : 1, report.ExitCode);
         return report;
     }

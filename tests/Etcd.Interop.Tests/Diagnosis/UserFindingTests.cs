@@ -1,3 +1,5 @@
+using System.Text.Json;
+using Etcd.Client;
 using Etcd.Interop.Tests.Users;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
@@ -59,6 +61,31 @@ public sealed class UserFindingTests
 
         Task<Report> UntilCauseAsync(string cause) =>
             cluster.UntilAsync(cause, report => report.Codes is ["token-issuer"] && report.Summary("token-issuer").Contains(cause, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Members_with_different_token_rules_are_reported_and_revoking_the_role_stops_a_token_at_all_of_them()
+    {
+        await using FakeIssuer issuer = await FakeIssuer.StartAsync();
+        issuer.Map("orders");
+        await using var cluster = new DiagnosedCluster(3, "--managed-token-users=orders") { Credentials = ["--user=root:toor"] };
+        foreach (DiagnosedMember member in cluster.Members)
+            (member.Variables["ETCD_INITIAL_ROOT_PASSWORD"], member.Variables["ETCD_MANAGED_USERS"]) = ("toor", "orders:read:orders/");
+        cluster[0].Variables["ETCD_AUTH_ISSUERS"] = cluster[2].Variables["ETCD_AUTH_ISSUERS"] = issuer.ListFile;
+        await cluster.LaunchAsync();
+
+        Assert.Matches("remains: [0-9a-f]{16} on .*; [0-9a-f]{16} on ", (await cluster.UntilAsync("token-rules-differ")).Summary("token-rules-differ"));
+        await using var leaked = new EtcdClient($"Endpoints={cluster[0].Url};Token={issuer.Token("orders")}");
+        await leaked.Kv.GetAsync("orders/k", null, TestContext.Current.CancellationToken);
+        await cluster.FollowAsync("etcdctl user revoke-role orders managed:orders");
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await leaked.Kv.GetAsync("orders/k", null, TestContext.Current.CancellationToken));
+        await cluster.FollowAsync("etcdctl user grant-role orders managed:orders");
+
+        // The same rules, from another source.
+        cluster[1].Variables["ETCD_AUTH_ISSUERS"] = JsonSerializer.Serialize(
+            new { issuers = new[] { new { issuer = issuer.Url, audience = "etcd", keysUrl = issuer.Url + "/keys", rules = FakeIssuer.RulesFor("orders") } } });
+        await cluster[1].LaunchAsync();
+        await cluster.UntilHealthyAsync();
     }
 
     [Fact]

@@ -14,7 +14,7 @@ internal static class SecurityRules
 
     public static IEnumerable<Finding> Of(ClusterFacts facts) =>
     [
-        .. MemberRules.OfEndpoints(facts), .. OfAccess(facts), .. OfPlaintext(facts), .. OfRecords(facts), .. DataRules.OfArchive(facts),
+        .. MemberRules.OfEndpoints(facts), .. OfAccess(facts), .. OfUsers(facts), .. OfPlaintext(facts), .. OfRecords(facts), .. DataRules.OfArchive(facts),
         .. UpkeepRules.OfCertificates(facts), .. OfGaps(facts),
     ];
 
@@ -38,6 +38,23 @@ internal static class SecurityRules
         bool isFrequent = facts.Running.Sum(static e => e.Security?.RootClients.Sum(static c => c.Closed)) >= ServiceConnectionsMin;
         if (Clients(facts, static s => s.RootClients, open => open > 0 || isFrequent) is { } roots)
             yield return Finding.Warning("root-in-use", $"Clients use keys with the role root: {roots}.", "Give each service its own user: docs/services.md");
+    }
+
+    private static IEnumerable<Finding> OfUsers(ClusterFacts facts)
+    {
+        if (Users(facts, static user => user is { IsRoot: true, Name: not "root" }) is { } roots)
+        {
+            yield return Finding.Warning(
+                "further-root-users",
+                $"Besides root, these users have the role root: {roots}.",
+                "Give them only the keys that they need, and then revoke the role: docs/auth.md#users-and-roles");
+        }
+
+        if (Users(facts, static user => user is { IsRoot: false, WritesAllKeys: true }) is { } writers)
+        {
+            yield return Finding.Warning(
+                "unrestricted-users", $"These users may change every key, including all settings and locks: {writers}.", "Limit each to its prefixes: docs/services.md");
+        }
     }
 
     private static IEnumerable<Finding> OfPlaintext(ClusterFacts facts)
@@ -78,7 +95,7 @@ internal static class SecurityRules
         [
             .. facts.Members.Where(m => facts.Find(m) is not { Security: not null, HasArchive: not null }).Select(m => facts.NameOf(m.ID)),
         ];
-        if (unseen.Length > 0 || facts.Members.Count == 0)
+        if (unseen.Length > 0 || facts.Members.Count == 0 || facts.Users is null)
         {
             yield return Finding.Warning(
                 "not-checked",
@@ -90,6 +107,10 @@ internal static class SecurityRules
     /// <summary>The names of the members that match; null for none.</summary>
     private static string? Members(ClusterFacts facts, Func<EndpointFacts, bool> matches) =>
         string.Join(", ", facts.Running.Where(matches).Select(facts.NameOf).Order(StringComparer.Ordinal)) is { Length: > 0 } names ? names : null;
+
+    /// <summary>The names of the users that match; null for none.</summary>
+    private static string? Users(ClusterFacts facts, Func<UserAccess, bool> matches) =>
+        string.Join(", ", (facts.Users ?? []).Where(matches).Select(static user => UserRules.Word(user.Name))) is { Length: > 0 } names ? names : null;
 
     /// <summary>The clients whose open connections, summed over the members, match; null for none.</summary>
     private static string? Clients(ClusterFacts facts, Func<SecurityResponse, IEnumerable<ExposedClient>> list, Func<long, bool> matches)

@@ -66,6 +66,24 @@ internal static class UserRules
             $"{string.Concat(members.Key.Where(static c => !char.IsControl(c)))} Reported by {string.Join(", ", members)}.",
             "Correct --auth-issuers, restore the issuer, or add the missing user with --no-password: docs/tokens.md");
 
+    public static IEnumerable<Finding> OfTokenRules(ClusterFacts facts)
+    {
+        string[] groups =
+        [
+            .. from member in facts.Running
+               where member.ManagedUsers is { IssuerRulesHash.Length: > 0 }
+               group facts.NameOf(member) by member.ManagedUsers!.IssuerRulesHash into members
+               select $"{Word(members.Key)} on {string.Join(", ", members)}",
+        ];
+        if (groups.Length > 1)
+        {
+            yield return Finding.Warning(
+                "token-rules-differ",
+                $"The members have different rules for external tokens, so a token works wherever its rule remains: {string.Join("; ", groups)}.",
+                "Give all members the same --auth-issuers. To stop a token at once: docs/auth.md#a-credential-has-leaked");
+        }
+    }
+
     private static (string Text, string[] Commands) Describe(UserDifference difference, bool hasRole)
     {
         (string user, string role) = (Word(difference.User), Word("managed:" + difference.User));
@@ -97,7 +115,7 @@ internal static class UserRules
 
     private static string Time(long seconds) => DateTimeOffset.FromUnixTimeSeconds(seconds).ToString("u", CultureInfo.InvariantCulture);
 
-    private static string Word(string text) => Word(ByteString.CopyFromUtf8(text));
+    public static string Word(string text) => Word(ByteString.CopyFromUtf8(text));
 
     /// <summary>Quotes bytes for a shell, and keeps control characters from the terminal.</summary>
     private static string Word(ByteString bytes) => bytes.ToStringUtf8().Any(static c => char.IsControl(c) || c == '\uFFFD')

@@ -64,6 +64,9 @@ internal sealed class ClusterFacts
     /// <summary>The heaviest first; empty unless the user is root and the members count them.</summary>
     public IReadOnlyList<CallerLoad> Callers { get; set; } = [];
 
+    /// <summary>Null unless the survey is about security, and could read them.</summary>
+    public IReadOnlyList<UserAccess>? Users { get; set; }
+
     /// <summary>What could not be checked, and why.</summary>
     public List<string> Gaps { get; } = [];
 

@@ -71,6 +71,7 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         EndpointFacts[] members = [.. facts.Running.Where(static e => e.Last.Status is not null)];
         await Task.WhenAll(members.Select(e => AskForArchiveAsync(e, cancellation)));
         facts.Gaps.AddRange((await Task.WhenAll(members.Select(e => AskForSecurityAsync(e, facts.NameOf(e), cancellation)))).OfType<string>());
+        await ReadUsersAsync(facts, members.FirstOrDefault(static e => e.Last is { HasLeader: true, IsLearner: false, Stall: null }), cancellation);
         return facts;
     }
 
@@ -233,6 +234,21 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
             string cause = e.Code == StatusCode.Unimplemented ? "its version does not report them"
                 : e.ErrorId == EtcdErrorId.PermissionDenied ? "that needs the role root" : e.Message;
             return $"the clients and settings of {name}: {cause}";
+        }
+    }
+
+    private async Task ReadUsersAsync(ClusterFacts facts, EndpointFacts? serving, CancellationToken cancellation)
+    {
+        try
+        {
+            if (serving is not null)
+                facts.Users = await UserAccess.ReadAsync(new(clients[serving.Last.Endpoint].CreateCallInvoker(serving.Last.Endpoint)), cancellation);
+            else
+                facts.Gaps.Add("the users' permissions, because no member serves this user");
+        }
+        catch (EtcdException e)
+        {
+            facts.Gaps.Add($"the users' permissions: {(e.ErrorId == EtcdErrorId.PermissionDenied ? "that needs the role root" : e.Message)}");
         }
     }
 
