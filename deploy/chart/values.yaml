@@ -55,7 +55,7 @@ browser:
     clientId: ""
     # A Secret with the key "clientSecret". Empty for a public client.
     existingSecret: ""
-    # If empty: profile, email and offline_access.
+    # If empty: profile, email and, if the provider supports it, offline_access.
     scopes: []
     # Further parameters of the sign-in request, such as {audience: etcd}.
     parameters: {}
@@ -168,6 +168,9 @@ networkPolicy:
   metrics: []
   # Who reaches the browser, such as your ingress controller. If empty, only "kubectl port-forward".
   browser: []
+  # The ports of a service mesh's tunnels, such as [15008] for Istio's ambient mode. Whoever may reach any port above may use them, and so
+  # reach all ports: restrict that with the mesh's own policies. Istio probes from 169.254.7.127/32, which metrics and browser may have to list.
+  meshPorts: []
 
 # "required" needs a node per member. "preferred" lets members share a node, whose failure can then cost the quorum.
 antiAffinity: required

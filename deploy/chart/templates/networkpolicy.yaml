@@ -6,6 +6,9 @@
 {{- if (.Values.browser).enabled }}
 {{- $own = append $own (dict "podSelector" (dict "matchLabels" (include "etcd.browserLabels" . | fromYaml))) }}
 {{- end }}
+{{- /* A mesh tunnels each connection to a port of its own, but keeps the source. */}}
+{{- $mesh := "" }}
+{{- range $policy.meshPorts }}{{ $mesh = printf "%s, {port: %d, protocol: TCP}" $mesh (int .) }}{{ end }}
 {{- $namespaces := list (dict "podSelector" dict) }}
 {{- range include "etcd.users" . | fromJson }}
 {{- $namespaces = append $namespaces (dict "namespaceSelector" (dict "matchLabels" (dict "kubernetes.io/metadata.name" .namespace))) }}
@@ -19,12 +22,12 @@ spec:
   podSelector: {{ toJson $members.podSelector }}
   policyTypes: [Ingress]
   ingress:
-    - ports: [{port: 2380, protocol: TCP}]
+    - ports: [{port: 2380, protocol: TCP}{{ $mesh }}]
       from: {{ toJson (list $members) }}
-    - ports: [{port: 2379, protocol: TCP}]
+    - ports: [{port: 2379, protocol: TCP}{{ $mesh }}]
       from: {{ include "etcd.strings" (concat $own ($policy.clients | default (uniq $namespaces))) }}
     # Probes come from the pod's node, which no policy blocks.
-    - ports: [{port: 2381, protocol: TCP}]
+    - ports: [{port: 2381, protocol: TCP}{{ $mesh }}]
       from: {{ include "etcd.strings" (concat (list $members) ($policy.metrics | default (list (dict "namespaceSelector" dict)))) }}
 {{- if (.Values.browser).enabled }}
 ---
@@ -39,7 +42,7 @@ spec:
   policyTypes: [Ingress]
   {{- with $policy.browser }}
   ingress:
-    - ports: [{port: 8379, protocol: TCP}]
+    - ports: [{port: 8379, protocol: TCP}{{ $mesh }}]
       from: {{ include "etcd.strings" . }}
   {{- end }}
 {{- end }}

@@ -40,6 +40,14 @@
 {{- $_ := genSignedCertWithKey "trial" nil nil 1 $ca (genPrivateKey "ecdsa") }}
 {{- end }}
 
+{{- /* A running cluster has stored root's password already, so a refusal would only block its upgrade. */}}
+{{- if and .Values.auth.existingSecret (not (include "etcd.live" . | fromJson)) }}
+{{- $password := lookup "v1" "Secret" .Release.Namespace (include "etcd.text" .Values.auth.existingSecret) | dig "data" "password" "" | b64dec }}
+{{- if or (gt (len $password) 72) (regexMatch "[\r\n]" $password) }}
+{{- fail "auth.existingSecret needs a password of at most 72 bytes, without a line break" }}
+{{- end }}
+{{- end }}
+
 {{- $accounts := dict }}
 {{- range $name, $user := include "etcd.users" . | fromJson }}
 {{- $password := and $user.existingSecret (include "etcd.existingEntry" (list $ $user.existingSecret "password")) | default "" }}

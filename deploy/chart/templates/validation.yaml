@@ -28,8 +28,8 @@
 {{- fail "autoCompaction.retention must be a number in revision mode" }}
 {{- end }}
 {{- with .Values.networkPolicy }}
-{{- if and (or .clients .metrics .browser) (not .enabled) }}
-{{- fail "networkPolicy.clients, metrics or browser needs networkPolicy.enabled" }}
+{{- if and (or .clients .metrics .browser .meshPorts) (not .enabled) }}
+{{- fail "networkPolicy.clients, metrics, browser or meshPorts needs networkPolicy.enabled" }}
 {{- end }}
 {{- end }}
 {{- with .Values.archive }}
