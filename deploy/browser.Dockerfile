@@ -26,4 +26,4 @@ ENV ASPNETCORE_HTTP_PORTS=
 USER 65532:65532
 WORKDIR /app
 EXPOSE 8379
-ENTRYPOINT ["dotnet", "/app/Etcd.Browser.dll", "--listen", "http://0.0.0.0:8379"]
+ENTRYPOINT ["dotnet", "/app/Etcd.Browser.dll", "--listen", "http://[::]:8379"]

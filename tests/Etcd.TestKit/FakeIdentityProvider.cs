@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
+using System.Text.Json;
 using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -18,7 +19,7 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
     public const string ClientSecret = "m5ecret0fthec1ient0fthepr0vider";
 
     private readonly RsaSecurityKey _key = new(RSA.Create(2048)) { KeyId = "1" };
-    private readonly ConcurrentDictionary<string, string> _nonces = new();
+    private readonly ConcurrentDictionary<string, SignIn> _grants = new();
     private readonly WebApplication _server;
 
     private FakeIdentityProvider()
@@ -31,6 +32,14 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
     }
 
     public enum Faults { None, Down, Denied, WrongSecret, WrongNonce, Opaque, OtherGroup, Truncated, Revoked, NoRefreshToken }
+
+    /// <summary>The providers whose documented behavior the mock can imitate. None of them was run.</summary>
+    public enum Dialects { Standard, EntraId, Keycloak, Okta, Google, Dex }
+
+    public Dialects Dialect { get; set; }
+
+    /// <summary>How many refresh tokens it has redeemed.</summary>
+    public int Refreshes { get; private set; }
 
     public string Url { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
@@ -69,12 +78,7 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
     }
 
     /// <summary>Issues a code or a refresh token.</summary>
-    public string NewGrant(string nonce)
-    {
-        string grant = RandomNumberGenerator.GetHexString(32);
-        _nonces[grant] = Fault == Faults.WrongNonce ? "wrong" : nonce;
-        return grant;
-    }
+    public string NewGrant(string nonce) => NewGrant(new SignIn(nonce, ["openid", "profile", "email", "offline_access"], IsOffline: true));
 
     public async ValueTask DisposeAsync()
     {
@@ -85,49 +89,102 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
     private string Entry(string audience) =>
         $$"""{"issuer":"{{Url}}","audience":"{{audience}}","rules":[{"claims":{"groups":"editors"},"user":"editors"}]}""";
 
+    private string NewGrant(SignIn signIn)
+    {
+        string grant = RandomNumberGenerator.GetHexString(32);
+        _grants[grant] = Fault == Faults.WrongNonce ? signIn with { Nonce = "wrong" } : signIn;
+        return grant;
+    }
+
     private async Task<IResult> RespondAsync(HttpRequest request) => request.Path.Value switch
     {
         _ when Fault == Faults.Down => Results.StatusCode(StatusCodes.Status503ServiceUnavailable),
-        "/.well-known/openid-configuration" =>
-            Results.Json(new { issuer = Url, jwks_uri = $"{Url}/keys", authorization_endpoint = $"{Url}/login", token_endpoint = $"{Url}/token" }),
+        "/.well-known/openid-configuration" => Results.Json(new
+        {
+            issuer = Url,
+            jwks_uri = $"{Url}/keys",
+            authorization_endpoint = $"{Url}/login",
+            token_endpoint = $"{Url}/token",
+            scopes_supported = (string[])["openid", "profile", "email", .. Dialect == Dialects.Google ? [] : (string[])["offline_access"]],
+        }),
+        "/v1/.well-known/openid-configuration" => Results.Json(new { issuer = Url + "/v1/", jwks_uri = $"{Url}/keys" }),
         "/keys" => Results.Json(new
         {
             keys = new[] { new { kty = "RSA", kid = _key.KeyId, e = "AQAB", n = Base64UrlEncoder.Encode(_key.Rsa.ExportParameters(false).Modulus) } },
         }),
-        "/login" => Results.Redirect($"{request.Query["redirect_uri"]}?state={request.Query["state"]}&"
-            + (Fault == Faults.Denied ? "error=access_denied" : $"code={NewGrant(request.Query["nonce"]!)}")),
+        "/login" => Results.Redirect($"{request.Query["redirect_uri"]}?state={request.Query["state"]}&{Authorize(request.Query)}"),
         "/token" => Redeem(await request.ReadFormAsync()),
         _ => Results.NotFound(),
     };
+
+    private string Authorize(IQueryCollection query)
+    {
+        string[] scopes = $"{query["scope"]}".Split(' ');
+        bool isOffline = Dialect == Dialects.Google ? query["access_type"] == "offline" : Dialect == Dialects.Keycloak || scopes.Contains("offline_access");
+        return Fault == Faults.Denied ? "error=access_denied&error_description=Unknown%20%3Cb%3Eaudience"
+            : Dialect == Dialects.Google && scopes.Contains("offline_access") ? "error=invalid_scope&error_description=No%20offline_access"
+            : $"code={NewGrant(new SignIn(query["nonce"]!, scopes, isOffline))}";
+    }
 
     private IResult Redeem(IFormCollection form)
     {
         if (form["client_secret"] != ClientSecret || Fault == Faults.WrongSecret)
             return Results.BadRequest(new { error = "invalid_client" });
 
-        if (!_nonces.TryRemove($"{form["code"]}{form["refresh_token"]}", out string? nonce) || Fault == Faults.Revoked)
-            return Results.BadRequest(new { error = "invalid_grant" });
+        string grant = $"{form["code"]}{form["refresh_token"]}";
+        if (!_grants.TryRemove(grant, out SignIn? signIn) || Fault == Faults.Revoked)
+            return Results.BadRequest(new { error = "invalid_grant", error_description = $"The grant {grant} is revoked" });
+
+        bool isRefresh = form.ContainsKey("refresh_token");
+        if (isRefresh && Dialect == Dialects.EntraId && !form.ContainsKey("scope"))
+            return Results.BadRequest(new { error = "invalid_request", error_description = "AADSTS90009" });
+
+        string[] scopes = form.ContainsKey("scope") ? $"{form["scope"]}".Split(' ') : signIn.Scopes;
+        if (scopes.Except(signIn.Scopes).Any())
+            return Results.BadRequest(new { error = "invalid_scope" });
 
         Expiry = DateTime.UtcNow + TokenLife;
-        string access = Fault == Faults.Opaque ? RandomNumberGenerator.GetHexString(32) : Sign(form["resource"], nonce);
-        (string id, string refresh) = (Sign("browser", nonce), NewGrant(nonce));
+        Refreshes += isRefresh ? 1 : 0;
+        string? api = Array.Find(scopes, static scope => scope.StartsWith("api://", StringComparison.Ordinal));
+        string access = Dialect switch
+        {
+            _ when Fault == Faults.Opaque => RandomNumberGenerator.GetHexString(32),
+            Dialects.Standard => Sign(Url, form["resource"], signIn.Nonce, scopes),
+            Dialects.EntraId when api is not null => Sign(Url + "/v1/", api[..api.LastIndexOf('/')], signIn.Nonce, scopes),
+            Dialects.Keycloak => Sign(Url, "etcd", signIn.Nonce, scopes),
+            _ => RandomNumberGenerator.GetHexString(32),
+        };
+        (string id, string refresh) = (Sign(Url, "browser", signIn.Nonce, scopes), NewGrant(signIn));
         Array.ForEach([access, id, refresh], Issued.Enqueue);
-        string json = $$"""{"access_token":"{{access}}","id_token":"{{id}}","refresh_token":"{{(Fault == Faults.NoRefreshToken ? "" : refresh)}}"}""";
+        string json = JsonSerializer.Serialize(new Dictionary<string, string?>
+        {
+            ["access_token"] = access,
+            ["id_token"] = scopes.Contains("openid") ? id : null,
+            ["refresh_token"] = Fault == Faults.NoRefreshToken || !signIn.IsOffline ? null : refresh,
+            ["scope"] = Dialect switch { Dialects.Standard or Dialects.Dex => null, _ => api ?? string.Join(' ', scopes.Except(Dialect == Dialects.EntraId ? ["offline_access"] : [])) },
+        }.Where(static field => field.Value is not null).ToDictionary());
         return Results.Text(Fault == Faults.Truncated ? json[..^2] : json, "application/json");
     }
 
-    private string Sign(string? audience, string nonce) => new JsonWebTokenHandler().CreateToken(new SecurityTokenDescriptor
+    private string Sign(string issuer, string? audience, string nonce, string[] scopes)
     {
-        Issuer = Url,
-        Audience = audience,
-        Expires = Expiry,
-        SigningCredentials = new(_key, SecurityAlgorithms.RsaSha256),
-        Claims = new Dictionary<string, object>
+        string[] groups = [Fault == Faults.OtherGroup ? "guests" : "editors"];
+        (string name, object value) = Dialect switch
         {
-            ["sub"] = "1001",
-            ["email"] = Person,
-            ["nonce"] = nonce,
-            ["groups"] = Fault == Faults.OtherGroup ? "guests" : "editors",
-        },
-    });
+            Dialects.EntraId => ("roles", groups),
+            Dialects.Keycloak => ("realm_access", new Dictionary<string, object> { ["roles"] = groups }),
+            Dialects.Google => ("hd", "example.com"),
+            _ => ("groups", (object)(Dialect == Dialects.Standard || scopes.Contains("groups") ? groups : [])),
+        };
+        return new JsonWebTokenHandler().CreateToken(new SecurityTokenDescriptor
+        {
+            Issuer = issuer,
+            Audience = audience,
+            Expires = Expiry,
+            SigningCredentials = new(_key, SecurityAlgorithms.RsaSha256),
+            Claims = new Dictionary<string, object> { ["sub"] = "1001", ["email"] = Person, ["nonce"] = nonce, [name] = value },
+        });
+    }
+
+    private sealed record SignIn(string Nonce, string[] Scopes, bool IsOffline);
 }

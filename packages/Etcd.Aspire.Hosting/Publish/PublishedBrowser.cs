@@ -12,7 +12,7 @@ internal static class PublishedBrowser
         COPY --chown=65532:65532 . /app
         ENV DOTNET_EnableDiagnostics=0 ASPNETCORE_HTTP_PORTS=
         USER 65532:65532
-        ENTRYPOINT ["dotnet", "/app/Etcd.Browser.dll", "--listen", "http://0.0.0.0:8379"]
+        ENTRYPOINT ["dotnet", "/app/Etcd.Browser.dll", "--listen", "http://[::]:8379"]
 
         """;
 
@@ -33,6 +33,12 @@ internal static class PublishedBrowser
 
         if (PublishedPeople.CaOf(signOn) is { } ca)
             browser.WithEnvironment("ETCD_BROWSER_OIDC_CACERT", ca);
+
+        if (signOn is { Scopes.Count: > 0 })
+            browser.WithEnvironment("ETCD_BROWSER_OIDC_SCOPE", string.Join(',', signOn.Scopes));
+
+        if (signOn is { Parameters.Count: > 0 })
+            browser.WithEnvironment("ETCD_BROWSER_OIDC_PARAMETER", string.Join(' ', signOn.Parameters.Select(static p => p.Key + "=" + p.Value)));
 
         return signOn is null ? browser : browser
             .WithEnvironment("ETCD_BROWSER_OIDC_ISSUER", signOn.Issuer)

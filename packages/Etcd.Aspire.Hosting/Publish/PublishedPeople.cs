@@ -16,19 +16,23 @@ internal sealed record PublishedPeople(string[] Users, string[] Grants, string I
     public static PublishedPeople Of(EtcdSingleSignOn signOn)
     {
         // A mistake that only the members noticed would stop them all.
-        if (!Uri.TryCreate(signOn.Issuer, UriKind.Absolute, out Uri? url) || url is not { Scheme: "https", UserInfo: "", Query: "", Fragment: "" })
+        string tokenIssuer = signOn.AccessTokenIssuer ?? signOn.Issuer;
+        if (!IsIssuer(signOn.Issuer) || !IsIssuer(tokenIssuer))
             throw new ArgumentException("The issuer must be an https URL, without credentials or a query.", nameof(signOn));
+        if (signOn is { AccessTokenIssuer: not null, Audience: null })
+            throw new ArgumentException("AccessTokenIssuer needs an Audience: without one, the members get ID tokens.", nameof(signOn));
         if (signOn.Groups.Count == 0 || signOn.Groups.Any(static g => g.Read.Count + g.ReadWrite.Count + g.EditSettings.Count == 0))
             throw new ArgumentException("Single sign-on needs a group, and each group a prefix.", nameof(signOn));
 
         string audience = signOn.Audience ?? signOn.ClientId;
         IEnumerable<string> ofGroups = signOn.Groups.SelectMany(static g => (string[])[g.UserName, g.Claim, g.Value, .. g.Read, .. g.ReadWrite, .. g.EditSettings]);
-        if (ofGroups.Concat([signOn.ClientId, audience, signOn.NameClaim]).Any(string.IsNullOrWhiteSpace))
-            throw new ArgumentException("No client ID, audience, name, claim, value or prefix may be empty.", nameof(signOn));
+        string[] ofProvider = [signOn.ClientId, audience, signOn.NameClaim, .. signOn.Scopes, .. signOn.Parameters.Keys, .. signOn.Parameters.Values];
+        if (ofGroups.Concat(ofProvider).Any(string.IsNullOrWhiteSpace))
+            throw new ArgumentException("No client ID, audience, scope, parameter, name, claim, value or prefix may be empty.", nameof(signOn));
 
         var issuer = new JsonObject
         {
-            ["issuer"] = signOn.Issuer,
+            ["issuer"] = tokenIssuer,
             ["audience"] = audience,
             ["nameClaim"] = signOn.NameClaim,
             ["rules"] = new JsonArray([.. signOn.Groups.Select(g => new JsonObject { ["claims"] = new JsonObject { [g.Claim] = g.Value }, ["user"] = NameOf(g) })]),
@@ -40,6 +44,9 @@ internal sealed record PublishedPeople(string[] Users, string[] Grants, string I
             [.. signOn.Groups.Select(NameOf).Distinct()],
             [.. signOn.Groups.GroupBy(NameOf).SelectMany(GrantsOf)],
             "base64:" + Convert.ToBase64String(Encoding.UTF8.GetBytes(new JsonObject { ["issuers"] = new JsonArray(issuer) }.ToJsonString())));
+
+        static bool IsIssuer(string text) =>
+            Uri.TryCreate(text, UriKind.Absolute, out Uri? url) && url is { Scheme: "https", UserInfo: "", Query: "", Fragment: "" };
 
         static string NameOf(EtcdUserGroup group) => ServiceUser.NameFrom(group.UserName, nameof(signOn));
     }

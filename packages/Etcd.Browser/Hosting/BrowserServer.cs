@@ -25,7 +25,8 @@ internal static class BrowserServer
             ContentRootPath = AppContext.BaseDirectory,
             ApplicationName = typeof(BrowserServer).Assembly.GetName().Name,
         });
-        builder.WebHost.UseUrls(options.Listen.GetLeftPart(UriPartial.Authority)).UseStaticWebAssets();
+        // With *, Kestrel listens on both address families, and falls back to IPv4 where IPv6 is disabled.
+        builder.WebHost.UseUrls(options.Listen.GetLeftPart(UriPartial.Authority).Replace("[::]", "*", StringComparison.Ordinal)).UseStaticWebAssets();
         // Of a start that fails, the command line tells in one line.
         builder.Logging.AddFilter("Microsoft", LogLevel.Warning).AddFilter("Microsoft.AspNetCore.DataProtection", LogLevel.Error)
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);

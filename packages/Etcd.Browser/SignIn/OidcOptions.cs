@@ -1,5 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Primitives;
+using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 
 namespace Etcd.Browser.SignIn;
 
@@ -9,7 +10,8 @@ internal sealed record OidcOptions(Uri Issuer, string ClientId)
     /// <summary>Null for a public client.</summary>
     public Secret? ClientSecret { get; init; }
 
-    public IReadOnlyList<string> Scopes { get; init; } = [];
+    /// <summary>The scopes besides openid; null for the default ones.</summary>
+    public IReadOnlyList<string>? Scopes { get; init; }
 
     /// <summary>Additional parameters of the authorization request.</summary>
     public IReadOnlyDictionary<string, string> Parameters { get; init; } = new Dictionary<string, string>();
@@ -22,4 +24,12 @@ internal sealed record OidcOptions(Uri Issuer, string ClientId)
 
     /// <summary>Token requests must repeat this parameter (RFC 8707).</summary>
     public string? Resource => Parameters.GetValueOrDefault("resource");
+
+    /// <summary>The scopes to request. By default they include offline_access, unless the provider lists its scopes without it.</summary>
+    public IEnumerable<string> ScopesAt(OpenIdConnectConfiguration provider)
+    {
+        bool isOffline = provider.ScopesSupported.Count == 0 || provider.ScopesSupported.Contains(OpenIdConnectScope.OfflineAccess);
+        IEnumerable<string> further = Scopes ?? (isOffline ? ["profile", "email", OpenIdConnectScope.OfflineAccess] : ["profile", "email"]);
+        return further.Prepend(OpenIdConnectScope.OpenId).Distinct();
+    }
 }

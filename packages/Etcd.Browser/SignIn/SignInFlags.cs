@@ -10,15 +10,13 @@ namespace Etcd.Browser.SignIn;
 /// <summary>The flags for the public URL and single sign-on. Each has a variable; an empty one is unset, as Compose passes it.</summary>
 internal sealed class SignInFlags
 {
-    private const string DefaultScopes = "profile,email,offline_access";
-
     private static readonly string[] OwnParameters =
         ["client_id", "code_challenge", "code_challenge_method", "nonce", "redirect_uri", "response_mode", "response_type", "scope", "state"];
 
     private readonly Option<string> _publicUrl = Flag<string>("--public-url", "URL that people open, such as that of an ingress");
     private readonly Option<string> _issuer = Flag<string>("--oidc-issuer", "URL of the OpenID Connect provider; enables single sign-on");
     private readonly Option<string> _clientId = Flag<string>("--oidc-client-id", "client ID at the provider");
-    private readonly Option<string[]> _scopes = Flag<string[]>("--oidc-scope", $"scopes besides openid; by default, {DefaultScopes}");
+    private readonly Option<string[]> _scopes = Flag<string[]>("--oidc-scope", "scopes besides openid; by default profile, email and, if supported, offline_access");
     private readonly Option<string[]> _parameters = Flag<string[]>("--oidc-parameter", "NAME=VALUE for the authorization request; repeatable");
     private readonly Option<string> _token = Flag<string>("--oidc-token", "token to send to the cluster: access (the default) or id");
     private readonly Option<string> _caFile = Flag<string>("--oidc-cacert", "the provider's CA: a PEM file, or base64: and its contents");
@@ -55,7 +53,7 @@ internal sealed class SignInFlags
         return (publicUrl, new OidcOptions(issuer, clientId)
         {
             ClientSecret = Text(values, _secret) is { } secret ? new Secret(secret) : null,
-            Scopes = (Text(values, _scopes) ?? DefaultScopes).Split([',', ' '], StringSplitOptions.RemoveEmptyEntries),
+            Scopes = Text(values, _scopes)?.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries),
             Parameters = ReadParameters(Text(values, _parameters)),
             UsesIdToken = Text(values, _token) switch
             {

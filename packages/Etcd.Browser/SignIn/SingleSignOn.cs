@@ -1,9 +1,9 @@
 using System.Security.Authentication;
 using System.Security.Claims;
-using System.Security.Cryptography.X509Certificates;
 using Etcd.Browser.Stores;
 using Etcd.Client;
 using Etcd.Protocol.Errors;
+using Etcd.Server.Tls.Trust;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Authentication.OpenIdConnect;
 using Microsoft.IdentityModel.JsonWebTokens;
@@ -40,20 +40,13 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
         (handler.ResponseType, handler.ResponseMode) = (OpenIdConnectResponseType.Code, OpenIdConnectResponseMode.Query);
         handler.CorrelationCookie.SameSite = handler.NonceCookie.SameSite = SameSiteMode.Lax;
         handler.CorrelationCookie.SecurePolicy = handler.NonceCookie.SecurePolicy = CookieSecurePolicy.SameAsRequest;
-        handler.Scope.Clear();
-        foreach (string scope in oidc.Scopes.Prepend(OpenIdConnectScope.OpenId))
-            handler.Scope.Add(scope);
 
         foreach ((string name, string value) in oidc.Parameters)
             handler.AdditionalAuthorizationParameters[name] = value;
 
         handler.BackchannelTimeout = TimeSpan.FromSeconds(10);
         if (oidc.Authorities is { } authorities)
-        {
-            var trust = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
-            trust.CustomTrustStore.AddRange(authorities);
-            handler.BackchannelHttpHandler = new SocketsHttpHandler { SslOptions = { CertificateChainPolicy = trust } };
-        }
+            handler.BackchannelHttpHandler = new SocketsHttpHandler { SslOptions = new TrustAnchors(authorities).ForHttp() };
     }
 
     /// <summary>Returns why the visitor's last attempt failed, once.</summary>
@@ -77,6 +70,9 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
             Fail(http, TokenEndpoint.Explain(e));
         }
     }
+
+    public override async Task RedirectToIdentityProvider(RedirectContext context) => context.ProtocolMessage.Scope = string.Join(
+        ' ', options.Oidc!.ScopesAt(await context.Options.ConfigurationManager!.GetConfigurationAsync(context.HttpContext.RequestAborted)));
 
     public override Task AuthorizationCodeReceived(AuthorizationCodeReceivedContext context)
     {
@@ -102,7 +98,8 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
             string name = NameClaims.Select(type => claims.FindFirst(type)?.Value).First(static value => !string.IsNullOrEmpty(value))!;
             await CheckAsync(name, jwt, context.HttpContext.RequestAborted);
 
-            var token = new SessionToken(grant, refreshToken => endpoint.RenewAsync(name, refreshToken), clock);
+            string? granted = _tokens?.Scope;
+            var token = new SessionToken(grant, refreshToken => endpoint.RenewAsync(name, refreshToken, granted), clock);
             EtcdClientOptions connection = Store.WithoutUser(options.Store);
             connection.TokenProvider = token.GetAsync;
             sessions.End(Store.SessionOf((await context.HttpContext.AuthenticateAsync()).Principal ?? new()));
@@ -117,7 +114,8 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
 
     public override Task AccessDenied(AccessDeniedContext context)
     {
-        Fail(context.HttpContext, "The identity provider denied access, or the sign-in was canceled.");
+        // The handler has verified the state, so the text is the provider's.
+        Fail(context.HttpContext, $"The identity provider denied access, or the sign-in was canceled. {context.Request.Query["error_description"]}".TrimEnd());
         context.HandleResponse();
         return Task.CompletedTask;
     }

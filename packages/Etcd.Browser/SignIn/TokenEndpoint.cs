@@ -10,6 +10,8 @@ namespace Etcd.Browser.SignIn;
 /// <summary>Reads the provider's tokens and renews them, which ASP.NET Core's handler does not. The cluster validates them.</summary>
 internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptions handler, ILogger logger)
 {
+    private const int DescriptionLengthMax = 300;
+
     /// <exception cref="AuthenticationException">The response has no token that a cluster could accept.</exception>
     public Grant Read(OpenIdConnectMessage response)
     {
@@ -26,8 +28,11 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
     }
 
     /// <summary>Redeems a refresh token; returns null if a retry cannot succeed.</summary>
+    /// <param name="person">Whose token it is, for the log.</param>
+    /// <param name="refreshToken">The refresh token.</param>
+    /// <param name="granted">The scopes that the sign-in's response has listed; null if it has granted the requested ones.</param>
     /// <exception cref="AuthenticationException">Any other failure.</exception>
-    public async Task<Grant?> RenewAsync(string person, Secret refreshToken)
+    public async Task<Grant?> RenewAsync(string person, Secret refreshToken, string? granted = null)
     {
         var request = new OpenIdConnectMessage
         {
@@ -41,6 +46,8 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
         try
         {
             OpenIdConnectConfiguration provider = await handler.ConfigurationManager!.GetConfigurationAsync(CancellationToken.None);
+            // Entra ID needs the scopes again, and lists only the API's. Others refuse any that they have not granted (RFC 6749, section 6).
+            request.Scope = string.Join(' ', granted is { Length: > 0 } ? granted.Split(' ').Union([OpenIdConnectScope.OpenId]) : oidc.ScopesAt(provider));
             using var form = new FormUrlEncodedContent(request.Parameters);
             using HttpResponseMessage response = await handler.Backchannel.PostAsync(new Uri(provider.TokenEndpoint), form);
             OpenIdConnectMessage body = response.Content.Headers.ContentType?.MediaType == "application/json"
@@ -52,7 +59,8 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
                     && body.Error is not (null or "server_error" or "temporarily_unavailable");
             return response.IsSuccessStatusCode
                 ? Read(body)
-                : throw new AuthenticationException($"The identity provider responded with {body.Error ?? $"status {response.StatusCode:D}"}.");
+                : throw new AuthenticationException(Describe(
+                    body.Error ?? $"status {response.StatusCode:D}", body.ErrorDescription?.Replace(refreshToken.Value, "***", StringComparison.Ordinal)));
         }
         catch (Exception e)
         {
@@ -75,10 +83,14 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
         { InnerException: { } cause } => Explain(cause),
         _ when failure.Data["status_code"] is HttpStatusCode status =>
             $"The identity provider's metadata is unavailable (status {status:D}). Check --oidc-issuer.",
-        _ when failure.Data["error"] is string error =>
-            $"The identity provider responded with {error}: {failure.Data["error_description"]}".TrimEnd(':', ' '),
+        _ when failure.Data["error"] is string error => Describe(error, failure.Data["error_description"] as string),
         _ => failure.Message,
     };
+
+    // ASP.NET Core's handler fills in a text of its own where the description is missing.
+    private static string Describe(string error, string? description) => description is null or "" or "error_description is null"
+        ? $"The identity provider responded with {error}."
+        : $"The identity provider responded with {error}: {description[..Math.Min(description.Length, DescriptionLengthMax)].ReplaceLineEndings(" ")}";
 
     private static JsonWebToken? Parse(string token)
     {

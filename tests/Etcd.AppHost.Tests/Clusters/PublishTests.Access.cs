@@ -83,6 +83,34 @@ public sealed partial class PublishTests
     }
 
     [Fact]
+    public async Task Access_tokens_may_have_an_issuer_and_scopes_of_their_own()
+    {
+        var signOn = new EtcdSingleSignOn
+        {
+            Issuer = "https://login.example/v2.0",
+            AccessTokenIssuer = "https://sts.example/",
+            ClientId = "browser",
+            Audience = "api://browser",
+            Scopes = { "api://browser/etcd", "offline_access" },
+            Parameters = { ["prompt"] = "login consent", ["domain_hint"] = "example" },
+            Groups = { SignOn.Groups[0] },
+        };
+
+        JsonNode all = JsonNode.Parse(await PublishAsync(b => b.AddEtcd("etcd").PublishWithBrowser(BrowserUrl, signOn, "browser:1")
+            .WithPassword(b.AddParameter("password", secret: true)).PublishAsEtcdServer("image")))!["resources"]!;
+
+        Assert.Equal(
+            ["https://login.example/v2.0", "access", "api://browser/etcd,offline_access", "prompt=login consent domain_hint=example"],
+            ((string[])["ISSUER", "TOKEN", "SCOPE", "PARAMETER"]).Select(name => (string?)all["etcd-browser"]!["env"]!["ETCD_BROWSER_OIDC_" + name]));
+        Assert.StartsWith(
+            """{"issuers":[{"issuer":"https://sts.example/","audience":"api://browser",""",
+            Encoding.UTF8.GetString(Convert.FromBase64String($"{all["etcd-0"]!["env"]!["ETCD_AUTH_ISSUERS"]}"["base64:".Length..])),
+            StringComparison.Ordinal);
+        await RefusedAsync("needs an Audience", static b => AddCluster(b, "compose").PublishWithBrowser(
+            BrowserUrl, new() { Issuer = SignOn.Issuer, AccessTokenIssuer = "https://sts.example/", ClientId = "browser", Groups = { SignOn.Groups[0] } }, "b"));
+    }
+
+    [Fact]
     public async Task A_setup_that_would_be_open_or_broken_is_not_published()
     {
         await RefusedAsync("need PublishAsEtcdServer", static b => b.AddEtcd("etcd").PublishWithTls());

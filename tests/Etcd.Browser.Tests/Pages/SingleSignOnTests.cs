@@ -48,7 +48,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         await OpenAsync("access");
         (Faults, string)[] failures =
         [
-            (Faults.Down, "status 503"), (Faults.Denied, "denied access"), (Faults.WrongSecret, "responded with invalid_client"),
+            (Faults.Down, "status 503"), (Faults.Denied, "canceled. Unknown <b>audience"), (Faults.WrongSecret, "responded with invalid_client."),
             (Faults.WrongNonce, "nonce"), (Faults.Opaque, "opaque access token"), (Faults.OtherGroup, $"does not accept {Person}"),
             (Faults.Truncated, "response is invalid"),
         ];
@@ -72,6 +72,9 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         _provider.Fault = Faults.Down;
         await _page.SignInAsync("root", "secret");
         await Expect(_page.Row("private/")).ToBeVisibleAsync();
+        await _page.GetByRole(AriaRole.Link, new() { Name = "Users" }).ClickAsync();
+        await Expect(_page.GetByRole(AriaRole.Main)).ToContainTextAsync("config*");
+        await Expect(_page.GetByRole(AriaRole.Main)).Not.ToContainTextAsync("$2");
 
         // This revokes root's tokens. A session that had kept the password would get a new one.
         await _root.Auth.ChangePasswordAsync("root", "secret", null, Cancel);

@@ -30,6 +30,7 @@ public sealed class TokenEndpointTests
 
         Assert.Equal(5, logger.Collector.Count);
         shown += string.Concat(logger.Collector.GetSnapshot());
+        Assert.Contains("invalid_grant: The grant *** is revoked", shown, StringComparison.Ordinal);
         Assert.All(provider.Issued.Append(ClientSecret), secret => Assert.DoesNotContain(secret, shown, StringComparison.Ordinal));
 
         Task<Grant?> RenewAsync(Faults fault)
