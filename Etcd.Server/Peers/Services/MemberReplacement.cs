@@ -114,8 +114,12 @@ internal sealed class MemberReplacement(
                 : throw new ReplacementException($"member {request.Member} was removed from the cluster", isFinal: true);
         }
 
+        // A request without an ID may be older than the start that this member knows, so that start proves no loss. If the ID is used,
+        // the caller's FirstStartCheck finds that out, and its next request names the ID.
+        bool hasTakenPart = IsInLog(lost.Id) || (!request.Member.IsNone && starts.Knows(lost.Id));
+
         // One with another id that has never taken part was added in its place before. With the same id it is the lost one, also if only others remember it.
-        if (!request.HasBegun || lost.Id == request.Pending || (lost.Id != request.Member && !IsInLog(lost.Id) && !starts.Knows(lost.Id)))
+        if (!request.HasBegun || lost.Id == request.Pending || (lost.Id != request.Member && !hasTakenPart))
             return lost;
 
         if (peers.ActiveFor(lost.Id) is not null)

@@ -1,3 +1,5 @@
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
@@ -74,6 +76,47 @@ public sealed class VolumeTests : IDisposable
         _cluster.Require("withdrawal", () => survivor.Facts.Proof is not null);
 
         Assert.All(others, static other => Assert.NotNull(other.Process!.Serving));
+    }
+
+    [Fact]
+    public void A_late_join_request_does_not_remove_the_learner_that_has_started_since()
+    {
+        (Host joiner, MemberId id) = StartIsolatedLearner();
+        HostProcess peer = _cluster.Hosts[0].Process!;
+        var late = new ReplacementRequest(MemberId.None, [joiner.Url], HasBegun: true, Pending: MemberId.None);
+        Task? response = null;
+        peer.Do(() => response = peer.Services.ReplaceAsync(late, CancellationToken.None).AsTask());
+        _cluster.Require("response", () => response!.IsCompletedSuccessfully);
+
+        Assert.True(_deployment.BecomesHealthy());
+        Assert.Equal(id, joiner.Process!.Serving!.MemberId);
+    }
+
+    [Fact]
+    public void A_learner_that_loses_its_volume_right_after_its_start_joins_with_a_new_ID()
+    {
+        (Host joiner, MemberId id) = StartIsolatedLearner();
+        joiner.Wipe();
+
+        Assert.True(_deployment.BecomesHealthy());
+        Assert.NotEqual(id, joiner.Process!.Serving!.MemberId);
+    }
+
+    /// <summary>Adds a fourth machine. Its peers have recorded its start, but it has neither connected nor published its URLs.</summary>
+    private (Host Joiner, MemberId Id) StartIsolatedLearner()
+    {
+        Assert.True(_cluster.Flags.AutoBootstrap);
+        _deployment.Found();
+        _deployment.TryGrow(4);
+        Host joiner = _cluster.Hosts[3];
+        long deadline = _cluster.Scheduler.Now + (60 * Scheduler.Second);
+        while (joiner.Process!.Running is null)
+            Assert.True(_cluster.Scheduler.RunNext(deadline));
+
+        joiner.IsolateFor(60 * Scheduler.Second);
+        MemberId id = joiner.Process.Running.Member.MemberId;
+        Assert.True(_cluster.Hosts[0].Process!.Parts.Starts.Knows(id));
+        return (joiner, id);
     }
 
     private static bool Leads(Host host) => host.Process!.Running!.Raft.Role == RaftRole.Leader;
