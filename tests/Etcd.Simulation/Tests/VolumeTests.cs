@@ -1,3 +1,4 @@
+using Etcd.Server.Archive;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -27,7 +28,9 @@ public sealed class VolumeTests : IDisposable
     {
         HashSet<VolumePath> missing =
             [.. Enum.GetValues<VolumePath>().Except([VolumePath.HashesDiffered, VolumePath.StrayMounted, VolumePath.Superseded])];
-        for (ulong seed = 1; seed <= 200 && missing.Count > 0; seed++)
+
+        // The rarest outcome takes about 60 seeds on average. Any change can shift the seeds, so the limit leaves a wide margin.
+        for (ulong seed = 1; seed <= 500 && missing.Count > 0; seed++)
         {
             PathCounts<VolumePath> counts = new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes;
             missing.RemoveWhere(path => counts.Of(path) > 0);
@@ -49,9 +52,8 @@ public sealed class VolumeTests : IDisposable
     public void A_mutation_breaks_its_rule(string mutation, string rule) => Assert.NotNull(SimulatorCommands.Find(mutation, rule));
 
     [Theory]
-    [InlineData(700436, "BehindArchive")] // A new member has begun a lineage that the others have not seen.
+    [InlineData(636, "BehindArchive")] // A new member has begun a lineage that the others have not seen.
     [InlineData(451, "BehindArchive")] // The archive's last entry has no time of its own.
-    [InlineData(302, "Removed")] // Only a member's peers know that the cluster has served since the archive's last entry.
     [InlineData(700773, "RecoveredFromMember")] // Two recoveries from one past have the same terms, and neither has been rolled back.
     public void A_rare_sequence_ends_in_a_healthy_cluster(ulong seed, string path) =>
         Assert.NotEqual(0, new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes.Of(Enum.Parse<VolumePath>(path)));
@@ -62,7 +64,7 @@ public sealed class VolumeTests : IDisposable
         _deployment.Found();
         Host survivor = _cluster.Hosts[0];
         Host[] others = _deployment.Hosts[1..];
-        RollBack(others);
+        RollBack(Scheduler.Second, others);
         survivor.HoldDown();
         Array.ForEach(_deployment.Hosts, static host => host.Start());
         _cluster.Require("connections", () => _deployment.Hosts.All(static host => host.Process!.Running!.Peers.ActivePeers == 2));
@@ -76,6 +78,31 @@ public sealed class VolumeTests : IDisposable
         _cluster.Require("withdrawal", () => survivor.Facts.Proof is not null);
 
         Assert.All(others, static other => Assert.NotNull(other.Process!.Serving));
+    }
+
+    [Fact]
+    public void A_member_stays_if_only_its_peers_know_that_the_cluster_has_served_since_the_last_archived_entry()
+    {
+        Array.ForEach(_deployment.Hosts, static host => host.Flags = host.Flags with { Archive = new("/archive", "") });
+        _deployment.Found();
+        _cluster.Require("lineage", () => _deployment.Hosts.All(static host => host.Process!.Serving!.ArchiveWriter!.Lineage is not null));
+        Host absent = _cluster.Hosts[0];
+        Host[] others = _deployment.Hosts[1..];
+        absent.HoldDown();
+        _cluster.Require("leader", () => others.Any(Leads));
+        RollBack(10 * Scheduler.Second, others);
+        Assert.Contains(_cluster.Archive.Keys, name =>
+            PieceName.TryParse(Path.GetFileName(name), out PieceName piece) && others.All(other => piece.Last.Value > other.Facts.Log.Last));
+
+        // Without the archive, they serve despite its later entries, and leave no trace of that there.
+        Array.ForEach(others, static host => host.Flags = host.Flags with { Archive = new("", "") });
+        Array.ForEach(others, static host => host.Start());
+        _deployment.Write(10 * Scheduler.Second);
+        absent.Start();
+        _deployment.Write(Repairs.ProofTime);
+
+        Assert.Equal(0, _cluster.Counts.Of(VolumePath.BehindArchive));
+        Assert.Contains(absent, _deployment.Ready());
     }
 
     [Fact]
@@ -121,11 +148,11 @@ public sealed class VolumeTests : IDisposable
 
     private static bool Leads(Host host) => host.Process!.Running!.Raft.Role == RaftRole.Leader;
 
-    /// <summary>Leaves the machines down, with volumes that lack a second of writes.</summary>
-    private void RollBack(params Host[] hosts)
+    /// <summary>Leaves the machines down, with volumes that lack the writes of that duration.</summary>
+    private void RollBack(long duration, Host[] hosts)
     {
         (SimDisk Disk, VolumeFacts Facts)[] images = Array.ConvertAll(hosts, static host => host.TakeImage());
-        _deployment.Write(Scheduler.Second);
+        _deployment.Write(duration);
         _cluster.HasMistake = true;
         foreach ((Host host, (SimDisk disk, VolumeFacts facts)) in hosts.Zip(images))
         {
