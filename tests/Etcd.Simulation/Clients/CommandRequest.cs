@@ -141,8 +141,8 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
     /// <summary>The member has no space: its alarm must be raised, unless it has tried in vain for long enough.</summary>
     private void CheckAlarm()
     {
-        // The alarm's proposal fails early if the member is stalled or has lost its leader.
-        if (Life.Node.Metrics.ProposalsFailed != _failedBefore)
+        // The alarm's proposal fails early if the member is stalled, has lost its leader or was removed. Only the first two are counted.
+        if (Life.Node.Metrics.ProposalsFailed != _failedBefore || Life.IsRemoved)
             return;
 
         if (Cluster.History.ClocksAreRight && _isFirstToMissRoom && Cluster.Scheduler.Now - _asked < AlarmTime)
