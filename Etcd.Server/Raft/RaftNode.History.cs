@@ -18,7 +18,7 @@ internal sealed partial class RaftNode
         (LogIndex index, Term term) = message.Type switch
         {
             MessageType.Heartbeat => (message.Commit, message.LogTerm),
-            MessageType.App => LastCommittedOf(message),
+            MessageType.App => EntryToCompare(message),
             _ => default,
         };
         Term own = _log.TermOrZero(index);
@@ -71,10 +71,22 @@ internal sealed partial class RaftNode
         bool Differs(LogIndex index, Term term) => index > _log.Committed && !_log.Matches(index, term);
     }
 
-    private (LogIndex Index, Term Term) LastCommittedOf(in Message append)
+    /// <summary>
+    /// The first entry of an append that contradicts a committed one; else its last that is committed here. If a term has had two leaders,
+    /// a matching entry does not vouch for those before it.
+    /// </summary>
+    private (LogIndex Index, Term Term) EntryToCompare(in Message append)
     {
-        ulong overlap = append.Index < _log.Committed ? Math.Min(_log.Committed.Value - append.Index.Value, (ulong)append.Entries.Length) : 0;
-        return (append.Index + overlap, overlap == 0 ? append.LogTerm : append.Entries.Span[(int)overlap - 1].Term);
+        (LogIndex index, Term term) = (append.Index, append.LogTerm);
+        foreach (ref readonly Entry entry in append.Entries.Span)
+        {
+            if (entry.Index > _log.Committed || (_log.TermOrZero(index) is var own && own != default && own != term))
+                break;
+
+            (index, term) = (entry.Index, entry.Term);
+        }
+
+        return (index, term);
     }
 
     /// <summary>

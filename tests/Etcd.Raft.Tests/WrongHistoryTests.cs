@@ -42,6 +42,19 @@ public sealed class WrongHistoryTests
         }));
 
     [Theory]
+    [InlineData(1, null)]
+    [InlineData(2, "Diverged")]
+    public void Every_committed_entry_of_an_append_is_compared(ulong secondTerm, string? fault) => Assert.Equal(
+        fault,
+        FaultOf(new Message
+        {
+            Type = MessageType.App,
+            Index = new LogIndex(1),
+            LogTerm = new Term(1),
+            Entries = Group.Entries(2, secondTerm, 2).ToArray(),
+        }));
+
+    [Theory]
     [InlineData(0, null)]
     [InlineData(1, "Diverged")]
     public void An_uncommitted_entry_from_a_second_leader_of_its_term_is_never_acknowledged(uint difference, string? fault)
