@@ -132,16 +132,19 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
             return Results.BadRequest(new { error = "invalid_client" });
 
         string grant = $"{form["code"]}{form["refresh_token"]}";
-        if (!_grants.TryRemove(grant, out SignIn? signIn) || Fault == Faults.Revoked)
+        if (!_grants.TryGetValue(grant, out SignIn? signIn) || Fault == Faults.Revoked)
             return Results.BadRequest(new { error = "invalid_grant", error_description = $"The grant {grant} is revoked" });
 
         bool isRefresh = form.ContainsKey("refresh_token");
         if (isRefresh && Dialect == Dialects.EntraId && !form.ContainsKey("scope"))
             return Results.BadRequest(new { error = "invalid_request", error_description = "AADSTS90009" });
 
-        string[] scopes = form.ContainsKey("scope") ? $"{form["scope"]}".Split(' ') : signIn.Scopes;
-        if (scopes.Except(signIn.Scopes).Any())
+        // As a provider does that has not granted all that was requested.
+        if (Dialect == Dialects.Standard && form.ContainsKey("scope"))
             return Results.BadRequest(new { error = "invalid_scope" });
+
+        _grants.TryRemove(grant, out _);
+        string[] scopes = form.ContainsKey("scope") ? $"{form["scope"]}".Split(' ') : signIn.Scopes;
 
         Expiry = DateTime.UtcNow + TokenLife;
         Refreshes += isRefresh ? 1 : 0;
@@ -161,7 +164,6 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
             ["access_token"] = access,
             ["id_token"] = scopes.Contains("openid") ? id : null,
             ["refresh_token"] = Fault == Faults.NoRefreshToken || !signIn.IsOffline ? null : refresh,
-            ["scope"] = Dialect switch { Dialects.Standard or Dialects.Dex => null, _ => api ?? string.Join(' ', scopes.Except(Dialect == Dialects.EntraId ? ["offline_access"] : [])) },
         }.Where(static field => field.Value is not null).ToDictionary());
         return Results.Text(Fault == Faults.Truncated ? json[..^2] : json, "application/json");
     }

@@ -55,7 +55,7 @@ internal readonly record struct AuditRecord(string User, string Address, string 
         {
             json.WriteString("rules_hash", issuers.HashOfRules());
             json.WritePropertyName("auth_issuers");
-            json.WriteRawValue(issuers.ToJson());
+            json.WriteRawValue(issuers.RulesToJson());
         }
 
         try

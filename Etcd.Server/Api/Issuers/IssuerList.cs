@@ -23,8 +23,10 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
     /// <summary>Equal for lists with equal contents.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);
 
-    /// <summary>Equal for lists that admit the same tokens as the same users. It leaves out where the keys come from, which may differ by host.</summary>
-    public string HashOfRules()
+    /// <summary>
+    /// Which tokens act as which users, in a canonical order. It leaves out where the keys come from: that may differ by host, and may contain secrets.
+    /// </summary>
+    public string RulesToJson()
     {
         IssuerEntry[] entries =
         [
@@ -32,8 +34,10 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
                let rules = entry.Rules.Select(static rule => rule with { Claims = new(rule.Claims.OrderBy(static c => c.Key, StringComparer.Ordinal)) })
                select new IssuerEntry(entry.Audience, [.. rules], entry.Issuer),
         ];
-        return Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(new IssuerList(entries).ToJson())), 0, HashBytes);
+        return new IssuerList(entries).ToJson();
     }
+
+    public string HashOfRules() => Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(RulesToJson())), 0, HashBytes);
 
     /// <param name="flag">A path, or the JSON itself, also after "base64:".</param>
     /// <param name="previous">The list in effect; null at startup.</param>
@@ -96,6 +100,7 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
     [JsonSourceGenerationOptions(
         PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
         UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
+        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
         AllowDuplicateProperties = false,
         RespectNullableAnnotations = true,
         RespectRequiredConstructorParameters = true)]

@@ -27,7 +27,8 @@ spec:
     - ports: [{port: 2379, protocol: TCP}{{ $mesh }}]
       from: {{ include "etcd.strings" (concat $own ($policy.clients | default (uniq $namespaces))) }}
     # Probes come from the pod's node, which no policy blocks.
-    - ports: [{port: 2381, protocol: TCP}{{ $mesh }}]
+    # By default this rule admits everybody, who must not get a tunnel to the other ports.
+    - ports: [{port: 2381, protocol: TCP}{{ if $policy.metrics }}{{ $mesh }}{{ end }}]
       from: {{ include "etcd.strings" (concat (list $members) ($policy.metrics | default (list (dict "namespaceSelector" dict)))) }}
 {{- if (.Values.browser).enabled }}
 ---

@@ -40,8 +40,8 @@
 {{- $_ := genSignedCertWithKey "trial" nil nil 1 $ca (genPrivateKey "ecdsa") }}
 {{- end }}
 
-{{- /* A running cluster has stored root's password already, so a refusal would only block its upgrade. */}}
-{{- if and .Values.auth.existingSecret (not (include "etcd.live" . | fromJson)) }}
+{{- /* A cluster that runs with authentication has stored root's password, so a refusal would only block its upgrade. */}}
+{{- if and .Values.auth.existingSecret (not (include "etcd.live" . | contains "ETCD_INITIAL_ROOT_PASSWORD")) }}
 {{- $password := lookup "v1" "Secret" .Release.Namespace (include "etcd.text" .Values.auth.existingSecret) | dig "data" "password" "" | b64dec }}
 {{- if or (gt (len $password) 72) (regexMatch "[\r\n]" $password) }}
 {{- fail "auth.existingSecret needs a password of at most 72 bytes, without a line break" }}

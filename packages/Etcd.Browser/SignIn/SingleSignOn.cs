@@ -98,8 +98,7 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
             string name = NameClaims.Select(type => claims.FindFirst(type)?.Value).First(static value => !string.IsNullOrEmpty(value))!;
             await CheckAsync(name, jwt, context.HttpContext.RequestAborted);
 
-            string? granted = _tokens?.Scope;
-            var token = new SessionToken(grant, refreshToken => endpoint.RenewAsync(name, refreshToken, granted), clock);
+            var token = new SessionToken(grant, refreshToken => endpoint.RenewAsync(name, refreshToken), clock);
             EtcdClientOptions connection = Store.WithoutUser(options.Store);
             connection.TokenProvider = token.GetAsync;
             sessions.End(Store.SessionOf((await context.HttpContext.AuthenticateAsync()).Principal ?? new()));

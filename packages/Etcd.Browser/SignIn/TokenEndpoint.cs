@@ -12,6 +12,9 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
 {
     private const int DescriptionLengthMax = 300;
 
+    // A session's renewals never overlap.
+    private bool _needsScopes;
+
     /// <exception cref="AuthenticationException">The response has no token that a cluster could accept.</exception>
     public Grant Read(OpenIdConnectMessage response)
     {
@@ -28,40 +31,26 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
     }
 
     /// <summary>Redeems a refresh token; returns null if a retry cannot succeed.</summary>
-    /// <param name="person">Whose token it is, for the log.</param>
-    /// <param name="refreshToken">The refresh token.</param>
-    /// <param name="granted">The scopes that the sign-in's response has listed; null if it has granted the requested ones.</param>
     /// <exception cref="AuthenticationException">Any other failure.</exception>
-    public async Task<Grant?> RenewAsync(string person, Secret refreshToken, string? granted = null)
+    public async Task<Grant?> RenewAsync(string person, Secret refreshToken)
     {
-        var request = new OpenIdConnectMessage
-        {
-            GrantType = OpenIdConnectGrantTypes.RefreshToken,
-            RefreshToken = refreshToken.Value,
-            ClientId = oidc.ClientId,
-            ClientSecret = oidc.ClientSecret?.Value,
-            Resource = oidc.Resource,
-        };
         bool isFinal = false;
         try
         {
-            OpenIdConnectConfiguration provider = await handler.ConfigurationManager!.GetConfigurationAsync(CancellationToken.None);
-            // Entra ID needs the scopes again, and lists only the API's. Others refuse any that they have not granted (RFC 6749, section 6).
-            request.Scope = string.Join(' ', granted is { Length: > 0 } ? granted.Split(' ').Union([OpenIdConnectScope.OpenId]) : oidc.ScopesAt(provider));
-            using var form = new FormUrlEncodedContent(request.Parameters);
-            using HttpResponseMessage response = await handler.Backchannel.PostAsync(new Uri(provider.TokenEndpoint), form);
-            OpenIdConnectMessage body = response.Content.Headers.ContentType?.MediaType == "application/json"
-                ? new(await response.Content.ReadAsStringAsync())
-                : new();
+            (HttpStatusCode status, OpenIdConnectMessage body) = await RedeemAsync(refreshToken, _needsScopes);
+            // Entra ID refuses a refresh without scopes if the client is also the API. Other providers refuse scopes, so they come second.
+            if (status == HttpStatusCode.BadRequest && !_needsScopes && await RedeemAsync(refreshToken, hasScopes: true) is (not HttpStatusCode.BadRequest, _) second)
+                (status, body, _needsScopes) = (second.Status, second.Body, second.Status == HttpStatusCode.OK);
+
             // After a success the refresh token may be spent, even if the response is of no use.
-            isFinal = response.IsSuccessStatusCode ? body.AccessToken is not null
-                : response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
+            bool succeeded = (int)status is >= 200 and < 300;
+            isFinal = succeeded ? body.AccessToken is not null
+                : status is HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
                     && body.Error is not (null or "server_error" or "temporarily_unavailable");
-            return response.IsSuccessStatusCode
-                ? Read(body)
-                : throw new AuthenticationException(Describe(
-                    body.Error ?? $"status {response.StatusCode:D}", body.ErrorDescription?.Replace(refreshToken.Value, "***", StringComparison.Ordinal)));
+            string? description = body.ErrorDescription?.Replace(refreshToken.Value, "***", StringComparison.Ordinal);
+            return succeeded ? Read(body) : throw new AuthenticationException(Describe(body.Error ?? $"status {status:D}", description));
         }
+
         catch (Exception e)
         {
             string reason = Explain(e);
@@ -106,4 +95,22 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
 
     [LoggerMessage(LogLevel.Warning, "The token of {Person} was not renewed. {Reason}")]
     private static partial void LogFailure(ILogger logger, string person, string reason);
+
+    private async Task<(HttpStatusCode Status, OpenIdConnectMessage Body)> RedeemAsync(Secret refreshToken, bool hasScopes)
+    {
+        OpenIdConnectConfiguration provider = await handler.ConfigurationManager!.GetConfigurationAsync(CancellationToken.None);
+        var request = new OpenIdConnectMessage
+        {
+            GrantType = OpenIdConnectGrantTypes.RefreshToken,
+            RefreshToken = refreshToken.Value,
+            ClientId = oidc.ClientId,
+            ClientSecret = oidc.ClientSecret?.Value,
+            Resource = oidc.Resource,
+            Scope = hasScopes ? string.Join(' ', oidc.ScopesAt(provider)) : null,
+        };
+        using var form = new FormUrlEncodedContent(request.Parameters);
+        using HttpResponseMessage response = await handler.Backchannel.PostAsync(new Uri(provider.TokenEndpoint), form);
+        bool isJson = response.Content.Headers.ContentType?.MediaType == "application/json";
+        return (response.StatusCode, isJson ? new(await response.Content.ReadAsStringAsync()) : new());
+    }
 }

@@ -10,6 +10,9 @@ namespace Etcd.Ctl.Config;
 /// <summary>Plans a change, applies it at once or gradually unless it is a dry run, and optionally waits for the instances.</summary>
 internal abstract class ConfigWriteCommand : ConfigCommand
 {
+    // How much longer a stage runs while its verdict is in doubt.
+    private static readonly TimeSpan StageDoubtMax = TimeSpan.FromSeconds(30);
+
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "show the changes without writing them");
     private readonly Flag<string> _author = NewAuthorFlag();
     private readonly Flag<string> _comment = Flag.Text("comment", "comment for the history", letter: 'm');
@@ -111,7 +114,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     // Only a warning, because something may renew the file, as the kubelet does.
     private static void WarnOfTokenExpiry(Invocation call, ServerConnection server, EtcdRolloutOptions rollout)
     {
-        DateTimeOffset end = DateTimeOffset.UtcNow + (rollout.Stages.Count * rollout.Bake);
+        DateTimeOffset end = DateTimeOffset.UtcNow + rollout.CheckTimeout + (rollout.Stages.Count * (rollout.Bake + StageDoubtMax));
         if (Credentials.ExpiryOf(server.Settings.Options) is { } expiry && expiry < end)
         {
             ChangeOutput.Warn(call, [FormattableString.Invariant($"The token expires at {expiry:u}, but the stages may last until {end:u}. ")

@@ -25,7 +25,8 @@ internal sealed class DiagnoseCommand : ClientCommand
         Checks the quorum, members, versions, disks, alarms, space, memory, compaction, certificates, the archive and applications' settings.
         It changes no data, and works without a quorum. With authentication, run it as root and give it all endpoints.
 
-        With --security, it lists plaintext clients, services that use root, and missing authentication, audit logs and backups instead.
+        With --security, it lists plaintext clients, services that use root, users with too many rights, and missing authentication,
+        audit logs and backups instead.
 
         Exit codes: 0 for no findings, 1 for findings, 2 if no endpoint responds.
 
