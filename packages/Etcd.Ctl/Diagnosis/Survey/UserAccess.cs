@@ -19,7 +19,7 @@ internal sealed record UserAccess(string Name, bool IsRoot, bool WritesAllKeys)
         {
             try
             {
-                IList<string> own = (await auth.UserGetAsync(new AuthUserGetRequest { Name = name }, cancellationToken: cancellation)).Roles;
+                string[] own = [.. (await auth.UserGetAsync(new AuthUserGetRequest { Name = name }, cancellationToken: cancellation)).Roles];
                 foreach (string role in own.Where(role => role != RootRole && !roles.ContainsKey(role)))
                     roles[role] = (await auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation)).Perm;
 
