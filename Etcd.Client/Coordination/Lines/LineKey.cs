@@ -273,7 +273,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     {
         var backoff = new Backoff(session.Retry, session.Time);
         bool isLogged = false;
-        while (!await TryRemoveAsync(null, null).ConfigureAwait(false))
+        while (!await TryRemoveAsync(null, _next?.Caller).ConfigureAwait(false))
         {
             if (!isLogged)
                 ClientLog.ReleaseFailed(session.Log, session.LeaseId);
@@ -309,25 +309,32 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     }
 
     /// <summary>
-    /// Removes this key and creates the successor's in one transaction. That requires this key, so it cannot be carried out once the key is gone.
-    /// After a failure it is therefore enough to remove this key first, and then the other.
+    /// Removes this key and creates the successor's in one transaction, or finds that an earlier attempt has. That requires this key, so it cannot
+    /// be carried out once the key is gone. After a failure it is therefore enough to remove this key first, and then the other.
     /// </summary>
     private async ValueTask<bool> TryReplaceAsync(Successor successor, TimeSpan? timeout)
     {
-        var next = new LineKey(session, successor.KeyAfter(key), hold) { _wasUnknown = true };
-        _next = (successor, next);
-        EtcdOp<EtcdRangeResult> count = successor.Line.Count();
+        LineKey next = (_next ??= (successor, new LineKey(session, successor.KeyAfter(key), hold))).Key;
+        (EtcdOp<EtcdRangeResult> old, EtcdOp<EtcdRangeResult> created, EtcdOp<EtcdRangeResult> count) =
+            (EtcdOp.Get(key), EtcdOp.Get(next.Key), successor.Line.Count());
         EtcdTxn replace = new EtcdTxn()
             .If(Exists, EtcdCompare.Lease(key).EqualTo(Lease.Value), EtcdCompare.NotExists(next.Key))
-            .Then(EtcdOp.Delete(key), EtcdOp.Put(next.Key, session.DescribeHolder(), _put), count);
+            .Then(EtcdOp.Delete(key), EtcdOp.Put(next.Key, session.DescribeHolder(), _put), count)
+            .Else(old, created, count);
+        bool isRepeat = next._wasUnknown;
         try
         {
+            next._wasUnknown = true;
             EtcdTxnResult result = await session.Client.Kv.CommitAsync(replace, new EtcdCallOptions { Timeout = timeout }, session.ClientEnding).ConfigureAwait(false);
-            next._wasUnknown = false;
+            next._wasUnknown = isRepeat;
             if (result.Succeeded)
-                (next.Revision, successor.IsAtFront) = (result.Revision, successor.Line.IsShort(result.ResultOf(count), next.Key));
-            return result.Succeeded;
+                next.Revision = result.Revision;
+            else if (isRepeat && result.ResultOf(old).Items is [] && result.ResultOf(created).Items is [var found] && found.Lease == Lease)
+                next.Revision = found.CreateRevision;
+            successor.IsAtFront = successor.Line.IsShort(result.ResultOf(count), next.Key);
+            return next.Revision != 0;
         }
+
         catch (EtcdException e) when (e is not EtcdTimeoutException)
         {
             // A cluster that refuses puts, as when it is full, may still delete.

@@ -56,6 +56,21 @@ public sealed class SuccessorTests : ClientSuite
         Assert.Equal(held?.Key, Assert.Single((await NewClient().Kv.GetRangeAsync(Keys, null, Token)).Items).Key);
     }
 
+    [Fact]
+    public async Task A_successor_keeps_its_key_although_the_release_takes_over_a_second()
+    {
+        VirtualPort port = NewPort();
+        EtcdLocks locks = Keep(new EtcdLocks(NewClient(port.Url)));
+        EtcdLock first = await locks.AcquireAsync(Name, Token);
+        Task<EtcdLock> second = locks.AcquireAsync(Name, Token).AsTask();
+        port.Latency = static () => TimeSpan.FromSeconds(0.6);
+
+        await first.DisposeAsync();
+
+        await using EtcdLock held = await second.WaitAsync(TimeSpan.FromSeconds(3), Time, Token);
+        Assert.Equal(first.FencingRevision + 1, held.FencingRevision);
+    }
+
     private async Task RecreateAsync(EtcdKey key, EtcdLock ofSameSession)
     {
         IEtcdKv kv = NewClient().Kv;
