@@ -12,8 +12,8 @@ internal sealed class LatencyMonitor(EndpointPool pool, TimeProvider time, ILogg
 {
     private const int ProbesPerRound = 5;
 
-    // Load only adds to a round trip, so the minimum over several rounds is the distance. It must expire, because members can move.
-    private const int RoundsKept = 8;
+    // One slow round may be a burst of load. Two in a row mean that the member has moved, or that its link has become slow.
+    private const int RoundsKept = 2;
 
     // The first calls of a process are slowed by compilation.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(1);

@@ -102,23 +102,25 @@ public sealed class LoadBalancingTests : ClientSuite
 
         await ReadForAsync(client, TimeSpan.FromMinutes(5));
         _ports[0].Latency = static () => TimeSpan.FromMilliseconds(100);
-        await ReadForAsync(client, TimeSpan.FromMinutes(3));
+        await ReadForAsync(client, TimeSpan.FromSeconds(55));
 
         Assert.Contains(Probe, _ports[0].Methods);
         Assert.DoesNotContain(log.GetSnapshot(), static record => record.Id.Name == "EndpointDistance");
     }
 
-    [Fact]
-    public async Task Calls_follow_members_that_move()
+    [Theory]
+    [InlineData(25, 0, "^0 30 0$")]
+    [InlineData(250, 25, @"^0 1\d 1\d$")]
+    public async Task Calls_leave_a_member_that_has_moved_or_whose_link_has_become_slow(int first, int second, string reads)
     {
         SetLatencies(0, 25, 25);
         EtcdClient client = NewClient();
-        await SettleAsync(client);
+        await ReadForAsync(client, TimeSpan.FromMinutes(5));
 
-        SetLatencies(25, 0, 25);
-        await ReadForAsync(client, TimeSpan.FromMinutes(10));
+        SetLatencies(first, second, 25);
+        await ReadForAsync(client, TimeSpan.FromSeconds(140));
 
-        Assert.Equal("0 30 0", await CountAsync(Read, () => GetAsync(client)));
+        Assert.Matches(reads, await CountAsync(Read, () => GetAsync(client)));
     }
 
     [Theory]
