@@ -106,8 +106,6 @@ public sealed partial class PublishTests
             """{"issuers":[{"issuer":"https://sts.example/","audience":"api://browser",""",
             Encoding.UTF8.GetString(Convert.FromBase64String($"{all["etcd-0"]!["env"]!["ETCD_AUTH_ISSUERS"]}"["base64:".Length..])),
             StringComparison.Ordinal);
-        await RefusedAsync("needs an Audience", static b => AddCluster(b, "compose").PublishWithBrowser(
-            BrowserUrl, new() { Issuer = SignOn.Issuer, AccessTokenIssuer = "https://sts.example/", ClientId = "browser", Groups = { SignOn.Groups[0] } }, "b"));
     }
 
     [Fact]
@@ -119,6 +117,8 @@ public sealed partial class PublishTests
         await RefusedAsync("must be https", static b => AddCluster(b, "compose").PublishWithBrowser("http://etcd.example", image: "b"));
         await RefusedAsync("CaData is not a PEM file", static b => AddCluster(b, "compose").PublishWithBrowser(
             BrowserUrl, new() { Issuer = SignOn.Issuer, ClientId = "browser", CaData = "ca.crt", Groups = { SignOn.Groups[0] } }, "b"));
+        await RefusedAsync("needs an Audience", static b => AddCluster(b, "compose").PublishWithBrowser(
+            BrowserUrl, new() { Issuer = SignOn.Issuer, AccessTokenIssuer = "https://sts.example/", ClientId = "browser", Groups = { SignOn.Groups[0] } }, "b"));
         await RefusedAsync("both a service and a group", static b =>
         {
             IResourceBuilder<EtcdClusterResource> etcd = AddCluster(b, "compose").PublishWithBrowser(BrowserUrl, SignOn, "b");
