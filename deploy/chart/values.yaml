@@ -170,7 +170,6 @@ networkPolicy:
   browser: []
   # The ports of a service mesh's tunnels, such as [15008] for Istio's ambient mode. All clients, and those listed in metrics, may use them, and
   # so reach every port: restrict that with the mesh's own policies. Istio probes from 169.254.7.127/32, which metrics and browser may have to list.
-
   meshPorts: []
 
 # "required" needs a node per member. "preferred" lets members share a node, whose failure can then cost the quorum.

@@ -59,6 +59,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     /// <summary>The name that a <see cref="Successor"/>'s key has in place of this one; null if the line has no successors.</summary>
     public EtcdKey? Alternate { get; init; }
 
+    /// <summary>The successor for which the release has tried to create a key, unless it has given up since.</summary>
+    private Successor? WaitingSuccessor => _next?.Caller is { } caller && hold!.Successor == caller ? caller : null;
+
     /// <summary>Creates the key, or finds it if the session already has it.</summary>
     /// <param name="condition">Must hold for the key to be created.</param>
     /// <param name="value">Its value.</param>
@@ -273,7 +276,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     {
         var backoff = new Backoff(session.Retry, session.Time);
         bool isLogged = false;
-        while (!await TryRemoveAsync(null, _next?.Caller).ConfigureAwait(false))
+        while (!await TryRemoveAsync(null, WaitingSuccessor).ConfigureAwait(false))
         {
             if (!isLogged)
                 ClientLog.ReleaseFailed(session.Log, session.LeaseId);
@@ -334,7 +337,6 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             successor.IsAtFront = successor.Line.IsShort(result.ResultOf(count), next.Key);
             return next.Revision != 0;
         }
-
         catch (EtcdException e) when (e is not EtcdTimeoutException)
         {
             // A cluster that refuses puts, as when it is full, may still delete.

@@ -39,7 +39,7 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
         {
             (HttpStatusCode status, OpenIdConnectMessage body) = await RedeemAsync(refreshToken, _needsScopes);
             // Entra ID refuses a refresh without scopes if the client is also the API. Other providers refuse scopes, so they come second.
-            if (status == HttpStatusCode.BadRequest && !_needsScopes && await RedeemAsync(refreshToken, hasScopes: true) is (not HttpStatusCode.BadRequest, _) second)
+            if (status == HttpStatusCode.BadRequest && !_needsScopes && await RedeemAsync(refreshToken, hasScopes: true) is { Body.Error: not "invalid_scope" } second)
                 (status, body, _needsScopes) = (second.Status, second.Body, second.Status == HttpStatusCode.OK);
 
             // After a success the refresh token may be spent, even if the response is of no use.
@@ -50,7 +50,6 @@ internal sealed partial class TokenEndpoint(OidcOptions oidc, OpenIdConnectOptio
             string? description = body.ErrorDescription?.Replace(refreshToken.Value, "***", StringComparison.Ordinal);
             return succeeded ? Read(body) : throw new AuthenticationException(Describe(body.Error ?? $"status {status:D}", description));
         }
-
         catch (Exception e)
         {
             string reason = Explain(e);
