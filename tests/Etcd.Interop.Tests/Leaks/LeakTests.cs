@@ -46,9 +46,9 @@ public sealed partial class LeakTests : IDisposable
             .. LibraryOptions.Where(static option => !IsSecret(option)).Select(static option => option.Name),
         ];
 
-        // These name a kind of token, a cluster or users, and grant no access.
+        // These name a kind of token, a cluster, users or an issuer, and grant no access.
         Assert.Equal(
-            ["--auth-token", "--discovery-token", "--initial-cluster-token", "--managed-token-users", "--oidc-token"],
+            ["--auth-token", "--discovery-token", "--initial-cluster-token", "--managed-token-users", "--oidc-token", "AccessTokenIssuer"],
             plain.Where(static name => LooksSecret.IsMatch(name)).Distinct().Order(StringComparer.Ordinal));
     }
 
