@@ -22,7 +22,8 @@ internal sealed record ServiceKeys(string SettingsName, string HostName, string 
         return [layer, layer.Insert(layer.IndexOf('/', StringComparison.Ordinal), "@rollout")];
     }
 
-    private string[] Locks(string prefix)
+    /// <summary>The keys of locks, elections, schedules and partitions whose names have a prefix.</summary>
+    public string[] Locks(string prefix)
     {
         string name = WorkNames.Expand(prefix, SettingsName);
         string escaped = WorkNames.Escape(name);
