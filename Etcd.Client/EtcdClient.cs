@@ -1,4 +1,5 @@
 using Etcd.Protocol.Testing;
+using Etcd.Protocol.Usagepb;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 
@@ -72,6 +73,27 @@ public sealed class EtcdClient : IEtcdClient, IDisposable
     /// </code>
     /// </example>
     public CallInvoker CreateCallInvoker(string? endpoint = null) => new ClientCallInvoker(_connection, endpoint);
+
+    /// <summary>
+    /// Lists the existing users as whom this client's external token may act, in the order of the members' rules. Choose one with
+    /// <see cref="EtcdClientOptions.Username"/>.
+    /// </summary>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Empty if the client has no external token, authentication is off, or the member runs etcd or release 0.3.0 or earlier.</returns>
+    /// <exception cref="EtcdAuthException">The member refuses the client's credentials.</exception>
+    public async ValueTask<IReadOnlyList<string>> GetTokenUsersAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            TokenUsersResponse response =
+                await _connection.Caller.CallAsync(Methods.TokenUsers, new TokenUsersRequest(), null, cancellationToken).ConfigureAwait(false);
+            return [.. response.Users];
+        }
+        catch (EtcdException e) when (e.Code == StatusCode.Unimplemented)
+        {
+            return [];
+        }
+    }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _connection.DisposeAsync();

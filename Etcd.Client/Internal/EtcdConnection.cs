@@ -2,6 +2,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
+using Etcd.Server.Primitives;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -128,10 +129,15 @@ internal sealed class EtcdConnection : IAsyncDisposable
         if (Options.Password is { } password)
             return new TokenSource(null, cancellation => AuthenticateAsync(password, cancellation)) { SignsIn = true };
         if (Options.TokenProvider is { } provider)
-            return new TokenSource(null, cancellation => AskAsync(provider, cancellation)) { Renewal = new(this, Ending) };
+            return Renewed(cancellation => AskAsync(provider, cancellation));
         if (Options.TokenFile is not null && Path.GetFullPath(Options.TokenFile) is var path)
-            return new TokenSource(null, cancellation => ReadTokenAsync(path, cancellation)) { Renewal = new(this, Ending) };
-        return new TokenSource(new CallHeaders(Options.Token), null);
+            return Renewed(cancellation => ReadTokenAsync(path, cancellation));
+        return new TokenSource(new CallHeaders(WithUser(Options.Token)), null);
+
+        TokenSource Renewed(Func<CancellationToken, ValueTask<string?>> ask) =>
+            new(null, async cancellation => WithUser(await ask(cancellation).ConfigureAwait(false))) { Renewal = new(this, Ending) };
+
+        string? WithUser(string? token) => token is not null && Options.Username is { } user ? TokenChoice.With(user, token) : token;
     }
 
     private static async ValueTask<string?> ReadTokenAsync(string path, CancellationToken cancellation)

@@ -3,6 +3,7 @@ using Etcd.Protocol.Historypb;
 using Etcd.Protocol.Oncepb;
 using Etcd.Protocol.Restorepb;
 using Google.Protobuf.WellKnownTypes;
+using Etcd.Protocol.Usagepb;
 using Grpc.Core;
 
 namespace Etcd.Client;
@@ -48,6 +49,10 @@ internal static class Methods
     /// <summary>Not etcd's: other servers answer Unimplemented.</summary>
     public static Rpc<RevisionAtRequest, RevisionAtResponse> RevisionAt => field ??=
         Rpc.Unary("historypb.History", "RevisionAt", RevisionAtRequest.Parser, RevisionAtResponse.Parser);
+
+    /// <summary>Not etcd's: other servers, and release 0.3.0, answer Unimplemented.</summary>
+    public static Rpc<TokenUsersRequest, TokenUsersResponse> TokenUsers => field ??=
+        Rpc.Unary("usagepb.Usage", "TokenUsers", TokenUsersRequest.Parser, TokenUsersResponse.Parser);
 
     public static Method<RangeRequest, RangeAnswer> RangeStream => field ??=
         Rpc.Create(MethodType.ServerStreaming, "KV", "RangeStream", RangeRequest.Parser, RangeAnswer.ReadStreamed);

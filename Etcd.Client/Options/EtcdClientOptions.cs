@@ -30,7 +30,8 @@ public sealed class EtcdClientOptions
     public EtcdLoadBalancing LoadBalancing { get; set; }
 
     /// <summary>
-    /// The user name; requires <see cref="Password"/> or <see cref="PasswordFile"/>. The client signs in and renews its token when it expires.
+    /// The user name. With <see cref="Password"/> or <see cref="PasswordFile"/>, the client signs in and renews its token when it expires.
+    /// With an external token instead, it acts as this user, whom a rule that matches the token must name. Members of 0.3.0 refuse that.
     /// </summary>
     public string? Username { get; set; }
 
@@ -45,7 +46,7 @@ public sealed class EtcdClientOptions
     /// <remarks>The file is UTF-8, or UTF-16 with a byte order mark. Trailing line breaks are ignored.</remarks>
     public string? PasswordFile { get; set; }
 
-    /// <summary>A token to send as it is, such as a JWT; use it instead of <see cref="Username"/>.</summary>
+    /// <summary>A token to send, such as a JWT; use it instead of <see cref="Password"/>.</summary>
     [PasswordPropertyText(true)]
     public string? Token { get; set; }
 
@@ -210,8 +211,10 @@ public sealed class EtcdClientOptions
 
     private void CheckCredentials(List<string> problems)
     {
-        if (Username is null != (Password ?? PasswordFile) is null)
-            problems.Add("Set both Username and Password (or PasswordFile), or neither.");
+        bool hasPassword = (Password ?? PasswordFile) is not null;
+        int ways = (hasPassword ? 1 : 0) + (Token is null ? 0 : 1) + (TokenFile is null ? 0 : 1) + (TokenProvider is null ? 0 : 1);
+        if (Username is null ? hasPassword : ways == 0)
+            problems.Add("Set both Username and Password (or PasswordFile), or neither. Only a token can replace the password.");
         // A URI such as http://app@host has an empty password.
         if (Password is { Length: > 0 } && PasswordFile is not null)
             problems.Add("Password and PasswordFile are mutually exclusive: set only one of them.");
@@ -224,9 +227,8 @@ public sealed class EtcdClientOptions
         // Errors name the file.
         if (TokenLife.Of(TokenFile) is not null)
             problems.Add("TokenFile must be a path, not the token itself.");
-        int ways = (Username is null ? 0 : 1) + (Token is null ? 0 : 1) + (TokenFile is null ? 0 : 1) + (TokenProvider is null ? 0 : 1);
         if (ways > 1)
-            problems.Add("Username, Token, TokenFile and TokenProvider are mutually exclusive: set only one of them.");
+            problems.Add("Password (or PasswordFile), Token, TokenFile and TokenProvider are mutually exclusive: set only one of them.");
     }
 
     private void CheckTimes(List<string> problems)

@@ -32,7 +32,7 @@ internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? Wo
             ("v3lockpb", "Unlock") or ("v3electionpb", "Proclaim" or "Leader" or "Resign") => Own(),
             ("oncepb", "Position") or ("grpc", "Check" or "List") or ("historypb", "RevisionAt" or "ArchiveLineage") => Own(),
             ("usagepb", "Callers" or "Security") => Reserving(static () => UsageBytes),
-            ("usagepb", "ManagedUsers") => Reserving(() => metadata.UserBytes),
+            ("usagepb", "ManagedUsers" or "TokenUsers") => Reserving(() => metadata.UserBytes),
             ("restorepb", "Prepare" or "Switch" or "SwitchKeepingLeases" or "Discard") => Own(),
             ("etcdserverpb", "LeaseGrant" or "LeaseRevoke" or "LeaseTimeToLive" or "LeaseLeases") => Own(),
             ("etcdserverpb", "Defragment" or "Hash" or "HashKV" or "Snapshot" or "MoveLeader" or "Downgrade") => Own(),

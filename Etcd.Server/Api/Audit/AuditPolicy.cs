@@ -13,7 +13,7 @@ internal static class AuditPolicy
     {
         "Range" or "RangeStream" or "Watch" or "Leader" or "Observe" or "RevisionAt" or "ArchiveLineage" => true,
         "LeaseKeepAlive" or "LeaseTimeToLive" or "LeaseLeases" or "MemberList" or "Status" or "Check" or "List" or "Callers" => true,
-        "AuthStatus" or "UserGet" or "UserList" or "RoleGet" or "RoleList" or "ManagedUsers" or "Security" => true,
+        "AuthStatus" or "UserGet" or "UserList" or "RoleGet" or "RoleList" or "ManagedUsers" or "Security" or "TokenUsers" => true,
         "Alarm" => request is AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get },
         "Txn" => request is RaftCommand txn && IsReadOnly(txn),
         _ => false,

@@ -35,8 +35,8 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
         if (api.Auth.IsEnabled && api.Auth.IsExternal(request.Password))
         {
             // It is not exchanged for a token of this cluster, which would outlive it.
-            await api.Auth.CheckAsPasswordAsync(request.Name, request.Password, context);
-            return new() { Header = ResponseHeader.Message(api.Status, api.Status.Revision), Token = request.Password };
+            string token = await api.Auth.CheckAsPasswordAsync(request.Name, request.Password, context);
+            return new() { Header = ResponseHeader.Message(api.Status, api.Status.Revision), Token = token };
         }
 
         while (true)

@@ -120,19 +120,49 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     public bool IsExternal(string token) => Issuers is not null && TokenRules.LooksLikeJwt(token) && !(Tokens is JwtTokens own && own.IsOwnKind(token));
 
     /// <summary>Checks an external token that a client has sent as a user's password.</summary>
-    /// <returns>Fails with AuthFailed or IssuerUnavailable. After InvalidAuthToken, etcd's client would sign in again without end.</returns>
-    public async Task CheckAsPasswordAsync(string user, string token, ServerCallContext call)
+    /// <returns>
+    /// The token that acts as that user. Fails with AuthFailed or IssuerUnavailable. After InvalidAuthToken, etcd's client would sign in again
+    /// without end.
+    /// </returns>
+    public async Task<string> CheckAsPasswordAsync(string user, string token, ServerCallContext call)
     {
         try
         {
+            // The first rule's user needs no choice, which a member of release 0.3.0 would refuse.
+            ExternalIdentity identity = await Issuers!.VerifyAsync(token, call.CancellationToken);
+            if (identity.User != user && identity.Users.Contains(user))
+                token = TokenChoice.With(user, token);
+
             AuthInfo? who = await RememberAsync(FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());
             if (who?.Username != user)
-                throw Issuers!.Refuse(who?.External?.Subject, $"its user is '{who?.Username}', but the client has sent another name", EtcdErrors.AuthFailed);
+            {
+                string users = TokenRules.Quote(string.Join(" or ", identity.Users));
+                throw Issuers.Refuse(identity.Subject, $"its user is {users}, but the client has sent another name", EtcdErrors.AuthFailed);
+            }
+
+            return token;
         }
         catch (EtcdErrorException e) when (e.Error == EtcdErrors.InvalidAuthToken)
         {
             throw EtcdErrors.AuthFailed.ToException();
         }
+    }
+
+    /// <summary>The existing users as whom a call's external token may act, even if the first rule's is missing; none for other callers.</summary>
+    /// <returns>Fails with InvalidAuthToken, IssuerUnavailable or UserEmpty.</returns>
+    public async Task<string[]> UsersOfTokenAsync(ServerCallContext call)
+    {
+        string token = WithoutScheme(TokenOf(call.GetHttpContext().Request.Headers) ?? "");
+        if (!IsEnabled || !IsExternal(token))
+        {
+            await RequireUserAsync(call);
+            return [];
+        }
+
+        ExternalIdentity identity = await Issuers!.VerifyAsync(token, call.CancellationToken);
+        // A user may just have been added or deleted through another member.
+        await reads.LinearizeAsync(call.CancellationToken);
+        return [.. identity.Users.Where(Current.Users.ContainsKey)];
     }
 
     /// <summary>Refuses anonymous calls.</summary>

@@ -39,13 +39,14 @@ internal static class TokenRules
 
     public static async Task<Verdict> JudgeAsync(string token, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
     {
-        if (Parse(token) is not { } jwt)
+        if (Parse(TokenChoice.Without(token)) is not { } jwt)
             return new("it is not a well-formed JWT");
 
-        return await JudgeAsync(jwt, list, keysOf, now) with { Subject = jwt.Subject };
+        return await JudgeAsync(token, jwt, list, keysOf, now) with { Subject = jwt.Subject };
     }
 
-    private static async Task<Verdict> JudgeAsync(JsonWebToken jwt, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
+    private static async Task<Verdict> JudgeAsync(
+        string token, JsonWebToken jwt, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
     {
         if (!Algorithms.Contains(jwt.Alg))
             return new($"its algorithm {Quote(jwt.Alg)} is not one of {string.Join(", ", Algorithms)}");
@@ -65,14 +66,28 @@ internal static class TokenRules
             return new($"it is not valid before {jwt.ValidFrom:u}");
 
         var verdict = new Verdict($"its audience {Quote(string.Join(", ", jwt.Audiences))} is not {string.Join(" or ", entries.Select(static e => Quote(e.Audience)))}");
+        List<ExternalIdentity> matches = [];
         foreach (IssuerEntry entry in entries.Where(entry => jwt.Audiences.Contains(entry.Audience)))
         {
             verdict = await VerifyAsync(jwt, entry, keysOf(entry.Source));
-            if (verdict is not { Identity: null, LacksKey: null })
+            if (verdict.LacksKey is not null)
                 break;
+
+            if (verdict.Identity is { } match)
+                matches.Add(match);
         }
 
-        return verdict;
+        return Choose(token, matches) is { } chosen ? new("") { Identity = chosen }
+            : matches is [] || verdict.LacksKey is not null ? verdict
+            : new($"it chooses none of its users, which are {Quote(string.Join(", ", matches.SelectMany(static m => m.Users).Distinct()))}");
+    }
+
+    private static ExternalIdentity? Choose(string token, List<ExternalIdentity> matches)
+    {
+        string[] users = [.. matches.SelectMany(static match => match.Users).Distinct()];
+        return users.FirstOrDefault(user => TokenChoice.Allows(token, user)) is { } chosen
+            ? matches.First(match => match.Users.Contains(chosen)) with { Token = new Secret(token), User = chosen, Users = users }
+            : null;
     }
 
     private static async Task<Verdict> VerifyAsync(JsonWebToken jwt, IssuerEntry entry, IReadOnlyList<SecurityKey> keys)
@@ -92,7 +107,9 @@ internal static class TokenRules
 
         using var payload = JsonDocument.Parse(Base64Url.DecodeFromChars(jwt.EncodedPayload));
         JsonElement claims = payload.RootElement;
-        if (entry.Rules.FirstOrDefault(rule => rule.Claims.All(claim => ValuesOf(claims, claim.Key).Contains(claim.Value))) is not { } matched)
+        string[] users =
+            [.. from rule in entry.Rules where rule.Claims.All(claim => ValuesOf(claims, claim.Key).Contains(claim.Value)) select rule.User];
+        if (users is [])
         {
             string names = string.Join(' ', claims.EnumerateObject().Select(static claim => claim.Name));
             return new($"no rule of {Quote(entry.Issuer)} matches its claims, which are {Quote(names)}");
@@ -100,7 +117,7 @@ internal static class TokenRules
 
         string? name = entry.NameClaim is null ? null : ValuesOf(claims, entry.NameClaim).FirstOrDefault();
         var expires = new DateTimeOffset(jwt.ValidTo.Ticks, TimeSpan.Zero);
-        return new("") { Identity = new ExternalIdentity(new Secret(jwt.EncodedToken), matched.User, entry.Issuer, jwt.Subject, name, expires) };
+        return new("") { Identity = new(new Secret(jwt.EncodedToken), users[0], entry.Issuer, jwt.Subject, name, expires) { Users = users } };
     }
 
     // Not the library's claims, which reformat strings that look like dates.

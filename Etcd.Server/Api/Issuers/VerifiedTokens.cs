@@ -19,7 +19,7 @@ internal sealed class VerifiedTokens(long bytesMax)
 
     public void Add(ExternalIdentity identity)
     {
-        long bytes = 256 + (2L * (identity.Token.Value.Length + identity.Subject.Length + (identity.Name?.Length ?? 0)));
+        long bytes = 256 + (8L * identity.Users.Count) + (2L * (identity.Token.Value.Length + identity.Subject.Length + (identity.Name?.Length ?? 0)));
         lock (_gate)
         {
             if (_bytes + bytes > bytesMax)

@@ -8,7 +8,7 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.Usage;
 
-/// <summary>usagepb.Usage: the heaviest callers, the managed users and the protection of this member. Not part of etcd's protocol.</summary>
+/// <summary>usagepb.Usage: this member's heaviest callers, managed users and protection, and a token's users. Not part of etcd's protocol.</summary>
 internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.Usagepb.Usage.UsageBase
 {
     private const int CallersPerMeasure = 20;
@@ -70,6 +70,13 @@ internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.U
         IEnumerable<ExposedClient> Clients(Func<Exposure, bool> matches) => api.Admission.Exposed.List(matches).Select(static c =>
             new ExposedClient { Address = c.Use.Address, User = c.Use.User, Open = c.Open, Closed = c.Closed, LastClosed = c.LastClosed.ToUnixTimeSeconds() });
     }
+
+    /// <inheritdoc/>
+    public override async Task<TokenUsersResponse> TokenUsers(TokenUsersRequest request, ServerCallContext context) => new()
+    {
+        Users = { await api.Auth.UsersOfTokenAsync(context) },
+        Header = ResponseHeader.Message(api.Status, api.Status.Revision),
+    };
 
     private static CallerStatus MessageOf(CallerUsage caller) => new()
     {

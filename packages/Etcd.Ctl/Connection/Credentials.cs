@@ -17,9 +17,10 @@ internal static class Credentials
         if (call.Get(flags.TokenFile) is { Length: > 0 } file)
         {
             // One of them may come from the environment, and the command must not run as somebody else than was meant.
-            options.TokenFile = user.Length + token.Length == 0
+            options.TokenFile = password.Length + token.Length == 0 && !user.Contains(':', StringComparison.Ordinal)
                 ? file
-                : throw new CommandFailedException(ExitCodes.BadArguments, "--token-file cannot be combined with --user or --auth-jwt-token");
+                : throw new CommandFailedException(ExitCodes.BadArguments, "--token-file cannot be combined with a password or --auth-jwt-token");
+            options.Username = user.Length == 0 ? null : user;
             return;
         }
 
@@ -39,8 +40,8 @@ internal static class Credentials
             (options.Username, options.Password) = (user, password);
     }
 
-    /// <summary>The user, or the subject of the token in the file; null if there is neither.</summary>
-    public static string? NameOf(EtcdClientOptions options) => options.Username ?? ReadToken(options, static claims => (string?)claims?["sub"]);
+    /// <summary>The subject of the token in the file, or else the user; null if there is neither.</summary>
+    public static string? NameOf(EtcdClientOptions options) => ReadToken(options, static claims => (string?)claims?["sub"]) ?? options.Username;
 
     /// <summary>When the token that is now in the file expires; null if that is unknown.</summary>
     public static DateTimeOffset? ExpiryOf(EtcdClientOptions options) =>

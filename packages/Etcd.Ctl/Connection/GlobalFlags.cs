@@ -29,7 +29,7 @@ internal sealed class GlobalFlags
     public readonly Flag<SecretValue> Token = Flag.Secret("auth-jwt-token", "JWT to authenticate with, instead of --user and --password");
     public readonly Flag<SecretValue> User = Flag.Secret("user", "name[:password] to authenticate with; prompts if the password is omitted");
     public readonly Flag<SecretValue> Password = Flag.Secret("password", "password to authenticate with; --user is then only the name");
-    public readonly Flag<string> TokenFile = Flag.Text("token-file", "file with a token to authenticate with; read again when it is rotated");
+    public readonly Flag<string> TokenFile = Flag.Text("token-file", "file with a token to authenticate with; read again when it is rotated; --user chooses among its users");
     public readonly Flag<string> DiscoveryDomain = Flag.Text("discovery-srv", "domain whose SRV records list the members", letter: 'd');
     public readonly Flag<string> DiscoveryName = Flag.Text("discovery-srv-name", "suffix of the service name in SRV discovery");
 

@@ -74,6 +74,7 @@ internal static class AccessTable
         new("usagepb.Usage/Callers", new CallersRequest(), Needs.Root),
         new("usagepb.Usage/ManagedUsers", new ManagedUsersRequest(), Needs.Root),
         new("usagepb.Usage/Security", new SecurityRequest(), Needs.Root),
+        new("usagepb.Usage/TokenUsers", new TokenUsersRequest(), Needs.User),
         new("grpc.health.v1.Health/Check", new HealthCheckRequest(), Needs.Nothing),
         new("grpc.health.v1.Health/List", new HealthListRequest(), Needs.Nothing),
         new("grpc.health.v1.Health/Watch", new HealthCheckRequest(), Needs.Nothing),

@@ -4,11 +4,11 @@ namespace Etcd.Ctl.Diagnosis.Survey;
 
 /// <summary>
 /// The client for each endpoint. A shared client would repeat a failing sign-in for one endpoint after another, and report one member's failure for
-/// all. So with a user, each given endpoint has its own.
+/// all. So with a password, each given endpoint has its own.
 /// </summary>
 internal sealed class SurveyClients(EtcdClient shared, EtcdClientOptions options) : IAsyncDisposable
 {
-    private readonly Dictionary<string, EtcdClient> _own = options.Username is null ? [] : options.Endpoints.Distinct().ToDictionary(
+    private readonly Dictionary<string, EtcdClient> _own = options.Password is null ? [] : options.Endpoints.Distinct().ToDictionary(
         static endpoint => endpoint,
         endpoint => new EtcdClient(new EtcdClientOptions
         {

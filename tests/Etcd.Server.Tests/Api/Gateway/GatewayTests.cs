@@ -87,6 +87,7 @@ public sealed class GatewayTests : IAsyncLifetime
         /v3/usage/callers
         /v3/usage/managedusers
         /v3/usage/security
+        /v3/usage/tokenusers
         /v3/watch
         """.ReplaceLineEndings("\n"),
         string.Join('\n', GatewayRoutes.Paths.Order(StringComparer.Ordinal)));
