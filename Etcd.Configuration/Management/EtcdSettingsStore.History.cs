@@ -21,7 +21,7 @@ public sealed partial class EtcdSettingsStore
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
         List<EtcdSettingsHistoryEntry> entries = await OutsideChanges.FindAsync(_kv, now, history, cancellationToken).ConfigureAwait(false);
         entries.AddRange(history.Entries.Concat(RolloutRecords.AbortedIn(history.Stored)).Select(stored => stored.Entry));
-        foreach (string parent in HistoryKeys.ParentsOf(Prefix))
+        foreach (string parent in Parents.Readable)
             entries.AddRange(await EntriesOfParentAsync(parent, cancellationToken).ConfigureAwait(false));
 
         // An outside change may be stored in parts, and by several writers.
@@ -96,7 +96,8 @@ public sealed partial class EtcdSettingsStore
     public async Task<EtcdPurgeResult> PurgeAsync(IEnumerable<string>? settings = null, bool dryRun = false, CancellationToken cancellationToken = default)
     {
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
-        return await new HistoryPurge(_kv, _writer, now, [.. settings ?? []], dryRun).RunAsync(history, cancellationToken).ConfigureAwait(false);
+        EtcdRunningRollout[] running = await FindRolloutsAsync(now, history.Stored, cancellationToken).ConfigureAwait(false);
+        return await new HistoryPurge(_kv, _writer, now, [.. settings ?? []], dryRun).RunAsync(history, running, cancellationToken).ConfigureAwait(false);
     }
 
     private IEnumerable<EtcdSettingChange> OwnChanges(IEnumerable<EtcdSettingsHistoryEntry> parts) => parts
@@ -114,6 +115,7 @@ public sealed partial class EtcdSettingsStore
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {
+            Parents.NoteDenied(parent);
             return [];
         }
     }

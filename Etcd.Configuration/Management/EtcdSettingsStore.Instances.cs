@@ -2,8 +2,6 @@ using System.ComponentModel;
 using Etcd.Client;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
-using Etcd.Protocol.Errors;
-using static Etcd.Configuration.Formats.BookkeepingKeys;
 
 namespace Etcd.Configuration;
 
@@ -12,16 +10,20 @@ public sealed partial class EtcdSettingsStore
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>Returns a report for each running provider that reads settings below the prefix, by service and instance.</summary>
+    /// <remarks>For the layers of a service that reports, only its own instances count; see <see cref="EtcdRollout.OtherReaders"/>.</remarks>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesAsync(CancellationToken cancellationToken = default) =>
-        [.. (await ReadReportsAsync(_kv, cancellationToken).ConfigureAwait(false)).Where(report => report.Overlaps(Prefix))];
+        Counted(await ReadClaimsAsync(cancellationToken).ConfigureAwait(false));
 
     /// <summary>Returns a report for each running provider, whichever settings it reads.</summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public static Task<IReadOnlyList<EtcdInstanceReport>> GetAllInstancesAsync(IEtcdClient client, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return ReadReportsAsync(client.Kv, cancellationToken);
+        return ReadAsync();
+
+        async Task<IReadOnlyList<EtcdInstanceReport>> ReadAsync() =>
+            await new ReportReader(client.Kv, "", null).ReadAsync(0, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -38,8 +40,8 @@ public sealed partial class EtcdSettingsStore
         string[] layered = [.. keys.Where(static key => key.Contains('@', StringComparison.Ordinal))];
         return layered.Length == 0 ? [] :
         [
-            .. (await ReadReportsAsync(_kv, cancellationToken).ConfigureAwait(false)).Where(report =>
-                report.EnvironmentLayers().Any(layer => !report.Reads(layer) && layered.Any(key => key.StartsWith(layer, StringComparison.Ordinal)))),
+            .. (await Reports.ReadAsync(0, cancellationToken).ConfigureAwait(false)).Where(report => report.EnvironmentLayers().Any(layer =>
+                !report.Claims(layer) && report.OtherOwnerOf(layer) is null && layered.Any(key => key.StartsWith(layer, StringComparison.Ordinal)))),
         ];
     }
 
@@ -47,9 +49,10 @@ public sealed partial class EtcdSettingsStore
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)
     {
-        FleetSnapshot fleet = await ReadFleetAsync(cancellationToken).ConfigureAwait(false);
+        EtcdInstanceReport[] claims = await ReadClaimsAsync(cancellationToken).ConfigureAwait(false);
+        FleetSnapshot fleet = await CompareAsync(Counted(claims), cancellationToken).ConfigureAwait(false);
         EtcdRollout rollout = await WithMissedLayersAsync(RolloutOf(fleet, []), fleet.Keys, cancellationToken).ConfigureAwait(false);
-        return WithEffects(WithCanaries(rollout, fleet.Reports), fleet.EffectsOf(fleet.NotableKeys()));
+        return WithEffects(WithCanaries(rollout, fleet.Reports), fleet.EffectsOf(fleet.NotableKeys())) with { OtherReaders = Others(claims, []) };
     }
 
     /// <summary>Returns what the stored values of some keys do in the instances that select them.</summary>
@@ -80,8 +83,9 @@ public sealed partial class EtcdSettingsStore
         var departures = new Departures(_client, _clock);
         while (true)
         {
-            FleetSnapshot? fleet = result.Changes.Count == 0 ? await ReadFleetAsync(cancellationToken).ConfigureAwait(false) : null;
-            IReadOnlyList<EtcdInstanceReport> reports = fleet?.Reports ?? await GetInstancesAsync(cancellationToken).ConfigureAwait(false);
+            EtcdInstanceReport[] claims = await ReadClaimsAsync(cancellationToken).ConfigureAwait(false);
+            EtcdInstanceReport[] reports = Counted(claims);
+            FleetSnapshot? fleet = result.Changes.Count == 0 ? await CompareAsync(reports, cancellationToken).ConfigureAwait(false) : null;
             EtcdRollout rollout = fleet is null ? RolloutOf(result, reports) : RolloutOf(fleet, result.EndedRollouts);
             departures.Note(reports, rollout);
             if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
@@ -90,7 +94,12 @@ public sealed partial class EtcdSettingsStore
                 rollout = await WithMissedLayersAsync(rollout, stored, cancellationToken).ConfigureAwait(false);
                 IEnumerable<string> keys = fleet?.NotableKeys() ?? result.Changes.Select(static change => change.Key);
                 fleet ??= await CompareAsync([.. reports.Where(report => keys.Any(report.Reads))], cancellationToken).ConfigureAwait(false);
-                return WithEffects(rollout, fleet.EffectsOf(keys)) with { Vanished = departures.Vanished, Stopped = departures.Stopped };
+                return WithEffects(rollout, fleet.EffectsOf(keys)) with
+                {
+                    Vanished = departures.Vanished,
+                    Stopped = departures.Stopped,
+                    OtherReaders = Others(claims, result.Changes),
+                };
             }
 
             await Task.WhenAll(departures.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
@@ -102,6 +111,18 @@ public sealed partial class EtcdSettingsStore
     public Task<EtcdRollout> WaitForRolloutAsync(EtcdSettingsResult result, TimeSpan timeout, CancellationToken cancellationToken = default) =>
         WaitForPropagationAsync(result, timeout, cancellationToken);
 
+    /// <summary>The reports that name a part of the prefix, including those that do not count.</summary>
+    internal async Task<EtcdInstanceReport[]> ReadClaimsAsync(CancellationToken cancellation) =>
+        [.. (await Reports.ReadAsync(0, cancellation).ConfigureAwait(false)).Where(report => report.ClaimsPartOf(Prefix))];
+
+    internal EtcdInstanceReport[] Counted(IEnumerable<EtcdInstanceReport> claims) => [.. claims.Where(report => report.Overlaps(Prefix))];
+
+    private EtcdInstanceReport[] Others(IEnumerable<EtcdInstanceReport> claims, IReadOnlyList<EtcdSettingChange> changes) =>
+    [
+        .. claims.Where(r => changes.Count == 0 ? !r.Overlaps(Prefix) : changes.Any(c => r.Claims(c.Key)) && !changes.Any(c => r.Reads(c.Key)))
+            .DistinctBy(static r => (r.Service, r.Instance)),
+    ];
+
     private async Task<FleetSnapshot> ReadFleetAsync(CancellationToken cancellation) =>
         await CompareAsync(await GetInstancesAsync(cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);
 
@@ -111,7 +132,7 @@ public sealed partial class EtcdSettingsStore
         Dictionary<long, HashSet<string>> changedSince = [];
         foreach (long revision in reports.Select(static report => report.Revision).Distinct())
             changedSince[revision] = [.. await KeysChangedAsync(revision, now, cancellation).ConfigureAwait(false)];
-        return new(now, reports, changedSince);
+        return new(now, reports, changedSince, Reports.OfServices);
     }
 
     private async Task<EtcdRollout> WithMissedLayersAsync(EtcdRollout rollout, IEnumerable<string> keys, CancellationToken cancellation)
@@ -151,24 +172,6 @@ public sealed partial class EtcdSettingsStore
         ILookup<bool, EtcdInstanceReport> isBehind = fleet.Reports.Where(static report => report.Reason is null)
             .ToLookup(report => fleet.IsBehind(report) || RunsCandidateOf(ended, report));
         return ByInstance([.. isBehind[false]], [.. fleet.Reports.Where(static report => report.Reason is not null)], [.. isBehind[true]]);
-    }
-
-    private static async Task<IReadOnlyList<EtcdInstanceReport>> ReadReportsAsync(IEtcdKv kv, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await kv.ListAsync(EtcdRange.Prefix(ReportPrefix), null, cancellationToken)
-                .Select(item => StoredJson.TryRead(item, StoredJson.Stored.EtcdInstanceReport) is { } report
-                    ? report with { Origin = (item.Key, item.Lease) }
-                    : null)
-                .OfType<EtcdInstanceReport>()
-                .Where(report => report.Layers.All(layer => layer is not null))
-                .ToListAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
-        {
-            throw new EtcdConfigurationException($"Permission denied: instance reports need read access to '{ReportPrefix}'.", e);
-        }
     }
 
     private static EtcdRollout RolloutOf(EtcdSettingsResult result, IEnumerable<EtcdInstanceReport> reports)

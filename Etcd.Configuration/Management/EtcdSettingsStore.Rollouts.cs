@@ -84,7 +84,7 @@ public sealed partial class EtcdSettingsStore
             try
             {
                 FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-                return await new RolloutFinder(_kv, now).FindAsync(null, cancellationToken).ConfigureAwait(false);
+                return await FindRolloutsAsync(now, null, cancellationToken).ConfigureAwait(false);
             }
             catch (EtcdCompactedException)
             {
@@ -164,6 +164,9 @@ public sealed partial class EtcdSettingsStore
         return (await _kv.CommitAsync(promote, null, cancellationToken).ConfigureAwait(false)).Succeeded;
     }
 
+    internal Task<EtcdRunningRollout[]> FindRolloutsAsync(FolderSnapshot now, FolderSnapshot? history, CancellationToken cancellation) =>
+        new RolloutFinder(_kv, now, Parents, Reports).FindAsync(history, cancellation);
+
     private Task<EtcdRolloutProgress> DriveAsync(EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options, CancellationToken cancellation)
     {
         RequireOwn(plan);
@@ -177,5 +180,5 @@ public sealed partial class EtcdSettingsStore
     }
 
     private async Task<EtcdRolloutInstance[]> DescribeAsync(string rollout, IReadOnlyList<string> keys, CancellationToken cancellation) =>
-        [.. FleetInstance.Of(await GetInstancesAsync(cancellation).ConfigureAwait(false), rollout, keys).Select(static instance => instance.Describe())];
+        [.. FleetInstance.Of(await ReadClaimsAsync(cancellation).ConfigureAwait(false), rollout, keys).Select(static instance => instance.Describe())];
 }

@@ -49,11 +49,11 @@ public sealed partial class EtcdSettingsStore
 
     internal async Task<SealedReview> ReviewAsync(EtcdSettingsPlan plan, bool isPreview, CancellationToken cancellation)
     {
-        var review = new SealedReview(_kv, plan);
+        var review = new SealedReview(_kv, plan, Reports);
         IReadOnlyList<EtcdInstanceReport> reports;
         try
         {
-            reports = review.NeedsReports || (isPreview && review.MayOverride) ? await GetInstancesAsync(cancellation).ConfigureAwait(false) : [];
+            reports = review.NeedsReports || (isPreview && review.MayOverride) ? await ReadClaimsAsync(cancellation).ConfigureAwait(false) : [];
         }
         catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && review.Sealing.Length == 0)
         {
@@ -69,7 +69,7 @@ public sealed partial class EtcdSettingsStore
         SealedReview review = await ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
         if (review.KeysToOpen.Count > 0 && await TryOnInstancesAsync(plan, review.KeysToOpen, author, cancellation).ConfigureAwait(false) is { } gap)
             review.Warnings.Add($"Not all instances have confirmed that the sealed values open. {gap}");
-        EtcdSettingsResult result = await new ImmediateChange(_client, _writer, plan, author, comment).ApplyAsync(cancellation).ConfigureAwait(false);
+        EtcdSettingsResult result = await new ImmediateChange(_client, this, _writer, plan, author, comment).ApplyAsync(cancellation).ConfigureAwait(false);
         return result with { Warnings = [.. result.Warnings, .. review.Warnings.Distinct()] };
     }
 

@@ -40,6 +40,23 @@ public sealed partial class EtcdSettingsStore
     /// <summary>The prefix of the settings, ending with a slash.</summary>
     public string Prefix { get; }
 
+    /// <summary>
+    /// The services whose status reports are read, each from <c>config-status/NAME/</c>. If it is empty, the methods that need reports fail as
+    /// without permission. Null (the default) reads all reports or, from the first denial on, those of the service that the prefix names.
+    /// </summary>
+    /// <remarks>Results then say nothing about the instances of other services, which also read a shared layer.</remarks>
+    public IReadOnlyList<string>? ReportingServices { get; init; }
+
+    /// <summary>
+    /// Whether to leave out the history and the rollouts of enclosing folders, such as <c>config/</c>, for a user who may not read them.
+    /// By default the store asks for them until that is denied, which the audit log records. A purge always asks.
+    /// </summary>
+    public bool SkipsParentHistory { get; init; }
+
+    internal ReportReader Reports => LazyInitializer.EnsureInitialized(ref field, () => new(_kv, Prefix, ReportingServices));
+
+    internal ParentFolders Parents => LazyInitializer.EnsureInitialized(ref field, () => new(Prefix, SkipsParentHistory));
+
     /// <summary>Reads all settings at one revision.</summary>
     /// <exception cref="EtcdConfigurationException">A value is not text.</exception>
     public async Task<IReadOnlyDictionary<string, string?>> ExportAsync(CancellationToken cancellationToken = default)

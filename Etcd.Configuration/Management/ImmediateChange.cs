@@ -6,7 +6,8 @@ namespace Etcd.Configuration.Management;
 /// Applies one plan, and in the same txn ends the rollouts that would undo it. A rollout's commit requires its status to exist, and its keys
 /// to keep their revisions. So this deletes the status or, without the permission for that, rewrites one of the keys.
 /// </summary>
-internal sealed class ImmediateChange(IEtcdClient client, SettingsWriter writer, EtcdSettingsPlan plan, string author, string? comment)
+internal sealed class ImmediateChange(
+    IEtcdClient client, EtcdSettingsStore store, SettingsWriter writer, EtcdSettingsPlan plan, string author, string? comment)
 {
     private static readonly EtcdPutOptions Unchanged = new() { KeepValue = true, KeepLease = true };
 
@@ -46,7 +47,7 @@ internal sealed class ImmediateChange(IEtcdClient client, SettingsWriter writer,
     private async ValueTask<SettingsWrite> DecideAsync(FolderSnapshot now, HistorySnapshot history, CancellationToken cancellation)
     {
         SettingsWrite write = plan.WriteFor(now, history);
-        EtcdRunningRollout[] running = await new RolloutFinder(client.Kv, now).FindAsync(history.Stored, cancellation).ConfigureAwait(false);
+        EtcdRunningRollout[] running = await store.FindRolloutsAsync(now, history.Stored, cancellation).ConfigureAwait(false);
         _ended = [.. running.Where(plan.Ends)];
         EtcdRunningRollout[] aborted = [.. _ended.Where(MayAbort)];
         IEnumerable<string> rewritten = _ended.Except(aborted).Select(rollout => KeyThatEnds(rollout, now))

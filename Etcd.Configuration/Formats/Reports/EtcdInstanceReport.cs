@@ -35,7 +35,16 @@ public sealed record EtcdInstanceReport(
     /// <summary>Where the report is stored.</summary>
     internal (EtcdKey Key, EtcdLeaseId Lease) Origin { get; init; }
 
-    internal bool Reads(string key) =>
+    /// <summary>Whose the layers are, by the reports that were read with this one; null to believe all that it claims.</summary>
+    internal LayerOwners? Owners { get; init; }
+
+    /// <summary>The other service that a key or prefix belongs to; null if there is none.</summary>
+    internal string? OtherOwnerOf(string key) => Owners?.Of(key) is { } owner && owner != Service ? owner : null;
+
+    /// <summary>Whether it counts as a reader. For another service's key, its word is not enough.</summary>
+    internal bool Reads(string key) => Claims(key) && OtherOwnerOf(key) is null;
+
+    internal bool Claims(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
 
     /// <summary>The layer for its service in its environment that follows its other layers, whether or not it reads that.</summary>
@@ -46,5 +55,7 @@ public sealed record EtcdInstanceReport(
         where layers.Second.Length > above.Length && layers.Second.StartsWith(above, StringComparison.Ordinal)
         select $"{layers.Third.TrimEnd('/')}@{layers.Second[above.Length..]}";
 
-    internal bool Overlaps(string prefix) => Reads(prefix) || Layers.Any(layer => layer.StartsWith(prefix, StringComparison.Ordinal));
+    internal bool Overlaps(string prefix) => ClaimsPartOf(prefix) && OtherOwnerOf(prefix) is null;
+
+    internal bool ClaimsPartOf(string prefix) => Claims(prefix) || Layers.Any(layer => layer.StartsWith(prefix, StringComparison.Ordinal));
 }

@@ -18,9 +18,8 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
     private readonly SortedSet<string> _purged = new(StringComparer.Ordinal);
     private readonly List<string> _denied = [];
 
-    public async Task<EtcdPurgeResult> RunAsync(HistorySnapshot history, CancellationToken cancellation)
+    public async Task<EtcdPurgeResult> RunAsync(HistorySnapshot history, EtcdRunningRollout[] running, CancellationToken cancellation)
     {
-        EtcdRunningRollout[] running = await new RolloutFinder(kv, now).FindAsync(history.Stored, cancellation).ConfigureAwait(false);
         if (running.Any(rollout => rollout.Changes.Any(change => IsSelected(change.Key))))
         {
             throw new EtcdConfigurationException("Nothing was purged: a rollout of these settings is in progress. Wait for it, or abort it.")

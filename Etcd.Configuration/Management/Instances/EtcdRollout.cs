@@ -25,6 +25,12 @@ public sealed record EtcdRollout(
     /// <summary>The instances that shut down during a wait, before they applied the settings. They do not count.</summary>
     public IReadOnlyList<EtcdInstanceReport> Stopped { get; init; } = [];
 
+    /// <summary>
+    /// The instances that report that they read these settings, although those belong to another service. They do not count, because any
+    /// service can report that.
+    /// </summary>
+    public IReadOnlyList<EtcdInstanceReport> OtherReaders { get; init; } = [];
+
     /// <summary>The effects of the changed keys. Without a change, those of the keys written last and of all that are reported as not in effect.</summary>
     public IReadOnlyList<EtcdKeyEffect> Effects { get; init; } = [];
 

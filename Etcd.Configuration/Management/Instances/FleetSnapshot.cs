@@ -6,7 +6,9 @@ namespace Etcd.Configuration.Management;
 /// <param name="now">The settings.</param>
 /// <param name="reports">The reports.</param>
 /// <param name="changedSince">For each reported revision, the keys that have changed since.</param>
-internal sealed class FleetSnapshot(FolderSnapshot now, IReadOnlyList<EtcdInstanceReport> reports, Dictionary<long, HashSet<string>> changedSince)
+/// <param name="ofServices">As <see cref="ReportReader.OfServices"/>.</param>
+internal sealed class FleetSnapshot(
+    FolderSnapshot now, IReadOnlyList<EtcdInstanceReport> reports, Dictionary<long, HashSet<string>> changedSince, string ofServices)
 {
     public IReadOnlyList<EtcdInstanceReport> Reports => reports;
 
@@ -34,7 +36,7 @@ internal sealed class FleetSnapshot(FolderSnapshot now, IReadOnlyList<EtcdInstan
         .GroupBy(providers => providers.Select(report => FindingOf(report, key)).MaxBy(static f => Finding.Precedence(f.Effect))!, static providers => providers.First())
         .OrderByDescending(static same => same.Key.Severity)
         .Select(same => new EtcdKeyEffect { Key = key, Effect = same.Key.Effect, Detail = same.Key.Detail, Setting = same.Key.Setting, Instances = [.. same] })
-        .DefaultIfEmpty(new EtcdKeyEffect { Key = key, Effect = EtcdSettingEffect.Unknown, Detail = "no instance reports this key" });
+        .DefaultIfEmpty(new EtcdKeyEffect { Key = key, Effect = EtcdSettingEffect.Unknown, Detail = $"no instance{ofServices} reports this key" });
 
     private Finding FindingOf(EtcdInstanceReport report, string key) =>
         changedSince[report.Revision].Contains(key) || report.RejectedRevision <= report.Revision

@@ -8,7 +8,7 @@ namespace Etcd.Configuration.Management;
 /// Finds the rollouts that would change a folder, at the revision of its snapshot: its own, and those of enclosing and nested prefixes. Where
 /// the user may not read the history, the candidates tell, and failing those the instances' reports. For one use.
 /// </summary>
-internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now)
+internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now, ParentFolders parents, ReportReader reports)
 {
     private readonly Dictionary<string, EtcdRunningRollout?> _found = [];
     private int _denials;
@@ -23,9 +23,17 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now)
             ?? (await ReadAsync(EtcdRange.Prefix(folder), cancellation, keysOnly: true).ConfigureAwait(false)).Select(static item => item.Key.ToString());
         IEnumerable<string> inner = keys.Where(static key => key.EndsWith("/" + RolloutKeys.Folder, StringComparison.Ordinal))
             .Select(key => now.Prefix + key[folder.Length..^RolloutKeys.Folder.Length]);
-        foreach (string prefix in HistoryKeys.ParentsOf(now.Prefix).Concat(inner))
+        foreach (string parent in parents.Readable)
+        {
+            int denials = _denials;
+            await ReadStatusAsync(parent, cancellation).ConfigureAwait(false);
+            if (_denials > denials)
+                parents.NoteDenied(parent);
+        }
+
+        foreach (string prefix in inner)
             await ReadStatusAsync(prefix, cancellation).ConfigureAwait(false);
-        if (_denials > 0)
+        if (_denials > 0 || parents.HasDenied)
             await ReadTracesAsync(cancellation).ConfigureAwait(false);
         return [.. _found.Values.OfType<EtcdRunningRollout>()];
     }
@@ -58,13 +66,24 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now)
 
         // The candidate of an instance that reads an enclosing folder is not among this folder's.
         IEnumerable<IGrouping<string, RolloutReport>> reported =
-            from item in await ReadAsync(EtcdRange.Prefix(BookkeepingKeys.ReportPrefix), cancellation).ConfigureAwait(false)
-            let report = StoredJson.TryRead(item, StoredJson.Stored.EtcdInstanceReport)
-            where report is { Rollout: { Id: not null, State: not CandidateState.Refused } } && !report.Layers.Contains(null)
-                && (seesCandidates ? HistoryKeys.ParentsOf(now.Prefix).Any(report.Reads) : report.Overlaps(now.Prefix))
+            from report in await ReadReportsAsync(cancellation).ConfigureAwait(false)
+            where report is { Rollout: { Id: not null, State: not CandidateState.Refused } } && report.Overlaps(now.Prefix)
+                && (!seesCandidates || HistoryKeys.ParentsOf(now.Prefix).Any(report.Reads))
             group report.Rollout by report.Rollout!.Id!;
         foreach (IGrouping<string, RolloutReport> parts in reported)
             AddTrace(parts.Key, parts.Any(static part => part.State == CandidateState.Running), []);
+    }
+
+    private async Task<EtcdInstanceReport[]> ReadReportsAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            return await reports.ReadAsync(now.Revision, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied)
+        {
+            return [];
+        }
     }
 
     private void AddTrace(string id, bool hasCanaries, EtcdSettingChange[] changes)

@@ -9,10 +9,8 @@ namespace Etcd.Configuration.Management;
 /// Predicts from their reports whether instances could open the sealed values that a plan puts in effect. Values that are already in effect
 /// do not count, so one fault never blocks the fix of another.
 /// </summary>
-internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
+internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportReader source)
 {
-    private static readonly string[] SharedLayers = ["common", "Development", "Staging", "Production"];
-
     private readonly Dictionary<EtcdRange, List<EtcdKeyValue>> _layers = [];
 
     /// <summary>The changes that store a new sealed value.</summary>
@@ -87,11 +85,15 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
                 yield return $"{change.Key} had an unsealed value, which stays in old revisions, the history and backups. If that was the secret, change it.";
             if (IsShared(change.Key, [.. reports.Where(report => report.Reads(change.Key))]))
                 yield return $"{change.Key} is sealed in a shared layer. Every service that reads it needs the private key; prefer the service's own layer.";
+            foreach (string other in reports.Where(r => r.Claims(change.Key) && !r.Reads(change.Key)).Select(static r => r.Service).Distinct())
+                yield return $"{other} reports that it also reads {change.Key}, which belongs to another service. If so, it needs the private key too.";
         }
 
         if (Sealing.Length > 0)
         {
-            yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance reports {unread.Key}. " : "")
+            if (source.Gap is { } gap)
+                yield return gap;
+            yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance{source.OfServices} reports {unread.Key}. " : "")
                 + "Instances that do not report are not checked. Any that reads a sealed value without its private key, such as another service "
                 + "without UseLayers, rejects all further changes and may fail to start. Release 0.2.0 uses the ciphertext.";
         }
@@ -118,10 +120,10 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan)
     }
 
     private static string ConfigurationOf(EtcdInstanceReport report) =>
-        string.Join('\n', report.Layers.Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping?.Select(static m => $"{m}") ?? [""]));
+        string.Join('\n', report.Layers.Prepend(report.Service).Concat(report.Sealing?.Keys ?? [""]).Concat(report.Sealing?.Mapping?.Select(static m => $"{m}") ?? [""]));
 
     // The layer after "common" is that of the environment, whatever its name.
-    private static bool IsShared(string key, EtcdInstanceReport[] readers) => SharedLayers.Contains(key.Split('/')[1])
+    private static bool IsShared(string key, EtcdInstanceReport[] readers) => LayerOwners.Shared.Contains(key.Split('/')[1])
         || readers.DistinctBy(static report => report.Service).Count() > 1
         || readers.Any(report => report.Layers is [var common, _, _, ..] && common.EndsWith("common/", StringComparison.Ordinal)
             && report.Layers.Take(2).Any(layer => key.StartsWith(layer, StringComparison.Ordinal)));

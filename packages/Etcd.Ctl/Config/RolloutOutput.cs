@@ -38,7 +38,7 @@ internal static class RolloutOutput
                 foreach (EtcdInstanceReport report in rollout.Pending)
                     output.WriteLine($"{LineOf(report)}, pending");
                 foreach (EtcdInstanceReport report in rollout.Rejected)
-                    output.WriteLine($"{LineOf(report)}, rejected {report.RejectedRevision}: {ReasonOf(report)}");
+                    output.WriteLine(LineOf(report) + RejectionOf(report));
                 foreach (EtcdInstanceReport report in rollout.Failing)
                     output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
                 foreach (EtcdInstanceReport report in rollout.WithoutLayer)
@@ -47,6 +47,8 @@ internal static class RolloutOutput
                     output.WriteLine($"{NameOf(report)}: stopped");
                 foreach (EtcdInstanceReport report in rollout.Vanished)
                     output.WriteLine($"{NameOf(report)}: vanished, and may still run revision {report.Revision}");
+                foreach (EtcdInstanceReport report in rollout.OtherReaders)
+                    output.WriteLine($"{LineOf(report)}{RejectionOf(report)}; not counted, because the settings belong to another service");
                 foreach (EtcdKeyEffect effect in rollout.Total == 0 ? [] : rollout.Effects)
                     output.WriteLine(EffectOutput.LineOf(effect));
                 foreach (EtcdSealingKeyUse key in keys)
@@ -66,6 +68,7 @@ internal static class RolloutOutput
                 json.List("without_layer", rollout.WithoutLayer, WriteReport);
                 json.List("stopped", rollout.Stopped, WriteReport);
                 json.List("vanished", rollout.Vanished, WriteReport);
+                json.List("other_readers", rollout.OtherReaders, WriteReport);
                 json.List("sealing_keys", keys, SealingKeyOutput.Write);
                 json.List("effects", rollout.Effects, EffectOutput.Write);
                 json.List("running_rollouts", running, Masked.WriteRollout);
@@ -87,6 +90,9 @@ internal static class RolloutOutput
     private static string NameOf(EtcdInstanceReport report) => $"{KeyText.Of(report.Service)} {KeyText.Of(report.Instance)}";
 
     private static string LineOf(EtcdInstanceReport report) => $"{NameOf(report)}: runs revision {report.Revision}";
+
+    private static string RejectionOf(EtcdInstanceReport report) =>
+        report is { RejectedRevision: null, Reason: null } ? "" : $", rejected {report.RejectedRevision}: {ReasonOf(report)}";
 
     private static string ReasonOf(EtcdInstanceReport report) => KeyText.Of(report.Reason ?? "");
 

@@ -12,14 +12,16 @@ internal sealed class CheckSession(
     IEtcdKv kv, EtcdLeaseId lease, Candidate candidate, Func<IEnumerable<string>, IEnumerable<string>> scopesOf, TimeSpan timeout)
 {
     private readonly EtcdPutOptions _leased = new() { Lease = lease };
-    private readonly Dictionary<string, CheckVerdict> _verdicts = [];
+
+    // By service too: all services learn each other's providers from the candidates of shared layers.
+    private readonly Dictionary<(string Service, string Provider), CheckVerdict> _verdicts = [];
     private readonly HashSet<string> _offered = [];
     private TimeSpan _nextRequest;
 
     /// <summary>What keeps providers that take no requests from checking; null if nothing does.</summary>
     public EtcdSettingsFailure? Hindrance { get; private set; }
 
-    public bool HasVerdictOf(string provider) => _verdicts.ContainsKey(provider);
+    public bool HasVerdictOf(FleetInstance instance) => instance.Providers.All(provider => _verdicts.ContainsKey((instance.Service, provider)));
 
     /// <summary>Asks, and now and then again: a provider misses a request while it starts, reconnects or lags.</summary>
     /// <exception cref="EtcdConfigurationException">A permission is missing, or the candidate is too large.</exception>
@@ -52,12 +54,12 @@ internal sealed class CheckSession(
     private RolloutReport PartOf(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
     {
         if (report.Checks?.FirstOrDefault(check => check?.Id == candidate.Id) is { } response)
-            _verdicts[part.Provider] = response;
+            _verdicts[(report.Service, part.Provider)] = response;
         else if (report.Checks is null && part.Id == candidate.Id)
-            _verdicts[part.Provider] = new(candidate.Id, part.State == CandidateState.Refused ? part.Reason ?? "" : null);
+            _verdicts[(report.Service, part.Provider)] = new(candidate.Id, part.State == CandidateState.Refused ? part.Reason ?? "" : null);
 
         var blank = new RolloutReport(part.Provider) { Process = part.Process, DeniedLayers = part.DeniedLayers };
-        return _verdicts.TryGetValue(part.Provider, out CheckVerdict? verdict)
+        return _verdicts.TryGetValue((report.Service, part.Provider), out CheckVerdict? verdict)
             ? blank with { Id = verdict.Id, State = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused, Reason = verdict.Refusal }
             : blank with { Obstacle = part.Obstacle ?? (report.Checks is null ? ObstacleOf(report, part, waited) : null) };
     }

@@ -17,6 +17,9 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public string? Obstacle => Parts.Count < reports.Count ? "earlier release" : Parts.Select(static p => p.Obstacle).FirstOrDefault(static o => o is not null);
 
+    /// <summary>Whether it claims another service's keys, and has not responded to the candidate. Until it does, it is outside.</summary>
+    public bool IsUnproven => Parts.Any(static part => part.Provider.Length == 0 && part.Obstacle is not null);
+
     public bool IsInAnotherRollout => Parts.Any(part => part.Id is not null && part.Id != rollout);
 
     public string? Refusal => Parts.FirstOrDefault(part => part.Id == rollout && part.State == CandidateState.Refused) is { } part ? part.Reason ?? "" : null;
@@ -60,8 +63,8 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         return
         [
             .. reports.Where(report => string.Join('\n', report.Layers) is var layers
-                    && (isAffected.TryGetValue(layers, out bool reads) ? reads : isAffected[layers] = keys.Any(report.Reads)))
-                .Select(report => WithObstacle(report, keys))
+                    && (isAffected.TryGetValue(layers, out bool reads) ? reads : isAffected[layers] = keys.Any(report.Claims)))
+                .Select(report => WithObstacle(WithProof(report, rollout, keys), keys))
                 .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
                 .Select(group => new FleetInstance(rollout, [.. group])),
         ];
@@ -75,6 +78,18 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
     };
 
     public override string ToString() => $"{Service} {Name}";
+
+    // The ID is random, so only who may read the candidate can repeat it. Nothing else of an unproven report is believed, not even its provider.
+    private static EtcdInstanceReport WithProof(EtcdInstanceReport report, string rollout, IReadOnlyList<string> keys)
+    {
+        if (rollout.Length > 0 && report.Rollout?.Id == rollout)
+            return report with { Owners = null };
+        if (keys.Any(report.Reads))
+            return report;
+
+        string obstacle = $"the settings belong to {report.OtherOwnerOf(keys.First(report.Claims))}, and it has not responded to the candidate";
+        return report with { Rollout = new("") { Process = report.Rollout?.Process, Obstacle = obstacle } };
+    }
 
     // Whatever it says about the rollout, it has seen only a part of the candidate.
     private static EtcdInstanceReport WithObstacle(EtcdInstanceReport report, IReadOnlyList<string> keys) => report.Rollout is { } part

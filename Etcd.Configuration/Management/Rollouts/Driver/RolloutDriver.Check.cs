@@ -11,9 +11,9 @@ internal sealed partial class RolloutDriver
         await store.ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
         _plan = plan.Narrow(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
         _progress = _progress with { Id = RolloutKeys.CheckIdPrefix + _progress.Id, Author = author, Keys = [.. _plan.Changes.Select(static c => c.Key)] };
-        IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+        IReadOnlyList<EtcdInstanceReport> reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
         if (_plan.Changes.Count == 0)
-            return End(await JudgeStoredAsync(_plan.Basis, reports, cancellation).ConfigureAwait(false));
+            return End(await JudgeStoredAsync(_plan.Basis, store.Counted(reports), cancellation).ConfigureAwait(false));
 
         _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         DescribeFleet();
@@ -44,9 +44,9 @@ internal sealed partial class RolloutDriver
             long start = clock.GetTimestamp();
             try
             {
-                await check.AskAsync(reports, waited, cancellation).ConfigureAwait(false);
+                await check.AskAsync(reports.Where(report => _progress.Keys.Any(report.Reads)), waited, cancellation).ConfigureAwait(false);
                 await Task.Delay(options.Interval / 3, clock, cancellation).ConfigureAwait(false);
-                reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+                reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
                 _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
                 waited += TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(start).Ticks, options.Patience.Ticks / 4));
                 _fleet = FleetInstance.Of(check.WithVerdicts(reports, waited), _progress.Id, _progress.Keys);
@@ -62,13 +62,14 @@ internal sealed partial class RolloutDriver
         ILookup<string, string?> obstacles = _fleet.ToLookup(static i => i.Providers.FirstOrDefault(""), static i => i.Obstacle);
         string[] missed =
         [
-            .. asked.Where(i => !i.Providers.All(check.HasVerdictOf)).GroupBy(i => obstacles[i.Providers.First()].FirstOrDefault() ?? "stopped reporting")
+            .. asked.Where(i => !check.HasVerdictOf(i)).GroupBy(i => obstacles[i.Providers.First()].FirstOrDefault() ?? "stopped reporting")
                 .Select(static group => $"{Names(group)} did not check the candidate ({group.Key})."),
         ];
         if (!Participants.Any())
             throw new RolloutFailedException(string.Join(' ', ["No instance is left.", .. missed]), check.Hindrance ?? EtcdSettingsFailure.NoInstances);
         foreach (string text in missed)
             Say($"Warning: {text}");
+        WarnOfOutsiders(_fleet.Where(static i => i.IsUnproven));
         Say($"{Instances(Participants.Count())} accepted the candidate.");
     }
 
@@ -84,6 +85,6 @@ internal sealed partial class RolloutDriver
                 $"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
         }
 
-        return pending.Length == 0;
+        return pending.Length == 0 && !AwaitsProof(waited);
     }
 }

@@ -27,8 +27,9 @@ internal sealed partial class RolloutDriver
     private async Task CheckAsync(CancellationToken cancellation)
     {
         _published = (_progress, Template());
-        for (TimeSpan waited = default; _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending).ToArray() is [_, ..] pending;)
+        for (TimeSpan waited = default; _fleet.Any(static i => i.Role == EtcdRolloutRole.Pending) || AwaitsProof(waited);)
         {
+            FleetInstance[] pending = [.. _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending)];
             // Reports of a rollout that has just ended take a moment to clear.
             if (waited > options.Patience / 2 && pending.Where(static i => i.IsInAnotherRollout).ToArray() is [_, ..] busy)
                 throw new RolloutFailedException($"Another rollout is in progress on {Names(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
@@ -39,6 +40,7 @@ internal sealed partial class RolloutDriver
 
         if (!Participants.Any())
             throw new RolloutFailedException("All instances have stopped during the check.", EtcdSettingsFailure.NoInstances);
+        WarnOfOutsiders(_fleet.Where(static i => i.IsUnproven));
         Say($"{Instances(Participants.Count())} accepted the candidate.");
     }
 
@@ -185,7 +187,7 @@ internal sealed partial class RolloutDriver
             }
 
             await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
-            IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+            IReadOnlyList<EtcdInstanceReport> reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
             // After the reports: if these show no other cause, a canary went back for its own reasons.
             (bool isOn, _promotion) = await _session.ReadAsync(cancellation).ConfigureAwait(false);
             if (!isOn)

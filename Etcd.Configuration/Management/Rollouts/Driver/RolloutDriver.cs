@@ -37,13 +37,13 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             Keys = [.. _plan.Changes.Select(static change => change.Key)],
             Stages = [.. options.Stages.Select(static stage => stage.ToString())],
         };
-        IReadOnlyList<EtcdInstanceReport> reports = await store.GetInstancesAsync(cancellation).ConfigureAwait(false);
+        IReadOnlyList<EtcdInstanceReport> reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
         if (_plan.Changes.Count == 0)
         {
             // Going back to the stored settings needs no stages.
             foreach (string warning in (await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false)).Warnings.Except(plan.Warnings))
                 Say($"Warning: {warning}");
-            return End(await JudgeStoredAsync(now, reports, cancellation).ConfigureAwait(false));
+            return End(await JudgeStoredAsync(now, store.Counted(reports), cancellation).ConfigureAwait(false));
         }
 
         if ((await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Any(plan.Ends))
@@ -93,7 +93,9 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     {
         Say("No setting changes.");
         if (reports.Count == 0)
-            Say($"Warning: no instance reports that it reads '{_prefix}', so nothing was checked.");
+            Say($"Warning: no instance{store.Reports.OfServices} reports that it reads '{_prefix}', so nothing was checked.");
+        if (store.Reports.Gap is { } gap)
+            Say(gap);
         foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(static r => r.RejectedRevision is not null).GroupBy(static r => r.RejectedRevision!.Value))
         {
             // A report may be older than the fix.
@@ -109,30 +111,41 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private void DescribeFleet()
     {
-        string[] outsiders =
-        [
-            .. _fleet.Where(static i => i.Role == EtcdRolloutRole.Outside).GroupBy(static i => (i.Service, i.Obstacle))
-                .Select(static group => $"{Instances(group.Count())} of {group.Key.Service} cannot take part ({group.Key.Obstacle})."),
-        ];
+        string[] outsiders = [.. DescribeOutsiders(_fleet)];
         if (!Participants.Any())
         {
             throw new EtcdConfigurationException("No instance can take part, so nothing was changed. " + (outsiders.Length > 0
                 ? string.Join(' ', outsiders)
-                : $"None reports that it reads the changed keys below '{_prefix}': check the prefix, "
+                : $"None{store.Reports.OfServices} reports that it reads the changed keys below '{_prefix}': check the prefix, "
                     + "and set ReportStatus in the application's AddEtcdConfiguration, or ReportAs in its AddEtcd."))
             {
                 Failure = EtcdSettingsFailure.NoInstances,
             };
         }
 
-        foreach (string outsider in outsiders)
-            Say($"Warning: {outsider} The commit reaches such instances unchecked.");
+        WarnOfOutsiders(_fleet.Where(static i => !i.IsUnproven));
         if (_progress.Keys.Where(key => !Participants.DistinctBy(static i => string.Join('\n', i.Layers)).Any(i => i.Reads(key))).ToArray() is [_, ..] unread)
             Say($"Warning: no instance that takes part reads {Names(unread)}.");
         Say($"Checking on {Instances(Participants.Count())} of {Names(Participants.Select(static i => i.Service).Distinct())}. "
             + "Instances that do not report are invisible, and get the change when it is committed.");
+        if (store.Reports.Gap is { } gap)
+            Say(gap);
         Tell();
     }
+
+    private static IEnumerable<string> DescribeOutsiders(IEnumerable<FleetInstance> fleet) =>
+        fleet.Where(static i => i.Role == EtcdRolloutRole.Outside).GroupBy(static i => (i.Service, i.Obstacle))
+            .Select(static group => $"{Instances(group.Count())} of {group.Key.Service} cannot take part ({group.Key.Obstacle}).");
+
+    private void WarnOfOutsiders(IEnumerable<FleetInstance> fleet)
+    {
+        foreach (string outsider in DescribeOutsiders(fleet))
+            Say($"Warning: {outsider} The commit reaches such instances unchecked.");
+    }
+
+    // An honest reader of another service's layer gets time to respond, but a false one can only delay the check.
+    private bool AwaitsProof(TimeSpan waited) =>
+        waited < options.Patience / 2 && waited < options.CheckTimeout && _fleet.Any(static i => i.IsUnproven);
 
     private async Task OpenAsync(HistorySnapshot history, CancellationToken cancellation)
     {
