@@ -26,7 +26,7 @@ auth:
     # The cluster's public issuer URL, if members cannot get the signing keys from the API server.
     issuer: ""
   # OpenID Connect providers, with issuer, audience, rules, and optionally nameClaim and keysUrl (docs/tokens.md).
-  #   - {issuer: "https://login.example.com", audience: etcd, nameClaim: email, rules: [{claims: {groups: platform}, user: editors}]}
+  #   - {issuer: "https://login.example.com", audience: etcd, nameClaim: email, rules: [{claims: {groups: orders}, user: orders-team}]}
   issuers: []
   # A ConfigMap with the CAs of these providers in the key "ca.crt". If empty, the system's roots.
   issuerCaConfigMap: ""
@@ -36,7 +36,8 @@ auth:
 # users:
 #   orders: {service: Orders, serviceAccount: orders, namespace: shop, locks: ["[service]/"], readWrite: [orders/]}
 #   report: {read: [orders/]}
-#   editors: {editSettings: [config/], password: false}
+#   orders-team: {owns: [Orders], views: [Billing], password: false}
+#   platform: {editSettings: [config/common/], views: [Orders, Billing], password: false}
 
 # Writes the audit log to the members' standard output.
 audit:

@@ -5,9 +5,10 @@ audit: {enabled: true}
 networkPolicy: {enabled: true, browser: [{podSelector: {matchLabels: {app: proxy}}}]}
 podAnnotations: {role: archive-role}
 users:
-  # ServiceGrantTests declares these two in an AppHost. Both must give service-grants.txt.
+  # ServiceGrantTests declares these three in an AppHost. Both must give service-grants.txt.
   cart: {service: Cart, environments: [Local], ownEnvironment: Local, settingsPrefix: a/b, locks: ["[Service]/", "5% off"], read: ["x,y"], serviceAccount: cart}
   shop: {service: Shop, environments: [Local], readWrite: ["ü:$(A)"], passwordVersions: [2, 1], namespace: default}
+  team: {owns: [Cart, Ext], views: [Shop, Cart], password: false}
   editors: {editSettings: [config/], password: false}
 auth:
   kubernetes: {audience: store, issuer: "https://cluster.example.test"}

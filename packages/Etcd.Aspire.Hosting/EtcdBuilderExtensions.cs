@@ -4,6 +4,7 @@ using Aspire.Hosting.Membership;
 using Aspire.Hosting.Publish;
 using Aspire.Hosting.Run;
 using Aspire.Hosting.Start;
+using Aspire.Hosting.Users;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -191,6 +192,9 @@ public static class EtcdBuilderExtensions
     private static async Task PrepareAsync(IDistributedApplicationBuilder builder, BeforeStartEvent e)
     {
         EtcdClusterResource[] clusters = [.. e.Model.Resources.OfType<EtcdClusterResource>()];
+        foreach (DeclaredService service in clusters.SelectMany(static c => c.Services))
+            await service.GrantEnvironmentsAsync(builder);
+
         if (builder.ExecutionContext.IsPublishMode)
         {
             foreach (EtcdMemberResource member in clusters.SelectMany(static c => c.Members))

@@ -42,6 +42,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The users of the application's services.</summary>
     internal List<ServiceUser> Users { get; } = [];
 
+    /// <summary>The services that follow the conventions of the Etcd packages.</summary>
+    internal List<DeclaredService> Services { get; } = [];
+
     /// <summary>All resources that can be members: those that are, and those that a command can add.</summary>
     internal List<EtcdMemberResource> Places { get; } = [];
 

@@ -64,11 +64,7 @@ public static class EtcdServiceBuilderExtensions
         if (applicationName is null)
             service.WithEnvironment("Aspire__Etcd__Configuration__ServiceName", keys.SettingsName);
 
-        // Later calls may still set the service's environment.
-        IDistributedApplicationBuilder builder = service.ApplicationBuilder;
-        ServiceUser user = cluster.Resource.Users.Single(u => u.UserName == userName);
-        builder.Eventing.Subscribe<BeforeStartEvent>(async (_, _) => user.Allow(
-            read: (await ServiceHost.EnvironmentLayersOfAsync(service.Resource, keys.SettingsName, builder)).SelectMany(keys.Layer), readWrite: []));
+        cluster.Resource.Services.Add(new DeclaredService(service.Resource, cluster.Resource.Users.Single(u => u.UserName == userName), keys, locks));
         return service;
     }
 }

@@ -12,6 +12,19 @@ public sealed class EtcdUserGroup
     /// <summary>The value that the claim must have or list.</summary>
     public required string Value { get; init; }
 
+    /// <summary>
+    /// The services whose settings they may edit and roll out, and whose instances, locks and schedules they may see and operate. They also
+    /// read the shared settings layers. A service is named as its settings layer is, such as "Orders".
+    /// </summary>
+    /// <remarks>
+    /// The settings prefix, the environments and the lock prefixes are those of the service's <c>WithEtcdService</c>. If it may use all locks,
+    /// or is not in this AppHost, its owners get the locks whose names begin with its own and a slash.
+    /// </remarks>
+    public IReadOnlyList<string> Owns { get; init; } = [];
+
+    /// <summary>The services of which they may read all that an owner can, and change nothing.</summary>
+    public IReadOnlyList<string> Views { get; init; } = [];
+
     /// <summary>The prefixes that they may read.</summary>
     public IReadOnlyList<string> Read { get; init; } = [];
 

@@ -81,8 +81,9 @@
 {{- if and .Values.auth.enabled (kindIs "map" .Values.users) }}
 {{- $grants := "" }}
 {{- $tokenUsers := list }}
-{{- range $name, $user := include "etcd.users" . | fromJson }}
-{{- $grants = print $grants (include "etcd.grants" (list $name $user)) }}
+{{- $users := include "etcd.users" . | fromJson }}
+{{- range $name, $user := $users }}
+{{- $grants = print $grants (include "etcd.grants" (list $name $users)) }}
 {{- if not (or $user.generatedSecrets $user.existingSecret) }}{{ $tokenUsers = append $tokenUsers $name }}{{ end }}
 {{- end }}
 {{- /* An empty variable would leave the last user in place. */}}

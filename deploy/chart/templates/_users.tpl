@@ -28,9 +28,21 @@
 {{ regexReplaceAll "^[^/]*" (first .) (print "${0}@" (last .)) }}
 {{- end }}
 
-{{/* (list NAME USER): its entries in --managed-users. A service's are those of ServiceKeys in Etcd.Aspire.Hosting. */}}
+{{/* (list SERVICE PREFIX): the keys of the locks, elections, schedules and partitions whose names have the prefix, as JSON. */}}
+{{- define "etcd.lockKeys" -}}
+{{- /* [[service]] is a literal [service]. A NUL keeps it from being expanded. */}}
+{{- $marked := regexReplaceAll "(?i)\\[\\[(service)\\]\\]" (last .) "[\x00${1}]" }}
+{{- $lock := regexReplaceAllLiteral "(?i)\\[service\\]" $marked (first .) | replace "\x00" "" }}
+{{- $keys := list (print "locks/" $lock) (print "elections/" $lock) }}
+{{- range list "rwlocks/" "semaphores/" "partitions/" "schedules/" }}
+{{- $keys = append $keys (print . ($lock | replace "%" "%25" | replace "/" "%2F")) }}
+{{- end }}
+{{- toJson $keys }}
+{{- end }}
+
+{{/* (list NAME USERS): the user's entries in --managed-users. A service's are those of ServiceKeys in Etcd.Aspire.Hosting. */}}
 {{- define "etcd.grants" -}}
-{{- $user := last . }}
+{{- $user := get (last .) (first .) }}
 {{- $read := $user.read | default list }}
 {{- $write := $user.readWrite | default list }}
 {{- with $service := $user.service }}
@@ -43,18 +55,19 @@
 {{- $write = concat $write (list (print "config-status/" $service "/") (print "services/" (first $) "/")) }}
 {{- end }}
 {{- range dig "locks" (empty $user.service | ternary list (list "")) $user }}
-{{- /* [[service]] is a literal [service]. A NUL keeps it from being expanded. */}}
-{{- $marked := regexReplaceAll "(?i)\\[\\[(service)\\]\\]" . "[\x00${1}]" }}
-{{- $lock := regexReplaceAllLiteral "(?i)\\[service\\]" $marked ($user.service | default "") | replace "\x00" "" }}
-{{- $write = concat $write (list (print "locks/" $lock) (print "elections/" $lock)) }}
-{{- range list "rwlocks/" "semaphores/" "partitions/" "schedules/" }}
-{{- $write = append $write (print . ($lock | replace "%" "%25" | replace "/" "%2F")) }}
-{{- end }}
+{{- $write = concat $write (include "etcd.lockKeys" (list ($user.service | default "") .) | fromJsonArray) }}
 {{- end }}
 {{- range $user.editSettings }}
-{{- $write = concat $write (list . (include "etcd.settingsArea" (list . "history")) (include "etcd.settingsArea" (list . "rollout"))) }}
+{{- $write = concat $write (include "etcd.withRecords" . | fromJsonArray) }}
 {{- $read = append $read "config-status/" }}
 {{- end }}
+{{- $seen := list }}
+{{- range concat ($user.owns | default list) ($user.views | default list) }}
+{{- $keys := include "etcd.teamKeys" (list . (last $)) | fromJson }}
+{{- $seen = concat $seen $keys.read $keys.owned }}
+{{- if has . ($user.owns | default list) }}{{ $write = concat $write $keys.owned }}{{ end }}
+{{- end }}
+{{- range $seen }}{{ if not (has . $write) }}{{ $read = append $read . }}{{ end }}{{ end }}
 {{- range $access, $prefixes := dict "read" $read "readwrite" $write }}
 {{- range $prefixes | default list | uniq | sortAlpha }}
 {{- first $ }}:{{ $access }}:{{ urlquery . | replace "+" "%20" | replace "%2F" "/" }},

@@ -49,14 +49,19 @@
 {{- end }}
 
 {{- $accounts := dict }}
-{{- range $name, $user := include "etcd.users" . | fromJson }}
+{{- $users := include "etcd.users" . | fromJson }}
+{{- range $name, $user := $users }}
+{{- range $service := concat ($user.owns | default list) ($user.views | default list) }}
+{{- with include "etcd.teamProblem" (list $service $users) }}{{ fail (printf "users.%s cannot own or view '%s': that %s" $name $service .) }}{{ end }}
+{{- end }}
+{{- $grants := include "etcd.grants" (list $name $users) }}
 {{- $password := and $user.existingSecret (include "etcd.existingEntry" (list $ $user.existingSecret "password")) | default "" }}
 {{- $account := and $user.serviceAccount (print $user.namespace "/" $user.serviceAccount) | default "" }}
 {{- range $message, $isBroken := dict
-  "needs a permission: service, read, readWrite, locks or editSettings" (not (include "etcd.grants" (list $name $user)))
+  "needs a permission: service, owns, views, read, readWrite, locks or editSettings" (not $grants)
   "needs service, for [service] in locks" (and (join "," $user.locks | lower | replace "[[service]]" "" | contains "[service]") (not $user.service))
   "takes no placeholder but [service] in locks" (join "," $user.locks | lower | replace "[service]" "" | regexMatch "\\[[\\w -]+\\]")
-  "takes prefixes, not patterns: remove the * at the end" (include "etcd.grants" (list $name $user) | contains "%2A,")
+  "takes prefixes, not patterns: remove the * at the end" (contains "%2A," $grants)
   "takes either existingSecret or passwordVersions" (and $user.existingSecret (gt (len ($user.passwordVersions | default list)) 1))
   "takes either existingSecret or password=false" (and $user.existingSecret (not (dig "password" true $user)))
   "needs a password of at most 72 bytes, without a line break" (or (gt (len $password) 72) (regexMatch "[\r\n]" $password))

@@ -74,7 +74,7 @@ internal static partial class PublishedMember
         { PublishesBrowser: true, PasswordParameter: null } => "PublishWithBrowser needs WithPassword, or every visitor could change all keys.",
         { PublishedPeople: { } people } when cluster.Users.Find(user => people.Users.Contains(user.UserName)) is { } shared =>
             $"'{shared.UserName}' is the user of both a service and a group of people.",
-        _ => null,
+        _ => cluster.PublishedPeople?.FindProblem(cluster.Services),
     };
 
     /// <summary>Kubernetes requires it of a volume's name. A name that it accepts may be in use, and stays as it is.</summary>

@@ -8,11 +8,12 @@ using Etcd.Server.Tls.Trust;
 namespace Aspire.Hosting.Publish;
 
 /// <summary>What members need to know of <see cref="EtcdSingleSignOn"/>.</summary>
-/// <param name="Users">The users without a password.</param>
-/// <param name="Grants">Their entries in --managed-users.</param>
+/// <param name="Groups">The groups of each user. These users have no password.</param>
 /// <param name="Issuers">The value of --auth-issuers, in base64 because publishers expand braces.</param>
-internal sealed record PublishedPeople(string[] Users, string[] Grants, string Issuers)
+internal sealed record PublishedPeople(ILookup<string, EtcdUserGroup> Groups, string Issuers)
 {
+    public IEnumerable<string> Users => Groups.Select(static user => user.Key);
+
     public static PublishedPeople Of(EtcdSingleSignOn signOn)
     {
         // A mistake that only the members noticed would stop them all.
@@ -21,8 +22,8 @@ internal sealed record PublishedPeople(string[] Users, string[] Grants, string I
             throw new ArgumentException("The issuer must be an https URL, without credentials or a query.", nameof(signOn));
         if (signOn is { AccessTokenIssuer: not null, Audience: null })
             throw new ArgumentException("AccessTokenIssuer needs an Audience: without one, the members get ID tokens.", nameof(signOn));
-        if (signOn.Groups.Count == 0 || signOn.Groups.Any(static g => g.Read.Count + g.ReadWrite.Count + g.EditSettings.Count == 0))
-            throw new ArgumentException("Single sign-on needs a group, and each group a prefix.", nameof(signOn));
+        if (signOn.Groups.Count == 0 || signOn.Groups.Any(static g => g.Owns.Count + g.Views.Count + g.Read.Count + g.ReadWrite.Count + g.EditSettings.Count == 0))
+            throw new ArgumentException("Single sign-on needs a group, and each group a service or a prefix.", nameof(signOn));
 
         string audience = signOn.Audience ?? signOn.ClientId;
         IEnumerable<string> ofGroups = signOn.Groups.SelectMany(static g => (string[])[g.UserName, g.Claim, g.Value, .. g.Read, .. g.ReadWrite, .. g.EditSettings]);
@@ -41,8 +42,7 @@ internal sealed record PublishedPeople(string[] Users, string[] Grants, string I
             issuer["caFile"] = ca;
 
         return new PublishedPeople(
-            [.. signOn.Groups.Select(NameOf).Distinct()],
-            [.. signOn.Groups.GroupBy(NameOf).SelectMany(GrantsOf)],
+            signOn.Groups.ToLookup(NameOf),
             "base64:" + Convert.ToBase64String(Encoding.UTF8.GetBytes(new JsonObject { ["issuers"] = new JsonArray(issuer) }.ToJsonString())));
 
         static bool IsIssuer(string text) =>
@@ -66,18 +66,33 @@ internal sealed record PublishedPeople(string[] Users, string[] Grants, string I
         }
     }
 
-    private static IEnumerable<string> GrantsOf(IGrouping<string, EtcdUserGroup> user)
+    /// <summary>Why a group's service would grant it the wrong keys; null if none would.</summary>
+    public string? FindProblem(IReadOnlyList<DeclaredService> services) => (
+        from user in Groups
+        from name in user.SelectMany(static g => g.Owns.Concat(g.Views))
+        let problem = Teams.FindProblem(name ?? "", services)
+        where problem is not null
+        select $"The group '{user.Key}' cannot own or view '{name}': that {problem}.").FirstOrDefault();
+
+    /// <summary>The users' entries in --managed-users.</summary>
+    public IEnumerable<string> Grants(IReadOnlyList<DeclaredService> services) => Groups.SelectMany(user => GrantsOf(user, services));
+
+    /// <summary>A prefix of <see cref="EtcdUserGroup.EditSettings"/>, with its final slash.</summary>
+    public static string AsFolder(string prefix) => prefix.EndsWith('/') ? prefix : prefix + "/";
+
+    private static IEnumerable<string> GrantsOf(IGrouping<string, EtcdUserGroup> user, IReadOnlyList<DeclaredService> services)
     {
-        string[] write = [.. user.SelectMany(static g => g.ReadWrite.Concat(g.EditSettings.SelectMany(SettingsAreas))).Distinct()];
-        return user.SelectMany(static g => g.EditSettings.Count > 0 ? g.Read.Append("config-status/") : g.Read).Except(write)
+        TeamKeys[] owned = [.. user.SelectMany(static g => g.Owns).SelectMany(name => Teams.KeysOf(name, services))];
+        TeamKeys[] viewed = [.. user.SelectMany(static g => g.Views).SelectMany(name => Teams.KeysOf(name, services))];
+        string[] write =
+        [
+            .. user.SelectMany(static g => g.ReadWrite.Concat(g.EditSettings.Select(AsFolder).SelectMany(TeamKeys.WithRecords)))
+                .Union(owned.SelectMany(static keys => keys.Owned)),
+        ];
+        return user.SelectMany(static g => g.EditSettings.Count > 0 ? g.Read.Append("config-status/") : g.Read)
+            .Concat(owned.Concat(viewed).SelectMany(static keys => keys.Read.Concat(keys.Owned)))
+            .Except(write)
             .Select(prefix => ServiceUser.Grant(user.Key, EtcdPermissionType.Read, prefix))
             .Concat(write.Select(prefix => ServiceUser.Grant(user.Key, EtcdPermissionType.ReadWrite, prefix)));
-    }
-
-    private static string[] SettingsAreas(string prefix)
-    {
-        string folder = prefix.EndsWith('/') ? prefix : prefix + "/";
-        int root = folder.IndexOf('/', StringComparison.Ordinal);
-        return [folder, folder.Insert(root, "@history"), folder.Insert(root, "@rollout")];
     }
 }

@@ -22,7 +22,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         // Without compaction, history fills the quota and writes stop.
         arguments.AddAutoCompaction(cluster.AutoCompaction ?? ("periodic", "1h"));
         arguments.AddArchive(cluster.Archive?.InDirectory(static _ => $"{ArchiveVolumePath}/archive"));
-        string[] grants = [.. cluster.Users.SelectMany(static user => user.Grants), .. cluster.PublishedPeople?.Grants ?? []];
+        string[] grants = [.. cluster.Users.SelectMany(static user => user.Grants), .. cluster.PublishedPeople?.Grants(cluster.Services) ?? []];
         if (cluster.PasswordParameter is not null && grants.Length > 0)
             arguments.AddFlag("--managed-users", string.Join(',', grants));
     }

@@ -26,10 +26,10 @@ internal static class ServiceHost
     }
 
     /// <summary>
-    /// The names of the layers that depend on a service's environment. The shared ones always include the standard three, because a
+    /// The environments whose layers a service reads. The shared ones always include the standard three, because a
     /// deployment can choose one after publishing. Its own hold secrets, so they are limited to the environment that it is given.
     /// </summary>
-    public static async Task<IEnumerable<string>> EnvironmentLayersOfAsync(IResource service, string owner, IDistributedApplicationBuilder builder)
+    public static async Task<(string[] Shared, string[] Own)> EnvironmentsOfAsync(IResource service, IDistributedApplicationBuilder builder)
     {
         Dictionary<string, object> declared = await DeclaredVariables.OfAsync(service, builder.ExecutionContext);
         object[] given = [.. s_environmentVariables.Where(declared.ContainsKey).Select(name => declared[name])];
@@ -41,8 +41,7 @@ internal static class ServiceHost
         ];
         string[] shared = [.. names.OfType<string>().Where(static name => name.Length != 0)];
         string[] byDefault = builder.ExecutionContext.IsRunMode ? shared : [Environments.Production];
-        IEnumerable<string> own = given.Length > 0 ? given.OfType<string>() : byDefault;
-        return shared.Concat(own.Select(name => $"{owner}@{name}"));
+        return (shared, given.Length > 0 ? [.. given.OfType<string>()] : byDefault);
     }
 
     private static string? ProjectFileOf(IResource service) => service.Annotations.OfType<IProjectMetadata>().LastOrDefault()?.ProjectPath;

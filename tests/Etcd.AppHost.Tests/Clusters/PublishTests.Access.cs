@@ -83,6 +83,30 @@ public sealed partial class PublishTests
     }
 
     [Fact]
+    public async Task A_team_follows_the_declaration_of_a_service_that_comes_later()
+    {
+        JsonNode all = JsonNode.Parse(await PublishAsync(static b => AddTeam(b, "Cart")))!["resources"]!;
+
+        string[] grants = $"{all["etcd-0"]!["args"]!.AsArray()[^1]}".Split(',');
+        Assert.Equivalent(
+            (string[])["team:readwrite:config/eu/Cart/", "team:read:config/eu/Canary/", "team:readwrite:locks/Cart/"], grants);
+        Assert.DoesNotContain("team:readwrite:locks/", grants);
+    }
+
+    [Theory]
+    [InlineData("common", "all services share")]
+    [InlineData("production", "all services share")]
+    [InlineData("Canary", "all services share")]
+    [InlineData("", "not a service's name")]
+    [InlineData("Cart/", "not a service's name")]
+    [InlineData("Cart@Staging", "not a service's name")]
+    [InlineData("*", "not a service's name")]
+    [InlineData("cart", "in case from the service 'Cart'")]
+    [InlineData("eu", "settings of the service 'Cart'")]
+    public async Task A_team_that_would_get_other_keys_is_not_published(string service, string error) => Assert.Contains(
+        error, (await Assert.ThrowsAnyAsync<Exception>(() => PublishAsync(b => AddTeam(b, service)))).Message, StringComparison.Ordinal);
+
+    [Fact]
     public async Task Access_tokens_may_have_an_issuer_and_scopes_of_their_own()
     {
         var signOn = new EtcdSingleSignOn
@@ -142,5 +166,13 @@ public sealed partial class PublishTests
 
         async Task RefusedAsync(string error, Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add) =>
             Assert.Contains(error, (await Assert.ThrowsAnyAsync<Exception>(() => PublishAsync(add))).Message, StringComparison.Ordinal);
+    }
+
+    private static IResourceBuilder<EtcdClusterResource> AddTeam(IDistributedApplicationBuilder builder, string service)
+    {
+        IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose").PublishWithBrowser(
+            BrowserUrl, new() { Issuer = SignOn.Issuer, ClientId = "browser", Groups = { new() { UserName = "team", Value = "team", Owns = [service] } } }, "b");
+        builder.AddContainer("cart", "cart").WithEtcdService(etcd, "Cart", settingsPrefix: "config/eu").WithEnvironment("DOTNET_ENVIRONMENT", "Canary");
+        return etcd;
     }
 }

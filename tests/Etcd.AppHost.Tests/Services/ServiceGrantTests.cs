@@ -1,3 +1,4 @@
+using Aspire.Hosting.Publish;
 using Etcd.Client;
 using Etcd.TestKit;
 
@@ -81,12 +82,18 @@ public sealed class ServiceGrantTests : IDisposable
             .WithEnvironment("DOTNET_ENVIRONMENT", "Local");
         _builder.AddExecutable("shop", "shop", _directory).WithEtcdService(_etcd, "Shop", readWrite: ["ü:$(A)"])
             .WithEnvironment("DOTNET_ENVIRONMENT", "Production");
+        var people = PublishedPeople.Of(new EtcdSingleSignOn
+        {
+            Issuer = "https://login.example",
+            ClientId = "browser",
+            Groups = { new() { UserName = "team", Value = "team", Owns = ["Cart", "Ext"], Views = ["Shop", "Cart"] } },
+        });
 
         await using DistributedApplication application = await _builder.PrepareAsync();
 
         Assert.Equal(
             File.ReadLines(Path.Combine(Repository.Root, "deploy/tests/service-grants.txt")),
-            _etcd.Resource.Users.SelectMany(static user => user.Grants).Order(StringComparer.Ordinal));
+            _etcd.Resource.Users.SelectMany(static user => user.Grants).Concat(people.Grants(_etcd.Resource.Services)).Order(StringComparer.Ordinal));
     }
 
     [Fact]

@@ -1,0 +1,22 @@
+namespace Aspire.Hosting.Users;
+
+/// <summary>A call of <c>WithEtcdService</c>.</summary>
+/// <param name="Resource">The service.</param>
+/// <param name="User">Its user, which other services may share.</param>
+/// <param name="Keys">Its keys.</param>
+/// <param name="Locks">Prefixes of the names of its locks; null for all.</param>
+internal sealed record DeclaredService(IResource Resource, ServiceUser User, ServiceKeys Keys, string[]? Locks)
+{
+    /// <summary>The environments whose shared layers it reads. Empty until <see cref="GrantEnvironmentsAsync"/>.</summary>
+    public string[] SharedEnvironments { get; private set; } = [];
+
+    /// <summary>The environments for which it also reads a layer of its own. Empty until <see cref="GrantEnvironmentsAsync"/>.</summary>
+    public string[] OwnEnvironments { get; private set; } = [];
+
+    /// <summary>Call it at the start, because calls after <c>WithEtcdService</c> may still set the service's environment.</summary>
+    public async Task GrantEnvironmentsAsync(IDistributedApplicationBuilder builder)
+    {
+        (SharedEnvironments, OwnEnvironments) = await ServiceHost.EnvironmentsOfAsync(Resource, builder);
+        User.Allow(SharedEnvironments.Concat(OwnEnvironments.Select(name => $"{Keys.SettingsName}@{name}")).SelectMany(Keys.Layer), readWrite: []);
+    }
+}
