@@ -20,10 +20,17 @@ public sealed partial class EtcdSettingsStore
     public static Task<IReadOnlyList<EtcdInstanceReport>> GetAllInstancesAsync(IEtcdClient client, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(client);
-        return ReadAsync();
+        return ReadReportsAsync(client, null, cancellationToken);
+    }
 
-        async Task<IReadOnlyList<EtcdInstanceReport>> ReadAsync() =>
-            await new ReportReader(client.Kv, "", null).ReadAsync(0, cancellationToken).ConfigureAwait(false);
+    /// <summary>Returns a report for each running provider of some services, whichever settings it reads.</summary>
+    /// <exception cref="EtcdConfigurationException">No service is given, or the user may not read <c>config-status/NAME/</c> for one.</exception>
+    public static Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesOfAsync(
+        IEtcdClient client, IReadOnlyList<string> services, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(client);
+        ArgumentNullException.ThrowIfNull(services);
+        return ReadReportsAsync(client, services, cancellationToken);
     }
 
     /// <summary>
@@ -122,6 +129,10 @@ public sealed partial class EtcdSettingsStore
         .. claims.Where(r => changes.Count == 0 ? !r.Overlaps(Prefix) : changes.Any(c => r.Claims(c.Key)) && !changes.Any(c => r.Reads(c.Key)))
             .DistinctBy(static r => (r.Service, r.Instance)),
     ];
+
+    private static async Task<IReadOnlyList<EtcdInstanceReport>> ReadReportsAsync(
+        IEtcdClient client, IReadOnlyList<string>? services, CancellationToken cancellation) =>
+        await new ReportReader(client.Kv, "", services).ReadAsync(0, cancellation).ConfigureAwait(false);
 
     private async Task<FleetSnapshot> ReadFleetAsync(CancellationToken cancellation) =>
         await CompareAsync(await GetInstancesAsync(cancellation).ConfigureAwait(false), cancellation).ConfigureAwait(false);

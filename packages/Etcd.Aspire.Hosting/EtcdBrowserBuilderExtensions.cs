@@ -44,7 +44,7 @@ public static class EtcdBrowserBuilderExtensions
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
             .WithEnvironment(LocalRuntime.Configure)
             .WithHttpHealthCheck("/ready")
-            .WithUrlForEndpoint(EtcdBrowserResource.EndpointName, static url => url.DisplayText = "keys")
+            .WithUrlForEndpoint(EtcdBrowserResource.EndpointName, static url => url.DisplayText = "overview")
             .ExcludeFromManifest();
         QuietHealthCheck.Wrap(builder.Services, resource.Annotations.OfType<HealthCheckAnnotation>().Single().Key);
         configure?.Invoke(browser);

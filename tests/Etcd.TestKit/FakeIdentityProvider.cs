@@ -43,6 +43,9 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
 
     public string Url { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
+    /// <summary>The person's groups.</summary>
+    public string[] Groups { get; set; } = ["editors"];
+
     public Faults Fault { get; set; }
 
     public TimeSpan TokenLife { get; set; } = TimeSpan.FromHours(1);
@@ -170,7 +173,7 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
 
     private string Sign(string issuer, string? audience, string nonce, string[] scopes)
     {
-        string[] groups = [Fault == Faults.OtherGroup ? "guests" : "editors"];
+        string[] groups = Fault == Faults.OtherGroup ? ["guests"] : Groups;
         (string name, object value) = Dialect switch
         {
             Dialects.EntraId => ("roles", groups),

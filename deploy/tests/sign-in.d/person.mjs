@@ -26,7 +26,7 @@ async function open() {
   page = await browser.newPage({ ignoreHTTPSErrors: true });
   page.setDefaultTimeout(120_000);
   page.on('websocket', socket => socket.on('framereceived', () => frames++));
-  await page.goto(url);
+  await page.goto(new URL('keys', url).href);
 }
 
 async function usePassword() {

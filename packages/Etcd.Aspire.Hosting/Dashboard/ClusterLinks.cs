@@ -9,7 +9,7 @@ internal static class ClusterLinks
     {
         var links = new List<UrlSnapshot>();
         if (model.Resources.OfType<EtcdBrowserResource>().FirstOrDefault(b => b.Parent == cluster)?.PrimaryEndpoint is { IsAllocated: true } browser)
-            links.AddRange(Link("keys", browser.Url, 2), Link("settings", $"{browser.Url}/settings", 1));
+            links.AddRange(Link("keys", $"{browser.Url}/keys", 2), Link("settings", $"{browser.Url}/settings", 1));
 
         if ((report.Leader?.Member.Client ?? cluster.PrimaryEndpoint) is { IsAllocated: true } member)
             links.Add(Link("health", $"{member.Url}/health", 0));

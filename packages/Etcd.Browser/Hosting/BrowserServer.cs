@@ -1,4 +1,5 @@
 using Etcd.Browser.Layout;
+using Etcd.Browser.Overview;
 using Etcd.Browser.Settings;
 using Etcd.Browser.Settings.Rollouts;
 using Etcd.Browser.SignIn;
@@ -6,6 +7,7 @@ using Etcd.Browser.Stores;
 using Etcd.Browser.Times;
 using Etcd.Client;
 using Microsoft.AspNetCore.Authentication.Cookies;
+using Microsoft.AspNetCore.Components.Server.Circuits;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.FluentUI.AspNetCore.Components;
 
@@ -33,6 +35,7 @@ internal static class BrowserServer
         builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(static hub => hub.MaximumReceiveMessageSize = MessageBytesMax);
         builder.Services.AddFluentUIComponents();
         builder.Services.AddSingleton(options).AddSingleton<Sessions>().AddScoped<Store>().AddScoped<LocalTime>().AddScoped<BatchDraft>();
+        builder.Services.AddScoped<Polling>().AddScoped<CircuitHandler>(static page => page.GetRequiredService<Polling>());
         builder.Services.AddScoped(static page =>
         {
             Store store = page.GetRequiredService<Store>();
@@ -40,6 +43,7 @@ internal static class BrowserServer
         });
         builder.Services.AddSingleton(TimeProvider.System);
         builder.Services.AddSingleton<RolloutRunner>();
+        builder.Services.AddSingleton<RecentMetrics>().AddHostedService(static services => services.GetRequiredService<RecentMetrics>());
         AddCookies(builder.Services, options);
         if (options.Oidc is { } oidc)
         {
@@ -53,6 +57,7 @@ internal static class BrowserServer
         app.UseStatusCodePagesWithReExecute("/not-found", createScopeForStatusCodePages: true);
         app.UseAuthentication();
         app.UseAntiforgery();
+        app.Use(SignInRedirect.ReplaceExpiredFormAsync);
         app.MapStaticAssets();
         app.MapBlazorScript();
         app.MapGet("/health", static () => Results.Text("healthy"));

@@ -1,30 +1,35 @@
+using System.Buffers;
+using System.Globalization;
 using System.Text;
 using System.Text.Unicode;
 using Etcd.Client;
 
 namespace Etcd.Browser.Keys;
 
-/// <summary>Keys as text. Bytes that are no text are shown as \xNN.</summary>
+/// <summary>Keys as text. Bytes that are no text are shown as \xNN, and invisible characters as \uNNNN, so that different keys look different.</summary>
 internal static class KeyText
 {
     private const string HexMark = "hex:";
 
     public static string Show(EtcdKey key)
     {
-        if (IsText(key.Span))
-            return key.ToString();
-
         var text = new StringBuilder();
-        ReadOnlySpan<byte> rest = key.Span;
-        while (!rest.IsEmpty)
+        ReadOnlySpan<byte> bytes = key.Span;
+        for (int at = 0, length; at < bytes.Length; at += length)
         {
-            bool isRune = Rune.DecodeFromUtf8(rest, out Rune rune, out int length) == System.Buffers.OperationStatus.Done && !Rune.IsControl(rune);
-            if (isRune)
-                text.Append(rune.ToString());
+            if (Rune.DecodeFromUtf8(bytes[at..], out Rune rune, out length) != OperationStatus.Done || Rune.IsControl(rune) || IsAmbiguous(bytes, at))
+            {
+                text.Append(CultureInfo.InvariantCulture, $"\\x{bytes[at]:x2}");
+                length = 1;
+            }
+            else if (IsInvisible(rune))
+            {
+                text.Append(rune.IsBmp ? "\\u" : "\\U").Append(rune.Value.ToString(rune.IsBmp ? "x4" : "x8", CultureInfo.InvariantCulture));
+            }
             else
-                text.Append("\\x").Append(Convert.ToHexStringLower(rest[..1]));
-
-            rest = rest[(isRune ? length : 1)..];
+            {
+                text.Append(rune);
+            }
         }
 
         return text.ToString();
@@ -63,4 +68,18 @@ internal static class KeyText
 
         return true;
     }
+
+    // A space shows only between two visible characters of a name. A backslash could start what looks like an escape.
+    private static bool IsAmbiguous(ReadOnlySpan<byte> key, int at) => key[at..] switch
+    {
+        [(byte)' ', ..] => at == 0 || at == key.Length - 1 || " /"u8.Contains(key[at - 1]) || " /"u8.Contains(key[at + 1]),
+        [(byte)'\\', (byte)'x' or (byte)'u' or (byte)'U', var first, var second, ..] => char.IsAsciiHexDigit((char)first) && char.IsAsciiHexDigit((char)second),
+        _ => false,
+    };
+
+    // Format characters and other spaces; then Unicode's remaining Default_Ignorable_Code_Points, and the blank braille pattern.
+    private static bool IsInvisible(Rune rune) => !rune.IsAscii
+        && (Rune.IsWhiteSpace(rune) || Rune.GetUnicodeCategory(rune) == UnicodeCategory.Format
+            || rune.Value is 0x34F or 0x115F or 0x1160 or 0x17B4 or 0x17B5 or (>= 0x180B and <= 0x180F) or 0x2065 or 0x3164 or (>= 0xFE00 and <= 0xFE0F)
+                or 0xFFA0 or (>= 0xFFF0 and <= 0xFFF8) or (>= 0xE0000 and <= 0xE0FFF) or 0x2800);
 }

@@ -54,7 +54,7 @@ internal sealed record Blocker(EtcdInstanceReport Report, IReadOnlyList<SettingD
 
         // A value that is not text is null, and cannot be restored.
         async Task<Dictionary<string, string?>> ReadAsync(string layer, long revision) => await client.Kv
-            .ListAsync(Layers.IsPrefix(layer) ? EtcdRange.Prefix(layer) : EtcdRange.Single(layer), new() { Revision = revision }, cancellationToken)
+            .ListAsync(Layers.RangeOf(layer), new() { Revision = revision }, cancellationToken)
             .Where(static item => Utf8.IsValid(item.Key.Span))
             .ToDictionaryAsync(
                 static item => item.Key.ToString(), static item => Utf8.IsValid(item.Value.Span) ? item.Value.ToString() : null, null, cancellationToken);

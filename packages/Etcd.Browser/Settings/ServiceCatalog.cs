@@ -1,5 +1,5 @@
 using Etcd.Browser.Keys;
-using Etcd.Browser.Stores;
+using Etcd.Browser.Permissions;
 using Etcd.Client;
 using Etcd.Configuration;
 
@@ -11,43 +11,26 @@ internal sealed record SettingsScope(string Name, IReadOnlyList<string> Layers, 
 /// <summary>What the page offers below a prefix: the services that report their layers, and the folders, for those that do not.</summary>
 internal sealed record ServiceCatalog(IReadOnlyList<SettingsScope> Services, IReadOnlyList<SettingsScope> Folders)
 {
-    public static async Task<ServiceCatalog> ReadAsync(IEtcdClient client, KeyRanges readable, string prefix, CancellationToken cancellationToken)
+    public static async Task<ServiceCatalog> ReadAsync(IEtcdClient client, Access access, string prefix, CancellationToken cancellationToken)
     {
-        var store = new EtcdSettingsStore(client, prefix);
-        FolderPage page = await new FolderReader(client.Kv, readable)
+        var store = new EtcdSettingsStore(client, prefix) { ReportingServices = access.ReportingServices };
+        FolderPage page = await new FolderReader(client.Kv, access.Readable)
             .ReadAsync(store.Prefix, EtcdRange.Prefix(store.Prefix), 0, FolderReader.PageSize, cancellationToken);
         string[] folders = [.. page.Entries.Where(static e => e.Item is null).Select(static e => e.Path.ToString())];
         string common = store.Prefix + "common/";
         List<SettingsScope> scopes = [.. folders.Select(f => new SettingsScope(f, f != common && folders.Contains(common) ? [common, f] : [f]))];
-        if (scopes.Count == 0 || readable.Within(EtcdRange.Prefix(store.Prefix)).Contains(EtcdRange.Prefix(store.Prefix)))
+        if (scopes.Count == 0 || access.Readable.Covers(store.Prefix))
             scopes.Insert(0, new(store.Prefix, [store.Prefix]));
 
-        return new(await ReadServicesAsync(store, readable, cancellationToken), scopes);
-    }
-
-    // An editor of a service need not have access to its production secrets.
-    private static string[] LayersOf(EtcdInstanceReport report, KeyRanges readable) =>
-    [
-        .. report.Layers.Where((layer, i) =>
-            i == 0 || !Layers.Refines(layer, report.Layers[i - 1]) || readable.Within(EtcdRange.Prefix(layer)).Contains(EtcdRange.Prefix(layer))),
-    ];
-
-    private static async Task<SettingsScope[]> ReadServicesAsync(EtcdSettingsStore store, KeyRanges readable, CancellationToken cancellationToken)
-    {
-        try
-        {
-            // A service that runs in two environments has two sets of layers, and appears once for each.
-            return
-            [
-                .. from report in await store.GetInstancesAsync(cancellationToken)
-                   group report by (report.Service, string.Join('\n', LayersOf(report, readable))) into reports
-                   select new SettingsScope(reports.Key.Service, LayersOf(reports.First(), readable), reports.Any(static r => r.Reason is not null)),
-            ];
-        }
-        catch (EtcdConfigurationException)
-        {
-            // The list of instances names the missing permission.
-            return [];
-        }
+        // A service that runs in two environments has two sets of layers, and appears once for each. The user's own come first.
+        IEnumerable<SettingsScope> services =
+            from report in access.ReportingServices is [] ? [] : await store.GetInstancesAsync(cancellationToken)
+            group report by (report.Service, string.Join('\n', report.Layers)) into reports
+            let layers = reports.First().Layers
+            let hidden = layers.Count(layer => !access.Readable.Covers(Layers.RangeOf(layer)))
+            where hidden < layers.Count
+            orderby layers.Any(layer => access.MayEdit(Layers.FolderOf(layer))) descending, hidden
+            select new SettingsScope(reports.Key.Service, layers, reports.Any(static r => r.Reason is not null));
+        return new([.. services], scopes);
     }
 }

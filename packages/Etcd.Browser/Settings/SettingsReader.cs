@@ -1,3 +1,4 @@
+using Etcd.Browser.Permissions;
 using Etcd.Browser.Settings.Flags;
 using Etcd.Client;
 using Etcd.Configuration;
@@ -13,11 +14,21 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
     // Reconstructing outside changes takes many reads, so the history is reused while no key changes, for up to this many polls.
     private const int HistoryReusesMax = 15;
 
-    private readonly string[] _folders = [.. layers.Select(Layers.FolderOf).Where(static folder => folder != "").Distinct()];
     private SettingsView? _last;
     private int _reads;
     private int _forgotten;
     private int _forgottenAtLast;
+
+    /// <summary>What the user may read. The rest is left out.</summary>
+    public Access Access
+    {
+        get;
+        set => (field, _forgotten) = (value, _forgotten + (field == value ? 0 : 1));
+    } = Access.Full;
+
+    private IEnumerable<string> Visible => layers.Where(layer => Access.Readable.Covers(Layers.RangeOf(layer)));
+
+    private IEnumerable<string> Folders => Visible.Select(Layers.FolderOf).Where(static folder => folder != "").Distinct();
 
     /// <exception cref="EtcdConfigurationException">A layer is too large.</exception>
     public async Task<SettingsView> ReadAsync(CancellationToken cancellationToken)
@@ -25,7 +36,8 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
         int forgotten = _forgotten;
         // Reports do not name a value format, so the key's extension decides.
         var source = new EtcdConfigurationSource();
-        foreach (string layer in layers)
+        string[] visible = [.. Visible];
+        foreach (string layer in visible)
         {
             bool isPrefix = layer == "" || Layers.IsPrefix(layer);
             if (isPrefix)
@@ -34,7 +46,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             _ = isPrefix ? source.AddPrefix(layer, EtcdValueFormat.ByExtension) : source.AddKey(layer, EtcdValueFormat.ByExtension);
         }
 
-        IReadOnlyList<EtcdEffectiveSetting> settings = await source.ExplainAsync(client, cancellationToken);
+        IReadOnlyList<EtcdEffectiveSetting> settings = visible is [] ? [] : await source.ExplainAsync(client, cancellationToken);
         Listing<HistoryItem> history = ++_reads % HistoryReusesMax != 0 && forgotten == _forgottenAtLast && _last is { } last
             && last.Settings.SelectMany(RevisionsOf).SequenceEqual(settings.SelectMany(RevisionsOf))
                 ? last.History
@@ -44,7 +56,13 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
         IEnumerable<EtcdInstanceReport> rejecting = instances.Items.Where(static i => i.State == InstanceState.Rejected).Select(static i => i.Report);
         IReadOnlyList<RejectedSetting> rejected = await Rejections.FindAsync(client, source, settings, rejecting, cancellationToken);
         _forgottenAtLast = forgotten;
-        return _last = new(settings, instances, history) { Rejected = rejected, Effects = effects, Flags = StoredFlag.In(settings) };
+        return _last = new(settings, instances, history)
+        {
+            HiddenLayers = [.. layers.Except(visible)],
+            Rejected = rejected,
+            Effects = effects,
+            Flags = StoredFlag.In(settings),
+        };
     }
 
     /// <summary>Makes the next read load the history. An aborted rollout adds to it without changing a key.</summary>
@@ -62,7 +80,8 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
     private async Task<(Listing<Instance>, KeyEffects)> ReadInstancesAsync(IReadOnlyList<EtcdSettingChange> latest, CancellationToken cancellationToken)
     {
         List<EtcdKeyEffect> effects = [];
-        Listing<Instance> found = await ReadFoldersAsync<Instance>(async store =>
+        string[] folders = Access.ReportingServices is [] ? [] : [.. Folders.Where(Access.Readable.Covers)];
+        Listing<Instance> found = await ReadFoldersAsync<Instance>(folders, async store =>
         {
             EtcdRollout rollout = await store.GetRolloutAsync(cancellationToken);
             effects.AddRange(rollout.Effects);
@@ -86,12 +105,20 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
                 || i.Report.Layers.Any(read => read == "" || layers.Any(l => Layers.Contains(l, read) || Layers.Contains(read, l))))
             .OrderBy(static i => i.State)
             .DistinctBy(static i => (i.Report.Service, i.Report.Instance));
-        return (found with { Items = [.. worst] }, new(effects));
+        string? hidden = Access.ReportingServices switch
+        {
+            [] => "Instances are hidden: they need read permission on config-status/.",
+            { } services => $"Only instances of {Wording.Names(services)} are listed. Others are hidden.",
+            null => Folders.Except(folders).Any() ? "Instances are hidden: they need read permission on the layers' whole folders." : null,
+        };
+        return (found with { Items = [.. worst], Hidden = hidden }, new(effects));
     }
 
     private async Task<Listing<HistoryItem>> ReadHistoryAsync(CancellationToken cancellationToken)
     {
-        Listing<HistoryItem> found = await ReadFoldersAsync(async store =>
+        string[] missing = [.. Folders.SelectMany(static folder => (string[])[folder, Layers.HistoryOf(folder)]).Where(p => !Access.Readable.Covers(p))];
+        IEnumerable<string> folders = Folders.Where(folder => !missing.Contains(folder) && !missing.Contains(Layers.HistoryOf(folder)));
+        Listing<HistoryItem> found = await ReadFoldersAsync(folders, async store =>
             (await store.GetHistoryAsync(cancellationToken)).Select(entry => new HistoryItem(store.Prefix, entry)), cancellationToken);
 
         // A transaction that spans layers is one item. Reverting it through their common folder keeps that atomic too.
@@ -102,14 +129,16 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             where changes.Length > 0
             orderby parts.Key.Revision descending
             select new HistoryItem(parts.Select(static p => p.Folder).Aggregate(Layers.CommonFolder), parts.First().Entry with { Changes = changes });
-        return found with { Items = [.. merged] };
+        string? hidden = missing is [] ? null : $"Some changes are hidden: they need read permission on {Wording.Names(missing)}.";
+        return found with { Items = [.. merged], Hidden = hidden };
     }
 
-    private async Task<Listing<T>> ReadFoldersAsync<T>(Func<EtcdSettingsStore, Task<IEnumerable<T>>> read, CancellationToken cancellationToken)
+    private async Task<Listing<T>> ReadFoldersAsync<T>(
+        IEnumerable<string> folders, Func<EtcdSettingsStore, Task<IEnumerable<T>>> read, CancellationToken cancellationToken)
     {
         List<T> items = [];
         string? problem = null;
-        foreach (string folder in _folders)
+        foreach (string folder in folders)
         {
             try
             {
@@ -117,7 +146,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
                 if (!layers.Contains(folder))
                     await CheckSizeAsync(folder, cancellationToken);
 
-                items.AddRange(await read(new EtcdSettingsStore(client, folder)));
+                items.AddRange(await read(new EtcdSettingsStore(client, folder) { ReportingServices = Access.ReportingServices }));
             }
             catch (Exception e) when (e is EtcdConfigurationException or EtcdAuthException)
             {

@@ -35,11 +35,18 @@ public sealed record RejectedSetting(EtcdEffectiveSetting? Stored, EtcdEffective
 internal sealed record SavedChange(EtcdSettingsResult Result, string? CheckGap);
 
 /// <summary>A list that needs its own permissions, and why it is incomplete if it is.</summary>
-public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem);
+public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem)
+{
+    /// <summary>What the user's permissions leave out; null if nothing.</summary>
+    public string? Hidden { get; init; }
+}
 
 /// <summary>Everything that the page shows for one set of layers.</summary>
 internal sealed record SettingsView(IReadOnlyList<EtcdEffectiveSetting> Settings, Listing<Instance> Instances, Listing<HistoryItem> History)
 {
+    /// <summary>The layers that the user may not read, and that the settings therefore lack.</summary>
+    public IReadOnlyList<string> HiddenLayers { get; init; } = [];
+
     public IReadOnlyList<RejectedSetting> Rejected { get; init; } = [];
 
     public KeyEffects Effects { get; init; } = KeyEffects.None;

@@ -36,6 +36,13 @@ internal sealed class SessionToken(Grant first, Func<Secret, Task<Grant?>> renew
 
     private bool IsValid => clock.GetUtcNow() < _grant.Expiry;
 
+    /// <summary>Takes over the grant of a later sign-in by the same person.</summary>
+    public void ContinueWith(SessionToken later)
+    {
+        lock (_gate)
+            (_grant, _renewAt, _failure, _pauseSeconds) = (later._grant, later._renewAt, null, PauseSecondsMin);
+    }
+
     /// <exception cref="AuthenticationException">The token has expired, and was not renewed.</exception>
     public async ValueTask<string> GetAsync(CancellationToken cancellationToken)
     {
@@ -66,19 +73,34 @@ internal sealed class SessionToken(Grant first, Func<Secret, Task<Grant?>> renew
 
     private async Task RenewAsync(Secret refreshToken)
     {
+        Grant before = _grant;
+        (Grant? next, string? failure) = (null, null);
         try
         {
-            _grant = await renew(refreshToken) is { } next
-                ? next with { RefreshToken = next.RefreshToken ?? refreshToken }
-                : _grant with { RefreshToken = null };
-            (_failure, _pauseSeconds) = (null, PauseSecondsMin);
-            _renewAt = HalfwayTo(_grant.Expiry, clock);
+            next = await renew(refreshToken);
         }
         catch (AuthenticationException e)
         {
-            _failure = $"Your session could not be renewed. {e.Message}";
-            _renewAt = clock.GetUtcNow().AddSeconds(_pauseSeconds);
-            _pauseSeconds = Math.Min(_pauseSeconds * 2, PauseSecondsMax);
+            failure = $"Your session could not be renewed. {e.Message}";
+        }
+
+        lock (_gate)
+        {
+            // The person has signed in again meanwhile.
+            if (!ReferenceEquals(before, _grant))
+                return;
+
+            if (failure is null)
+            {
+                _grant = next is null ? before with { RefreshToken = null } : next with { RefreshToken = next.RefreshToken ?? refreshToken };
+                (_renewAt, _pauseSeconds) = (HalfwayTo(_grant.Expiry, clock), PauseSecondsMin);
+            }
+            else
+            {
+                (_renewAt, _pauseSeconds) = (clock.GetUtcNow().AddSeconds(_pauseSeconds), Math.Min(_pauseSeconds * 2, PauseSecondsMax));
+            }
+
+            _failure = failure;
         }
     }
 }

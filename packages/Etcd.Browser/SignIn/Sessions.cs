@@ -25,12 +25,24 @@ internal sealed class Sessions : IDisposable
         _sweep = clock.CreateTimer(_ => EndOld(), null, SweepPause, SweepPause);
     }
 
-    /// <summary>Starts a session, and returns the content of its cookie.</summary>
-    public ClaimsPrincipal Add(string name, EtcdClientOptions connection, SessionToken? token = null)
+    /// <summary>
+    /// Starts a session in place of a web browser's previous one, and returns the content of its cookie. If the same person has signed in again,
+    /// their open pages continue. The id changes in any case.
+    /// </summary>
+    public ClaimsPrincipal Replace(string? previousId, Session session)
     {
+        if (previousId is not null && _all.TryRemove(previousId, out Session? previous))
+        {
+            if ((previous.Name, previous.Subject) == (session.Name, session.Subject))
+                session = previous.RenewWith(session);
+            else
+                previous.Dispose();
+        }
+
         string id = RandomNumberGenerator.GetHexString(32);
-        _all[id] = new Session(name, connection, token) { UsedAt = _clock.GetUtcNow() };
-        Claim[] claims = [new(ClaimTypes.Name, name), new(ClaimTypes.Sid, id)];
+        session.UsedAt = _clock.GetUtcNow();
+        _all[id] = session;
+        Claim[] claims = [new(ClaimTypes.Name, session.Name), new(ClaimTypes.Sid, id)];
         return new ClaimsPrincipal(new ClaimsIdentity(claims, CookieAuthenticationDefaults.AuthenticationScheme));
     }
 
@@ -82,8 +94,11 @@ internal sealed class Session : IDisposable
     /// <summary>The etcd user; after single sign-on, the person, who may share a user with others.</summary>
     public string Name { get; }
 
-    /// <summary>The store's options with the person's credentials.</summary>
-    public EtcdClientOptions Connection { get; }
+    /// <summary>The person's ID at the provider; null after a sign-in with a password.</summary>
+    public string? Subject { get; init; }
+
+    /// <summary>The store's options with the person's credentials, for the pages that are opened from now on.</summary>
+    public EtcdClientOptions Connection { get; set; }
 
     /// <summary>The token from single sign-on.</summary>
     public SessionToken? Token { get; }
@@ -98,6 +113,22 @@ internal sealed class Session : IDisposable
 
     /// <summary>Is cancelled when the person signs out, for the pages that are open.</summary>
     public CancellationToken Ended { get; }
+
+    /// <summary>Takes over the credentials of a later sign-in, whose session it disposes of.</summary>
+    public Session RenewWith(Session later)
+    {
+        if (Token is not null)
+        {
+            // Open pages and running rollouts hold this token.
+            Token.ContinueWith(later.Token!);
+            later.Connection.TokenProvider = Token.GetAsync;
+            later.Connection.Username = IsRefused ? null : Connection.Username;
+        }
+
+        (Connection, IsRefused) = (later.Connection, false);
+        later.Dispose();
+        return this;
+    }
 
     public void Dispose()
     {

@@ -21,8 +21,6 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
     public const string StartPath = "/sign-in/oidc";
     public const string CallbackPath = "/signin-oidc";
 
-    // In a URL, the text could come from anybody's link.
-    private const string ProblemCookie = "etcd-browser-problem";
     private const int ProblemLengthMax = 400;
 
     private static readonly string[] NameClaims = ["email", "preferred_username", "name", "sub"];
@@ -49,25 +47,16 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
             handler.BackchannelHttpHandler = new SocketsHttpHandler { SslOptions = new TrustAnchors(authorities).ForHttp() };
     }
 
-    /// <summary>Returns why the visitor's last attempt failed, once.</summary>
-    public static string? TakeProblem(HttpContext http)
-    {
-        if (http.Request.Cookies.TryGetValue(ProblemCookie, out string? problem))
-            http.Response.Cookies.Delete(ProblemCookie);
-
-        return problem;
-    }
-
     /// <summary>Redirects to the provider.</summary>
     public async Task StartAsync(HttpContext http)
     {
         try
         {
-            await http.ChallengeAsync(OpenIdConnectDefaults.AuthenticationScheme, new() { RedirectUri = "/" });
+            await http.ChallengeAsync(OpenIdConnectDefaults.AuthenticationScheme, new() { RedirectUri = SignInRedirect.TargetOf(http.Request) });
         }
         catch (Exception e) when (!http.RequestAborted.IsCancellationRequested)
         {
-            Fail(http, TokenEndpoint.Explain(e));
+            Fail(http, SignInRedirect.TargetOf(http.Request), TokenEndpoint.Explain(e));
         }
     }
 
@@ -101,12 +90,12 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
             var token = new SessionToken(grant, refreshToken => endpoint.RenewAsync(name, refreshToken), clock);
             EtcdClientOptions connection = Store.WithoutUser(options.Store);
             connection.TokenProvider = token.GetAsync;
-            sessions.End(Store.SessionOf((await context.HttpContext.AuthenticateAsync()).Principal ?? new()));
-            context.Principal = sessions.Add(name, connection, token);
+            string? previous = Store.SessionOf((await context.HttpContext.AuthenticateAsync()).Principal ?? new());
+            context.Principal = sessions.Replace(previous, new Session(name, connection, token) { Subject = jwt.Subject });
         }
         catch (AuthenticationException e)
         {
-            Fail(context.HttpContext, e.Message);
+            Fail(context.HttpContext, context.ReturnUri, e.Message);
             context.HandleResponse();
         }
     }
@@ -114,14 +103,15 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
     public override Task AccessDenied(AccessDeniedContext context)
     {
         // The handler has verified the state, so the text is the provider's.
-        Fail(context.HttpContext, $"The identity provider denied access, or the sign-in was canceled. {context.Request.Query["error_description"]}".TrimEnd());
+        string problem = $"The identity provider denied access, or the sign-in was canceled. {context.Request.Query["error_description"]}";
+        Fail(context.HttpContext, context.Properties?.RedirectUri, problem.TrimEnd());
         context.HandleResponse();
         return Task.CompletedTask;
     }
 
     public override Task RemoteFailure(RemoteFailureContext context)
     {
-        Fail(context.HttpContext, context.Failure is null or AuthenticationFailureException
+        Fail(context.HttpContext, context.Properties?.RedirectUri, context.Failure is null or AuthenticationFailureException
             ? "This sign-in has expired, or was started elsewhere. Try again."
             : TokenEndpoint.Explain(context.Failure));
         context.HandleResponse();
@@ -152,11 +142,10 @@ internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sess
         }
     }
 
-    private void Fail(HttpContext http, string problem)
+    private void Fail(HttpContext http, string? target, string problem)
     {
         problem = problem[..Math.Min(problem.Length, ProblemLengthMax)].ReplaceLineEndings(" ");
         LogFailure(logger, problem);
-        http.Response.Cookies.Append(ProblemCookie, problem, new() { HttpOnly = true, Secure = http.Request.IsHttps, SameSite = SameSiteMode.Lax });
-        http.Response.Redirect("/sign-in");
+        SignInRedirect.Fail(http, problem, target);
     }
 }

@@ -33,7 +33,10 @@ public sealed class KeyRanges
     public IReadOnlyList<EtcdRange> Ranges => _ranges;
 
     /// <summary>Whether it has every key with this prefix.</summary>
-    public bool Covers(string prefix) => Within(EtcdRange.Prefix(prefix)).Contains(EtcdRange.Prefix(prefix));
+    public bool Covers(string prefix) => Covers(EtcdRange.Prefix(prefix));
+
+    /// <summary>Whether it has every key of a range.</summary>
+    public bool Covers(EtcdRange range) => IsAll || Within(range).Contains(Normal(range));
 
     /// <summary>The parts of a range that belong to the set, in order.</summary>
     public IEnumerable<EtcdRange> Within(EtcdRange range)

@@ -1,20 +1,39 @@
+using System.Diagnostics;
+using Microsoft.AspNetCore.Components.Server.Circuits;
+
 namespace Etcd.Browser.Stores;
 
-/// <summary>Refreshes a page periodically, on the page's synchronization context.</summary>
-internal static class Polling
+/// <summary>
+/// Refreshes the parts of one open page periodically, on the page's synchronization context. It pauses while the web browser is disconnected,
+/// because Blazor keeps a closed page for minutes.
+/// </summary>
+internal sealed class Polling : CircuitHandler
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RestMax = TimeSpan.FromMinutes(1);
+
+    private volatile bool _isDisconnected;
 
     /// <summary>Reads and renders until cancelled.</summary>
-    public static async Task RunAsync(Func<Task> read, Action render, CancellationToken cancellationToken, TimeSpan? interval = null)
+    /// <param name="read">Reads what the page shows.</param>
+    /// <param name="render">Shows it.</param>
+    /// <param name="cancellationToken">Is cancelled when the part is closed.</param>
+    /// <param name="interval">The pause between reads; two seconds by default.</param>
+    /// <param name="restPerRead">Extends the pause by this multiple of the last read's duration, so that large reads do not keep a member busy.</param>
+    public async Task RunAsync(Func<Task> read, Action render, CancellationToken cancellationToken, TimeSpan? interval = null, int restPerRead = 0)
     {
         using IDisposable untraced = Untraced.Begin();
         try
         {
-            while (true)
+            for (TimeSpan rest = default; ;)
             {
-                await Task.Delay(interval ?? Interval, cancellationToken);
+                await Task.Delay((interval ?? Interval) + (rest < RestMax ? rest : RestMax), cancellationToken);
+                if (_isDisconnected)
+                    continue;
+
+                long start = Stopwatch.GetTimestamp();
                 await read();
+                rest = Stopwatch.GetElapsedTime(start) * restPerRead;
                 render();
             }
         }
@@ -22,5 +41,17 @@ internal static class Polling
         {
             // The page is closed.
         }
+    }
+
+    public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)
+    {
+        _isDisconnected = false;
+        return Task.CompletedTask;
+    }
+
+    public override Task OnConnectionDownAsync(Circuit circuit, CancellationToken cancellationToken)
+    {
+        _isDisconnected = true;
+        return Task.CompletedTask;
     }
 }

@@ -1,4 +1,5 @@
 using System.Security.Claims;
+using Etcd.Browser.Permissions;
 using Etcd.Browser.SignIn;
 using Etcd.Client;
 using Etcd.Protocol.Errors;
@@ -12,16 +13,21 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>The name by which the holder of an external token asks for its own roles.</summary>
     public const string UserOfToken = "";
 
-    private const string RootRole = "root";
-
     // A page that shows nothing for longer seems broken.
     private static readonly EtcdRangeOptions Question = new() { CountOnly = true, Timeout = TimeSpan.FromSeconds(5) };
 
     private EtcdClient? _client;
     private EtcdClientOptions? _connection;
+    private Session? _session;
+
+    // The revision of users and roles that Access reflects; null if the members do not tell it.
+    private ulong? _authRevision;
 
     /// <summary>The client.</summary>
     public EtcdClient Client => _client ?? throw new InvalidOperationException("The store was not opened.");
+
+    /// <summary>The client for APIs that also look at keys beside those that they are asked for.</summary>
+    public IEtcdClient PermittedClient => field ??= new PermittedClient(Client, () => Access);
 
     /// <summary>How the client connects, for work that outlives the page.</summary>
     public EtcdClientOptions Connection => _connection ?? throw new InvalidOperationException("The store was not opened.");
@@ -44,8 +50,14 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>The name for the settings history.</summary>
     public string Author => string.IsNullOrWhiteSpace(VisitorName) ? User ?? "anonymous" : VisitorName.Trim();
 
+    /// <summary>What the person may do.</summary>
+    public Access Access { get; private set; } = Access.Full;
+
     /// <summary>The keys that the person may read.</summary>
-    public KeyRanges Readable { get; private set; } = KeyRanges.All;
+    public KeyRanges Readable => Access.Readable;
+
+    /// <summary>The users as whom the person's token may act.</summary>
+    public IReadOnlyList<string> TokenUsers { get; private set; } = [];
 
     /// <summary>Is cancelled when the person signs out.</summary>
     public CancellationToken SignedOut { get; private set; }
@@ -55,7 +67,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <exception cref="EtcdException">The store cannot be reached.</exception>
     public async Task<bool> OpenAsync(CancellationToken cancellationToken)
     {
-        Session? session = sessions.Find(SessionOf((await people.GetAuthenticationStateAsync()).User));
+        Session? session = _session = sessions.Find(SessionOf((await people.GetAuthenticationStateAsync()).User));
         // The store might admit the visitor, by this program's client certificate or because authentication is off.
         if (session is null && options.Oidc is not null)
             return false;
@@ -68,19 +80,15 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         _client ??= new EtcdClient(_connection = own, log);
         try
         {
-            // Any request that is refused tells that authentication is on; the status itself is for administrators only.
-            if (Token is null)
+            string? user = session?.Name ?? own.Username;
+            // Without a name, the roles cannot be read. So the page works only if the store admits the visitor to any key.
+            if (user is null)
                 await _client.Kv.GetRangeAsync(EtcdRange.Single("\0"), Question, cancellationToken);
             else
-                Readable = await FindRangesAsync(UserOfToken, EtcdPermissionType.Read, cancellationToken);
+                await ReadAccessAsync(user, cancellationToken);
 
-            User = session?.Name ?? own.Username;
-            return true;
-        }
-        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && own.Username is not null)
-        {
-            User = own.Username;
-            Readable = await FindRangesAsync(User, EtcdPermissionType.Read, cancellationToken);
+            TokenUsers = Token is null ? [] : await _client.GetTokenUsersAsync(cancellationToken);
+            User = user;
             return true;
         }
         catch (EtcdException e) when (e.ErrorId is EtcdErrorId.UserEmpty or EtcdErrorId.AuthFailed or EtcdErrorId.InvalidAuthToken or EtcdErrorId.PermissionDenied
@@ -91,25 +99,32 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         }
     }
 
-    /// <summary>Returns the first prefix that the person may not write, if that is known. It only decides what to offer: the store enforces it.</summary>
-    public async Task<string?> FindReadOnlyAsync(IEnumerable<string> prefixes, CancellationToken cancellationToken)
-    {
-        KeyRanges writable = await FindWritableAsync(cancellationToken);
-        return prefixes.FirstOrDefault(prefix => !writable.IsAll && !writable.Covers(prefix));
-    }
-
-    /// <summary>Returns the keys that the person may write; all keys if that is not known.</summary>
-    public async Task<KeyRanges> FindWritableAsync(CancellationToken cancellationToken)
+    /// <summary>Updates <see cref="Access"/> if users or roles have changed.</summary>
+    public async Task RefreshAccessAsync(CancellationToken cancellationToken)
     {
         try
         {
-            return User is null ? KeyRanges.All : await FindRangesAsync(Token is null ? User : UserOfToken, EtcdPermissionType.Write, cancellationToken);
+            if (User is not null && _authRevision is not null && Token?.Problem is null)
+                await ReadAccessAsync(User, cancellationToken);
         }
-        catch (EtcdException)
+        catch (EtcdException e)
         {
-            // For example, authentication is off and the user does not exist.
-            return KeyRanges.All;
+            // The page's own requests report the cause. Only a token can become valid again without a reload.
+            if (e is EtcdAuthException && Token is null)
+                _authRevision = null;
         }
+    }
+
+    /// <summary>Sets the user for the pages that the person opens from now on.</summary>
+    public void ChooseUser(string user) => _session!.Connection = Copy(Connection, user);
+
+    /// <summary>Copies the options that this program sets.</summary>
+    public static EtcdClientOptions Copy(EtcdClientOptions connection, string? user)
+    {
+        EtcdClientOptions copy = WithoutUser(connection);
+        (copy.Username, copy.Password, copy.PasswordFile) = (user, connection.Password, connection.PasswordFile);
+        (copy.Token, copy.TokenFile, copy.TokenProvider) = (connection.Token, connection.TokenFile, connection.TokenProvider);
+        return copy;
     }
 
     /// <summary>The store's options without credentials.</summary>
@@ -129,19 +144,23 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
             await _client.DisposeAsync();
     }
 
-    private async Task<KeyRanges> FindRangesAsync(string user, EtcdPermissionType access, CancellationToken cancellationToken)
+    private async Task ReadAccessAsync(string user, CancellationToken cancellationToken)
     {
-        IReadOnlyList<string> roles = await Client.Auth.GetUserRolesAsync(user, cancellationToken: cancellationToken);
-        if (roles.Contains(RootRole))
-            return KeyRanges.All;
-
-        var ranges = new List<EtcdRange>();
-        foreach (string role in roles)
+        EtcdAuthStatus? status = null;
+        try
         {
-            ranges.AddRange((await Client.Auth.GetPermissionsAsync(role, cancellationToken: cancellationToken))
-                .Where(p => p.Type == access || p.Type == EtcdPermissionType.ReadWrite).Select(static p => p.Range));
+            status = await Client.Auth.GetStatusAsync(Question, cancellationToken);
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
+        {
+            // Older releases of etcd tell only root. So authentication is enabled, and changes show after a reload.
         }
 
-        return new KeyRanges(ranges);
+        // Enabling authentication does not advance the revision.
+        ulong? revision = status is { IsEnabled: false } ? 0 : status?.Revision;
+        if (revision is null || revision != _authRevision)
+            Access = revision == 0 ? Access.Full : await Access.ReadAsync(Client.Auth, Token is null ? user : UserOfToken, cancellationToken);
+
+        _authRevision = revision;
     }
 }

@@ -5,7 +5,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Diagnosis;
 
-/// <summary>What is wrong with a cluster. Etcd.Aspire.Hosting compiles this file too, with the survey and the rules.</summary>
+/// <summary>What is wrong with a cluster. Etcd.Aspire.Hosting and the key browser compile this file too, with the survey and the rules.</summary>
 internal sealed class DiagnosisReport
 {
     private const int CallersMax = 5;
@@ -61,6 +61,13 @@ internal sealed class DiagnosisReport
     {
         await using var clients = new SurveyClients(client, options);
         return new(await new ClusterSurvey(clients, options).RunAsync(cancellation), isAboutSecurity: false);
+    }
+
+    /// <summary>The findings that are cheap enough to repeat every few seconds.</summary>
+    public static async Task<DiagnosisReport> CreateBriefAsync(EtcdClient client, EtcdClientOptions options, bool isRoot, CancellationToken cancellation)
+    {
+        await using var clients = new SurveyClients(client, options);
+        return new(await new ClusterSurvey(clients, options).RunBrieflyAsync(isRoot, cancellation), isAboutSecurity: false);
     }
 
     /// <summary>What a security review would find.</summary>

@@ -46,7 +46,7 @@ public sealed partial class RunningAppHostTests(RunningAppHost app) : IClassFixt
         Uri browser = app.Application.GetEndpoint("etcd-browser", "http");
         using var http = new HttpClient();
 
-        Assert.Equal(browser, await LinkAsync(row, "keys"));
+        Assert.Equal(new Uri(browser, "keys"), await LinkAsync(row, "keys"));
         Assert.Equal(new Uri(browser, "settings"), await LinkAsync(row, "settings"));
         Assert.Contains("\"health\"", await http.GetStringAsync(await LinkAsync(row, "health"), Cancel), StringComparison.Ordinal);
     }

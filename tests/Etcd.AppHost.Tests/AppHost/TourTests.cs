@@ -59,7 +59,7 @@ public sealed class TourTests
     {
         await using var client = new EtcdClient((await application.GetConnectionStringAsync("etcd", Cancel))!);
         await client.Kv.PutAsync("newest", "", cancellationToken: Cancel);
-        await using Dashboard browser = await Dashboard.OpenAsync(application.GetEndpoint("etcd-browser", "http").ToString());
+        await using Dashboard browser = await Dashboard.OpenAsync($"{application.GetEndpoint("etcd-browser", "http")}keys");
         ILocator key = browser.Page.GetByRole(AriaRole.Treeitem).Filter(new() { HasText = "newest" });
         await Expect(key).ToBeVisibleAsync();
 

@@ -20,7 +20,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         await PutAsync("tree/colors/sky", "blue");
         await PutAsync("tree/colors/sun", "yellow");
         await PutAsync("tree/other", "");
-        IPage page = await store.OpenAsync();
+        IPage page = await store.OpenAsync("keys");
 
         await page.Row("tree/").ClickAsync();
         await page.Row("colors/").ClickAsync();
@@ -227,7 +227,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
         const string script = $"{image}<script>document.title='run'</script>";
         await PutAsync($"script/{image}", script);
         await PutAsync("script/link", "https://example.test/");
-        IPage page = await store.OpenAsync();
+        IPage page = await store.OpenAsync("keys");
         await page.Row("script/").ClickAsync();
         await page.Row(image).ClickAsync();
         await Expect(page.Value).ToHaveValueAsync(script);
@@ -246,7 +246,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     {
         await PutAsync("keyboard/a/1", "one");
         await PutAsync("keyboard/b", "two");
-        IPage page = await store.OpenAsync();
+        IPage page = await store.OpenAsync("keys");
         await Expect(page.Row("keyboard/")).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Searchbox).FocusAsync();
         await page.Keyboard.TypeAsync("keyboard/");
@@ -277,7 +277,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     {
         await PutAsync("quick/a/1", "one");
         await PutAsync("quick/b", "two");
-        IPage page = await store.OpenAsync();
+        IPage page = await store.OpenAsync("keys");
         await Expect(page.Row("quick/")).ToBeVisibleAsync();
         await page.GetByRole(AriaRole.Searchbox).FillAsync("quick/");
         await Expect(page.Row("quick/a/")).ToBeVisibleAsync();
@@ -291,7 +291,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     public async Task A_phone_shows_the_tree_or_a_key()
     {
         await PutAsync("phone/color", "blue");
-        IPage page = await store.OpenAsync(width: 390);
+        IPage page = await store.OpenAsync("keys", width: 390);
         await page.Row("phone/").TapAsync();
         await page.Row("color").TapAsync();
         await Expect(page.Value).ToBeInViewportAsync(new() { Ratio = 1 });

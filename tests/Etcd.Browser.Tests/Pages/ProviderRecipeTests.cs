@@ -43,7 +43,7 @@ public sealed class ProviderRecipeTests
         }
 
         await shown.ShowAsync(etcd.ClientUrl, variables);
-        IPage page = await shown.OpenAsync();
+        IPage page = await shown.OpenAsync("keys");
         await page.GetByText("Continue with single sign-on").ClickAsync();
         ILocator person = page.GetByRole(AriaRole.Link, new() { Name = Person });
         await Expect(person).ToBeVisibleAsync();

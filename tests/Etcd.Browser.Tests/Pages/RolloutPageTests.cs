@@ -135,14 +135,18 @@ public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStor
         await Expect(page.Button("Abort")).ToHaveCountAsync(0);
         await new EtcdSettingsStore(secured.Client, "config/").AbortRolloutAsync("root", cancellationToken: Cancel);
         await rollout;
+        await Expect(page.GetByLabel("Edit Limit")).ToHaveCountAsync(0);
+
+        string role = (await secured.Client.Auth.GetUserRolesAsync("ann", null, Cancel))[0];
+        foreach (string prefix in (string[])["config/", "config@history/"])
+            await secured.Client.Auth.GrantPermissionAsync(role, EtcdPermissionType.ReadWrite, EtcdRange.Prefix(prefix), null, Cancel);
         await page.GetByLabel("Edit Limit").ClickAsync();
         await page.Value.FillAsync("20");
         await page.Button("Review").ClickAsync();
-        await Expect(page.OpenDialog).ToContainTextAsync("needs write access to config/");
+        await Expect(page.OpenDialog).ToContainTextAsync("needs write access to config@rollout/");
         await Expect(page.GetByLabel("Roll out gradually")).ToBeDisabledAsync();
 
         // The permission is lost again after the dialog has offered the rollout.
-        string role = (await secured.Client.Auth.GetUserRolesAsync("ann", null, Cancel))[0];
         await secured.Client.Auth.GrantPermissionAsync(role, EtcdPermissionType.ReadWrite, EtcdRange.Prefix("config"), null, Cancel);
         await page.Button("Back").ClickAsync();
         await page.Button("Review").ClickAsync();

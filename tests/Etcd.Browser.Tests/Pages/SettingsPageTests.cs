@@ -192,18 +192,17 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Instances" })).ToContainTextAsync("config-status/");
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "History" })).ToContainTextAsync("config@history/cart/");
 
-        await page.GetByLabel("Edit Limit").ClickAsync();
-        await ReviewAsync(page, "20");
-        await page.Button("Save").ClickAsync();
-        await Expect(page.OpenDialog).ToContainTextAsync("config@history/cart/");
+        await Expect(page.GetByLabel("Edit Limit")).ToHaveCountAsync(0);
         string role = (await secured.Client.Auth.GetUserRolesAsync("ann", null, Cancel))[0];
         await secured.Client.Auth.GrantPermissionAsync(role, EtcdPermissionType.ReadWrite, EtcdRange.Prefix("config@history/cart/"), null, Cancel);
+        await page.GetByLabel("Edit Limit").ClickAsync();
+        await ReviewAsync(page, "20");
         await page.Button("Save").ClickAsync();
         await Expect(page.Locator("article b").First).ToHaveTextAsync("ann");
         await Expect(page.GetByText("without a complete check")).ToContainTextAsync("config-status/");
 
         await secured.Client.Auth.RevokeRoleAsync("ann", role, null, Cancel);
-        await Expect(page.GetByText("Access denied")).ToBeVisibleAsync();
+        await Expect(page.GetByText("You may not read config/cart/")).ToBeVisibleAsync();
         await Expect(Setting(page, "Limit")).ToHaveCountAsync(0);
     }
 
@@ -214,7 +213,7 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         const string markup = "<u>text";
         await PutAsync($"markup/{markup}", markup);
         await PutAsync(
-            "config-status/markup/a/0",
+            $"config-status/{markup}/a/0",
             $$"""{"service":"{{markup}}","instance":"{{markup}}","layers":["markup/"],"revision":1,"reason":"{{markup}}"}""");
         IPage page = await store.OpenAsync("settings?prefix=markup/");
 

@@ -24,13 +24,12 @@ public sealed class SignInTests
         await page.SignInAsync("ann", "wrong");
         await Expect(page.GetByText("Incorrect user name or password.")).ToBeVisibleAsync();
         await page.SignInAsync("ann", "pass word;");
+        await Expect(page.GetByText("This key is hidden")).ToBeVisibleAsync();
         await page.Row("hers/").ClickAsync();
         await Expect(page.Row("his/")).ToHaveCountAsync(0);
         await page.Row("color").ClickAsync();
-        await page.Value.FillAsync("green");
-        await page.Button("Save").ClickAsync();
-        await Expect(page.GetByRole(AriaRole.Alert)).ToContainTextAsync("permission denied");
-        await page.Button("Undo").ClickAsync();
+        await Expect(page.Value).Not.ToBeEditableAsync();
+        await store.Client.Auth.GrantPermissionAsync("ann", EtcdPermissionType.ReadWrite, EtcdRange.Prefix("hers/"), null, Cancel);
 
         // Neither the cookie nor the browser's storage has the password.
         string stored = await page.EvaluateAsync<string>("JSON.stringify([{...localStorage}, {...sessionStorage}, document.cookie])");
@@ -49,6 +48,30 @@ public sealed class SignInTests
     }
 
     [Fact]
+    public async Task A_second_sign_in_and_an_expired_form_lose_neither_an_edit_nor_the_target()
+    {
+        await using ShownStore store = await WithUsersAsync("secret");
+        await store.Client.Kv.PutAsync("color", "blue", cancellationToken: Cancel);
+        IPage first = await store.OpenAsync("?key=color");
+        IPage second = await first.Context.NewPageAsync();
+        await Expect(first.Button("Sign in")).ToBeVisibleAsync();
+        await second.GotoAsync($"{store.Address}/members");
+        await Expect(second.Button("Sign in")).ToBeVisibleAsync();
+
+        await first.SignInAsync("root", "secret");
+        await first.Value.FillAsync("green");
+        // This form was issued to nobody, so it is as invalid now as one from before a restart.
+        await second.SignInAsync("root", "secret");
+        await Expect(second.GetByRole(AriaRole.Alert)).ToContainTextAsync("The form had expired");
+        await second.SignInAsync("root", "secret");
+        await Expect(second.GetByRole(AriaRole.Heading)).ToContainTextAsync("Members");
+
+        await first.Button("Save").ClickAsync();
+        await Expect(first.Status).ToContainTextAsync("Saved");
+        await Expect(first.Value).ToBeFocusedAsync();
+    }
+
+    [Fact]
     public async Task An_open_page_gets_no_values_once_its_access_has_ended()
     {
         await using ShownStore store = await WithUsersAsync("secret");
@@ -64,8 +87,6 @@ public sealed class SignInTests
 
         await page.GetByRole(AriaRole.Link, new() { Name = "Sign in" }).ClickAsync();
         await page.SignInAsync("ann", "secret");
-        await page.Row("hers/").ClickAsync();
-        await page.Row("color").ClickAsync();
         await Expect(page.Value).ToHaveValueAsync("green");
         await root.Auth.RevokeRoleAsync("ann", "ann", cancellationToken: Cancel);
         await ExpectDeniedAsync("yellow");

@@ -64,7 +64,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
 
         // Without authentication, the cluster would admit every visitor.
         await _root.Auth.DisableAsync(null, Cancel);
-        await _page.GotoAsync(_shown.Address);
+        await _page.GotoAsync($"{_shown.Address}/keys");
         await SignOnAsync(Faults.None);
         await Expect(Alert).ToContainTextAsync("authentication is disabled");
         await _root.Auth.EnableAsync(null, Cancel);
@@ -81,6 +81,8 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         await _page.ReloadAsync();
         await Expect(Alert).ToContainTextAsync("no longer accepts your session");
         await SignOnAsync(Faults.NoRefreshToken);
+        await Expect(_page.GetByRole(AriaRole.Heading, new() { Name = "Your roles" })).ToBeVisibleAsync();
+        await _page.GetByRole(AriaRole.Link, new() { Name = "Keys" }).ClickAsync();
         await Expect(_page.Row("config/")).ToBeVisibleAsync();
         await Expect(_page.Row("private/")).ToHaveCountAsync(0);
 
@@ -142,6 +144,27 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         await Expect(_page.Value).ToHaveValueAsync("unsaved");
     }
 
+    [Fact]
+    public async Task An_expired_session_is_renewed_from_a_dialog_which_keeps_its_edit()
+    {
+        await OpenAsync("access");
+        _provider.TokenLife = TimeSpan.FromSeconds(15);
+        await SignOnAsync(Faults.NoRefreshToken);
+        await OpenSettingsAsync();
+        await _page.GetByLabel("Edit Open").ClickAsync();
+        await _page.Value.FillAsync("true");
+
+        _provider.TokenLife = TimeSpan.FromHours(1);
+        IPage second = await _page.Context.RunAndWaitForPageAsync(() => _page.OpenDialog.GetByText("Sign in again").ClickAsync());
+        await second.GetByText("Continue with single sign-on").ClickAsync();
+        await Expect(second.GetByLabel("Edit Open")).ToBeVisibleAsync();
+
+        await Expect(Alert).ToHaveCountAsync(0);
+        await _page.Button("Review").ClickAsync();
+        await _page.Button("Save").ClickAsync();
+        await UntilAsync(async () => (await _root.Kv.GetAsync("config/Open", null, Cancel))?.Value == "true");
+    }
+
     private async Task OpenAsync(string token)
     {
         await _shown.ShowAsync(_etcd.ClientUrl, new(_provider.BrowserVariables)
@@ -149,7 +172,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
             ["ETCD_BROWSER_PUBLIC_URL"] = _shown.Address,
             ["ETCD_BROWSER_OIDC_TOKEN"] = token,
         });
-        _page = await _shown.OpenAsync();
+        _page = await _shown.OpenAsync("keys");
     }
 
     private Task SignOnAsync(Faults fault)
@@ -160,7 +183,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
 
     private async Task OpenSettingsAsync()
     {
-        await Expect(_page.Row("config/")).ToBeVisibleAsync();
+        await Expect(_page.GetByRole(AriaRole.Link, new() { Name = Person })).ToBeVisibleAsync();
         await _page.GotoAsync($"{_shown.Address}/settings?layer=config/");
     }
 

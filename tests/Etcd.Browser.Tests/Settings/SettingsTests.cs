@@ -1,6 +1,6 @@
+using Etcd.Browser.Permissions;
 using Etcd.Browser.Settings;
 using Etcd.Browser.Settings.Flags;
-using Etcd.Browser.Stores;
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Testing;
@@ -79,7 +79,7 @@ public sealed class SettingsTests : IAsyncLifetime
             await _client.Kv.PutAsync($"config-status/{service}/a/0", report, null, Cancel);
         }
 
-        ServiceCatalog catalog = await ServiceCatalog.ReadAsync(_client, KeyRanges.All, "config", Cancel);
+        ServiceCatalog catalog = await ServiceCatalog.ReadAsync(_client, Access.Full, "config", Cancel);
         SettingsView view = await ReadAsync([.. catalog.Services[0].Layers]);
 
         Assert.Equal(["cart Pending", "stock Applied"], view.Instances.Items.Select(static i => $"{i.Report.Service} {i.State}"));

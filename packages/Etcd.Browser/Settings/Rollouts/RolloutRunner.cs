@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Etcd.Browser.Permissions;
 using Etcd.Browser.Stores;
 using Etcd.Client;
 using Etcd.Configuration;
@@ -20,10 +21,10 @@ internal sealed partial class RolloutRunner(ILoggerFactory log) : IAsyncDisposab
     /// <exception cref="EtcdConfigurationException">It did not start.</exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     public async Task<(ShownRollout Shown, Task<EtcdRolloutProgress> End)> StartAsync(
-        EtcdClientOptions connection, EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options)
+        EtcdClientOptions connection, Access access, EtcdSettingsPlan plan, string author, string? comment, EtcdRolloutOptions options)
     {
         var client = new EtcdClient(connection, log);
-        var store = new EtcdSettingsStore(client, plan.Prefix);
+        var store = new EtcdSettingsStore(new PermittedClient(client, () => access), plan.Prefix);
         EtcdRolloutProgress? latest = null;
         Task<EtcdRolloutProgress> rollout = Task.Run(async () =>
         {

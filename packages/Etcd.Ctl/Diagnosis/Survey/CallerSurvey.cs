@@ -9,7 +9,7 @@ namespace Etcd.Ctl.Diagnosis.Survey;
 internal sealed record CallerLoad(
     string Name, bool IsUser, double Calls, double WrittenBytes, double Delayed, double Refused, double Reported, long Watches, long Leases, long Connections);
 
-/// <summary>The callers of some members. The key browser compiles this file too.</summary>
+/// <summary>The callers of some members.</summary>
 /// <param name="Callers">The heaviest first.</param>
 /// <param name="Members">How many members have responded.</param>
 /// <param name="IsSaturated">Whether one of them holds back heavy callers.</param>

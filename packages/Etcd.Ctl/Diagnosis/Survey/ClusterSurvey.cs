@@ -54,12 +54,27 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         await HashAsync(facts, cancellation);
         await ReadBoundsAsync(facts, [.. serving.Where(static e => e.CommitFailure is null)], cancellation);
         await ReadInstancesAsync(facts, serving.Where(static e => e.CommitFailure is null).MaxBy(static e => e.IsGiven), cancellation);
-        foreach (EndpointFacts endpoint in facts.Running.Where(static e => e.Last.Metrics is null))
-            facts.Gaps.Add($"the disk, memory, history and archive of {facts.NameOf(endpoint)}, because /metrics failed: {endpoint.Last.MetricsFailure}");
+        NoteMissingFacts(facts);
+        return facts;
+    }
 
-        if (facts.Members.Count == 0)
-            facts.Gaps.Add("the members at other endpoints, because the member list needs a voter, and with authentication a user and a quorum");
+    /// <summary>Reads only what members keep ready. It proposes nothing, reads no keys, and asks nothing that the user would be denied.</summary>
+    public async Task<ClusterFacts> RunBrieflyAsync(bool isRoot, CancellationToken cancellation)
+    {
+        ClusterFacts facts = await DiscoverAsync(cancellation);
+        if (!facts.Running.Any() || facts.HasSeveralClusters)
+            return facts;
 
+        await SettleAsync(facts, Stopwatch.StartNew(), cancellation);
+        EndpointFacts[] members = [.. facts.Running.Where(static e => e.Last is { Status: not null, HasLeader: true, IsLearner: false, Stall: null })];
+        await Task.WhenAll(members.Select(e => AskForArchiveAsync(e, cancellation)));
+        if (isRoot)
+            facts.Gaps.AddRange((await Task.WhenAll(members.Select(e => AskForUsersAsync(e, cancellation)))).OfType<string>().Distinct());
+        else
+            facts.Gaps.Add("the managed users and token rules: that needs the role root");
+
+        facts.Gaps.Add("whether writes commit, whether the members have the same data, slow disks and refused calls");
+        NoteMissingFacts(facts);
         return facts;
     }
 
@@ -73,6 +88,15 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         facts.Gaps.AddRange((await Task.WhenAll(members.Select(e => AskForSecurityAsync(e, facts.NameOf(e), cancellation)))).OfType<string>());
         await ReadUsersAsync(facts, members.FirstOrDefault(static e => e.Last is { HasLeader: true, IsLearner: false, Stall: null }), cancellation);
         return facts;
+    }
+
+    private static void NoteMissingFacts(ClusterFacts facts)
+    {
+        foreach (EndpointFacts endpoint in facts.Running.Where(static e => e.Last.Metrics is null))
+            facts.Gaps.Add($"the disk, memory, history and archive of {facts.NameOf(endpoint)}, because /metrics failed: {endpoint.Last.MetricsFailure}");
+
+        if (facts.Members.Count == 0)
+            facts.Gaps.Add("the members at other endpoints, because the member list needs a voter, and with authentication a user and a quorum");
     }
 
     /// <summary>The member whose list counts: the newest one of the largest group with a leader. Another history may have any log index.</summary>

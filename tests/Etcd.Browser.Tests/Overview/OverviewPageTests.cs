@@ -1,0 +1,52 @@
+using Etcd.Browser.Tests.Pages;
+using Etcd.Browser.Tests.Teams;
+using Etcd.Client;
+using Etcd.TestKit.Processes;
+using Microsoft.Playwright;
+using static Etcd.Browser.Tests.Pages.ShownStore;
+
+namespace Etcd.Browser.Tests.Overview;
+
+[Trait("Category", "CI")]
+[Needs("chromium")]
+public sealed class OverviewPageTests : IAsyncLifetime
+{
+    private readonly SharedCluster _cluster = new();
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public async ValueTask InitializeAsync() => await _cluster.StartAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task An_owner_rolls_out_and_the_overview_shows_that_beside_what_is_wrong()
+    {
+        IPage overview = await _cluster.SignInAsync(["orders"]);
+        ILocator orders = overview.GetByRole(AriaRole.Row).Filter(new() { HasText = "Orders" });
+        await Expect(overview.Locator(".tiles dd b")).ToHaveTextAsync(["0", "0%", "No archive"]);
+        await Expect(orders).ToContainTextAsync("1 instance, nothing rejected");
+
+        IPage settings = await overview.Context.NewPageAsync();
+        await settings.GotoAsync($"{_cluster.Shown.Address}/{await orders.GetByRole(AriaRole.Link).GetAttributeAsync("href")}");
+        await settings.GetByRole(AriaRole.Switch, new() { Name = "Open" }).ClickAsync();
+        await settings.GetByLabel("Roll out gradually").CheckAsync();
+        await settings.GetByLabel("Bake time").FillAsync("3600");
+        await settings.Button("Start rollout").ClickAsync();
+        await Expect(orders).ToContainTextAsync("stage 1 of");
+        await settings.Button("Promote to all").ClickAsync();
+        await Expect(settings.GetByText("Rollout committed")).ToBeVisibleAsync();
+        await Expect(orders).Not.ToContainTextAsync("stage");
+
+        await _cluster.Root.Kv.PutAsync(
+            "config-status/Orders/b/0", """{"service":"Orders","instance":"b","layers":["config/Orders/"],"revision":1,"reason":"invalid"}""", null, Cancel);
+        _cluster.JobsFail = true;
+        await _cluster.Root.TriggerScheduleAsync("Orders/report", Cancel);
+        await _cluster.Root.Auth.DeleteUserAsync("guests", null, Cancel);
+        await Expect(orders).ToContainTextAsync("1 of 2 instances reject");
+        await Expect(orders).ToContainTextAsync("Orders/report: failed");
+        await Expect(overview.Locator("figure").First).ToContainTextAsync("at most");
+        await Expect(overview.Locator(".findings summary")).ToContainTextAsync(["token"]);
+        Assert.Empty(_cluster.Denials);
+    }
+}

@@ -1,0 +1,216 @@
+using System.Reflection;
+using System.Text.RegularExpressions;
+using Deque.AxeCore.Commons;
+using Deque.AxeCore.Playwright;
+using Etcd.Browser.Tests.Pages;
+using Etcd.TestKit.Processes;
+using Microsoft.AspNetCore.Components;
+using Microsoft.Playwright;
+using static Etcd.Browser.Tests.Pages.ShownStore;
+
+namespace Etcd.Browser.Tests.Teams;
+
+/// <summary>
+/// Opens every route as people with different permissions, and uses every button. The member's audit log tells whether a page asked for too much.
+/// Set ETCD_SCREENSHOTS to a folder to look at the pages.
+/// </summary>
+[Trait("Category", "CI")]
+[Needs("chromium")]
+public sealed class EveryPageTests : IAsyncLifetime
+{
+    // Everything exists in this cluster, so each of these would be false.
+    private const string FalseNone = "No lock is held|No leases|No instance reports|No changes yet|None found\\. An|No service reports|No keys\\.|Unreachable";
+
+    // What a page shows of a service to those who may see it. A new route fails the test until it is listed.
+    private static readonly Dictionary<string, string?> ShownOfService = new()
+    {
+        [""] = "SERVICE",
+        ["keys"] = "config/",
+        ["settings"] = "shared-value",
+        ["schedules"] = "SERVICE/report",
+        ["locks"] = "elections/SERVICE/cleanup",
+        ["leases"] = "elections/SERVICE/cleanup",
+        ["users"] = "config/SERVICE/",
+        ["callers"] = null,
+        ["members"] = null,
+        ["not-found"] = null,
+    };
+
+    private static readonly string[] WithoutDialog = ["History", "Resume", "Show as settings", "Hide their settings", "Run all checks", "Dismiss"];
+
+    private readonly SharedCluster _cluster = new();
+    private readonly SortedSet<string> _flaws = [];
+
+    private static IEnumerable<string> Routes =>
+        from page in typeof(BrowserOptions).Assembly.GetTypes()
+        where !page.IsDefined(typeof(ExcludeFromInteractiveRoutingAttribute))
+        from route in page.GetCustomAttributes<Microsoft.AspNetCore.Components.RouteAttribute>()
+        // Revoking a lease comes last, because it removes what other pages show.
+        orderby route.Template == "/leases"
+        select route.Template[1..];
+
+    public async ValueTask InitializeAsync() => await _cluster.StartAsync();
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData("two-teams", "orders billing", "Billing", true)]
+    [InlineData("root", null, "Orders Billing", true, Traits = ["Category", "Slow"])]
+    [InlineData("owner", "orders", "Orders", true, Traits = ["Category", "Slow"])]
+    [InlineData("viewer", "viewers", "Orders", false, Traits = ["Category", "Slow"])]
+    [InlineData("guest", "guests", "", false, Traits = ["Category", "Slow"])]
+    public async Task Every_page_shows_and_offers_what_a_person_may(string person, string? groups, string visible, bool mayChange)
+    {
+        string[] services = visible.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        IPage page = await _cluster.SignInAsync(groups?.Split(' '));
+        if (person == "two-teams")
+            await ActAsBillingAsync(page);
+
+        // Also the links that somebody of either team would send.
+        (string Path, string[] Shown)[] pages =
+        [
+            .. from service in SharedCluster.Services
+               where person != "root" || service == "Orders"
+               from path in (string[])[$"?key=config/{service}/Limit", $"keys?folder=config/{service}@Production/", $"settings?layer=config/common/&layer=config/{service}/"]
+               let text = path.Contains("folder", StringComparison.Ordinal) ? "Url" : path[0] == '?' ? "Modified" : $"{service}-value"
+               select (path, services.Contains(service) ? (string[])[text] : []),
+            .. Routes.Select(route => (route, ShownOfService[route] is { } text ? Array.ConvertAll(services, s => text.Replace("SERVICE", s, StringComparison.Ordinal)) : [])),
+        ];
+        foreach ((string path, string[] shown) in pages)
+        {
+            await GoToAsync(page, path);
+            await CheckContentAsync(page, shown, [.. SharedCluster.Services.Except(services)], isLimited: person != "root" && path is not ("members" or "not-found"));
+            // A page asks for the revision of its permissions as often as for its data, so two of those include a refresh.
+            long polls = await _cluster.CountCallsAsync("AuthStatus") + (person != "root" && Routes.Contains(path) ? 2 : 0);
+            await CheckUsabilityAsync(page, $"{person}-{Regex.Replace(path, @"\W+", "-")}");
+            await UntilAsync(async () => await _cluster.CountCallsAsync("AuthStatus") >= polls);
+            Assert.Empty(_cluster.Denials);
+        }
+
+        List<string> used = [];
+        foreach ((string path, string[] shown) in pages)
+        {
+            await _cluster.ResetSettingsAsync();
+            await GoToAsync(page, path);
+            if (shown is [var text, ..] && path != "leases")
+                await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync(text);
+
+            await Expect(page.GetByRole(AriaRole.Main)).Not.ToContainTextAsync("Loading…");
+            await UseButtonsAsync(page, services.FirstOrDefault(), used);
+        }
+
+        Assert.Empty(_cluster.Denials);
+        Assert.True(_flaws.Count == 0, string.Join('\n', _flaws));
+        if (mayChange)
+            Assert.Superset(new HashSet<string> { "Edit", "Delete", "Revert", "Add setting", "Trigger", "Pause", "Evict", "New key", "Delete this folder" }, used.ToHashSet());
+        else
+            Assert.Empty(used.Except(WithoutDialog));
+    }
+
+    // By way of another page, so that nothing of the previous one is left. Loading the application again would take much longer.
+    private static async Task GoToAsync(IPage page, string path)
+    {
+        await page.EvaluateAsync("Blazor.navigateTo('/not-found')");
+        ILocator between = page.GetByRole(AriaRole.Heading, new() { Name = "Page not found" });
+        await Expect(between).ToBeVisibleAsync();
+        if (path == "not-found")
+            return;
+
+        await page.EvaluateAsync("path => Blazor.navigateTo('/' + path)", path);
+        await Expect(between).ToHaveCountAsync(0);
+        await Expect(page.GetByRole(AriaRole.Main).GetByRole(AriaRole.Heading).First).ToBeAttachedAsync();
+    }
+
+    private static async Task ActAsBillingAsync(IPage page)
+    {
+        ILocator services = page.GetByRole(AriaRole.Region, new() { Name = "Services" });
+        await Expect(services).ToContainTextAsync("Orders");
+        await page.Button("billing").ClickAsync();
+        await Expect(services).ToContainTextAsync("Billing");
+        await Expect(page.Button("billing")).ToHaveAttributeAsync("aria-pressed", "true");
+        // One person has the dark theme, whose contrast differs.
+        await page.GetByTitle("Toggle theme").ClickAsync();
+        await Expect(page.Locator("body")).ToHaveAttributeAsync("data-theme", "dark");
+    }
+
+    private static async Task CheckContentAsync(IPage page, string[] shown, string[] hiddenServices, bool isLimited)
+    {
+        ILocator main = page.GetByRole(AriaRole.Main);
+        foreach (string text in isLimited ? [.. shown, "hidden"] : shown)
+            await Expect(main).ToContainTextAsync(text);
+
+        await Expect(main).Not.ToContainTextAsync("Loading…");
+        await Expect(Errors(page)).ToHaveTextAsync(Array.Empty<string>());
+        Assert.DoesNotMatch(FalseNone, await main.InnerTextAsync());
+        string all = await page.ContentAsync() + await page.EvaluateAsync<string>("[...document.querySelectorAll('textarea')].map(e => e.value).join()");
+        Assert.All(hiddenServices, service => Assert.DoesNotMatch($"{service}(-value|-url|-0|/report|/cleanup)", all));
+    }
+
+    private async Task CheckUsabilityAsync(IPage page, string name)
+    {
+        await CheckAccessibilityAsync(page);
+        foreach (int width in (int[])[390, 1280])
+        {
+            await page.SetViewportSizeAsync(width, 800);
+            string[] cut = await page.EvaluateAsync<string[]>("""
+                [...document.querySelectorAll('.top a, main')]
+                    .filter(e => e.getBoundingClientRect().right > innerWidth || (e.matches('main') && e.scrollWidth > e.clientWidth)).map(e => e.tagName)
+                """);
+            _flaws.UnionWith(cut.Select(element => $"{page.Url}: {element} is wider than {width} pixels"));
+            if (Environment.GetEnvironmentVariable("ETCD_SCREENSHOTS") is { } folder)
+                await page.ScreenshotAsync(new() { Path = Path.Combine(folder, $"{name}-{width}.png") });
+        }
+    }
+
+    private async Task CheckAccessibilityAsync(IPage page)
+    {
+        AxeResult result = await page.RunAxe(new AxeRunOptions { ResultTypes = [ResultType.Violations], Iframes = false });
+        _flaws.UnionWith(
+            from violation in result.Violations
+            where violation.Impact is "serious" or "critical"
+            from node in violation.Nodes
+            select $"{page.Url}: {violation.Id} at {node.Target}. {node.Any.FirstOrDefault()?.Message}");
+    }
+
+    private static ILocator Errors(IPage page) => page.Locator("[role=alert], .problem");
+
+    /// <summary>Uses one button of each name that was not used yet, also those that appear meanwhile.</summary>
+    private async Task UseButtonsAsync(IPage page, string? service, List<string> used)
+    {
+        const string Buttons = "main :is(button, fluent-button):not([disabled], .times *):visible";
+        const string Names = "all => all.map(e => e.role === 'switch' ? 'switch' : e.title || e.innerText.trim())";
+        while (await page.Locator(Buttons).EvaluateAllAsync<string[]>(Names) is var names && names.Except(used).FirstOrDefault() is { } name)
+        {
+            used.Add(name);
+            await page.Locator(Buttons).Nth(Array.IndexOf(names, name)).ClickAsync();
+            if (!WithoutDialog.Contains(name))
+                await FinishDialogAsync(page, name, service);
+
+            await Expect(Errors(page)).ToHaveTextAsync(Array.Empty<string>());
+        }
+    }
+
+    private async Task FinishDialogAsync(IPage page, string button, string? service)
+    {
+        ILocator dialog = page.OpenDialog;
+        await Expect(dialog).ToBeVisibleAsync();
+        if (button is "Edit" or "Evict" or "New key")
+            await CheckAccessibilityAsync(page);
+
+        foreach (ILocator field in await dialog.Locator("textarea.editor, .field input:not([readonly], [maxlength])").AllAsync())
+            await field.FillAsync(button == "New key" ? $"config/{service}/New" : button.Replace(" ", "", StringComparison.Ordinal));
+
+        if (await page.Button("Review").CountAsync() > 0)
+        {
+            foreach (ILocator check in await dialog.Locator("input[type=checkbox]").AllAsync())
+                await check.ClickAsync();
+
+            await page.Button("Review").ClickAsync();
+            await Expect(page.Button("Review")).ToHaveCountAsync(0);
+        }
+
+        await dialog.Locator("fluent-button").Last.ClickAsync();
+        await Expect(dialog).ToHaveCountAsync(0);
+        await page.WaitForFunctionAsync("() => document.activeElement !== document.body");
+    }
+}
