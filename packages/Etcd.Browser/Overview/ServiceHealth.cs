@@ -59,7 +59,7 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
         if (candidates == 0)
             return [];
 
-        var reader = new RolloutReader(client, layers);
+        var reader = new RolloutReader(client, layers) { ReportingServices = access.ReportingServices };
         await reader.ReadAsync(cancellationToken);
         return [.. reader.Rollouts.Select(static rollout => rollout.Progress).Where(static progress => !progress.HasEnded && progress.Stages.Count > 0)];
     }

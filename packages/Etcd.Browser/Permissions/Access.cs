@@ -9,12 +9,12 @@ internal sealed class Access
     private const string RootRole = "root";
     private const string Reports = "config-status/";
 
-    private Access(IReadOnlyList<Role> roles)
+    private Access(IReadOnlyList<Role> roles, EtcdKey keyNamespace = default)
     {
         Roles = roles;
         IsRoot = roles.Any(static role => role.Name == RootRole);
-        Readable = RangesWithout(EtcdPermissionType.Write);
-        Writable = RangesWithout(EtcdPermissionType.Read);
+        Readable = RangesWithout(EtcdPermissionType.Write).InNamespace(keyNamespace);
+        Writable = RangesWithout(EtcdPermissionType.Read).InNamespace(keyNamespace);
         ReportingServices = Readable.Covers(Reports) ? null :
         [
             .. from range in Readable.Within(EtcdRange.Prefix(Reports))
@@ -26,6 +26,8 @@ internal sealed class Access
 
     /// <summary>That of root, and of everybody while authentication is disabled.</summary>
     public static Access Full { get; } = new([new(RootRole, [])]);
+
+    public static Access None { get; } = new([]);
 
     public IReadOnlyList<Role> Roles { get; }
 
@@ -39,7 +41,7 @@ internal sealed class Access
     public IReadOnlyList<string>? ReportingServices { get; }
 
     /// <summary>Every user may read its own roles.</summary>
-    public static async Task<Access> ReadAsync(IEtcdAuth auth, string user, CancellationToken cancellationToken)
+    public static async Task<Access> ReadAsync(IEtcdAuth auth, string user, EtcdKey keyNamespace, CancellationToken cancellationToken)
     {
         IReadOnlyList<string> names = await auth.GetUserRolesAsync(user, null, cancellationToken);
         if (names.Contains(RootRole))
@@ -49,7 +51,7 @@ internal sealed class Access
         foreach (string name in names)
             roles.Add(new(name, await auth.GetPermissionsAsync(name, null, cancellationToken)));
 
-        return new(roles);
+        return new(roles, keyNamespace);
     }
 
     /// <summary>Whether the user may both read and write, as every conditional write needs.</summary>

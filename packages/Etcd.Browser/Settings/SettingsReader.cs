@@ -107,7 +107,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             .DistinctBy(static i => (i.Report.Service, i.Report.Instance));
         string? hidden = Access.ReportingServices switch
         {
-            [] => "Instances are hidden: they need read permission on config-status/.",
+            [] => "Instances and rollouts are hidden: they need read permission on config-status/.",
             { } services => $"Only instances of {Wording.Names(services)} are listed. Others are hidden.",
             null => Folders.Except(folders).Any() ? "Instances are hidden: they need read permission on the layers' whole folders." : null,
         };

@@ -51,6 +51,14 @@ public sealed class KeyRanges
         }
     }
 
+    /// <summary>The set as a client with a namespace sees it.</summary>
+    public KeyRanges InNamespace(EtcdKey prefix) => prefix.IsEmpty ? this : new(
+        from range in Within(EtcdRange.Prefix(prefix))
+        // The key that equals the prefix has no name in the namespace.
+        where range.End != prefix.Append("\0")
+        let start = range.Start.Length > prefix.Length ? (EtcdKey)range.Start.Memory[prefix.Length..] : Infinity
+        select EtcdRange.Between(start, range.End.StartsWith(prefix) ? (EtcdKey)range.End.Memory[prefix.Length..] : Infinity));
+
     /// <summary>With an end also if it is a single key.</summary>
     private static EtcdRange Normal(EtcdRange range) => range.IsSingle ? EtcdRange.Between(range.Start, range.Start.Append("\0")) : range;
 

@@ -7,7 +7,7 @@ namespace Etcd.Browser.Stores;
 /// Refreshes the parts of one open page periodically, on the page's synchronization context. It pauses while the web browser is disconnected,
 /// because Blazor keeps a closed page for minutes.
 /// </summary>
-internal sealed class Polling : CircuitHandler
+internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RestMax = TimeSpan.FromMinutes(1);
@@ -32,7 +32,7 @@ internal sealed class Polling : CircuitHandler
                     continue;
 
                 long start = Stopwatch.GetTimestamp();
-                await read();
+                await TryAsync(read, cancellationToken);
                 rest = Stopwatch.GetElapsedTime(start) * restPerRead;
                 render();
             }
@@ -53,5 +53,22 @@ internal sealed class Polling : CircuitHandler
     {
         _isDisconnected = true;
         return Task.CompletedTask;
+    }
+
+    [LoggerMessage(LogLevel.Warning, "A page could not be refreshed.")]
+    private static partial void LogFailure(ILogger logger, Exception exception);
+
+    // Pages show the failures that they expect. Another must not end their updates.
+    private async Task TryAsync(Func<Task> read, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await read();
+        }
+        catch (Exception e)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            LogFailure(logger, e);
+        }
     }
 }

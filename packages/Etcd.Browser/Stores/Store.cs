@@ -1,6 +1,8 @@
 using System.Security.Claims;
+using System.Security.Cryptography.X509Certificates;
 using Etcd.Browser.Permissions;
 using Etcd.Browser.SignIn;
+using Etcd.Browser.Times;
 using Etcd.Client;
 using Etcd.Protocol.Errors;
 using Microsoft.AspNetCore.Components.Authorization;
@@ -14,14 +16,15 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     public const string UserOfToken = "";
 
     // A page that shows nothing for longer seems broken.
-    private static readonly EtcdRangeOptions Question = new() { CountOnly = true, Timeout = TimeSpan.FromSeconds(5) };
+    private static readonly EtcdRangeOptions Question = new() { CountOnly = true, Serializable = true, Timeout = TimeSpan.FromSeconds(5) };
 
     private EtcdClient? _client;
     private EtcdClientOptions? _connection;
     private Session? _session;
 
-    // The revision of users and roles that Access reflects; null if the members do not tell it.
+    // The revision of users and roles that Access reflects.
     private ulong? _authRevision;
+    private bool _followsAccess;
 
     /// <summary>The client.</summary>
     public EtcdClient Client => _client ?? throw new InvalidOperationException("The store was not opened.");
@@ -41,6 +44,9 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>Whether the program was started with the user, so that nobody signs in.</summary>
     public bool IsSharedUser { get; private set; }
 
+    /// <summary>Whether the visitor has signed in or shares the program's user, even if the store cannot confirm that now.</summary>
+    public bool HasCredentials => _session is not null || IsSharedUser;
+
     /// <summary>Whether the visitor has signed in with a user of their own.</summary>
     public bool IsSignedIn => User is not null && !IsSharedUser;
 
@@ -51,7 +57,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     public string Author => string.IsNullOrWhiteSpace(VisitorName) ? User ?? "anonymous" : VisitorName.Trim();
 
     /// <summary>What the person may do.</summary>
-    public Access Access { get; private set; } = Access.Full;
+    public Access Access { get; private set; } = Access.None;
 
     /// <summary>The keys that the person may read.</summary>
     public KeyRanges Readable => Access.Readable;
@@ -81,13 +87,13 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         try
         {
             string? user = session?.Name ?? own.Username;
-            // Without a name, the roles cannot be read. So the page works only if the store admits the visitor to any key.
             if (user is null)
-                await _client.Kv.GetRangeAsync(EtcdRange.Single("\0"), Question, cancellationToken);
+                await AdmitVisitorAsync(cancellationToken);
             else
-                await ReadAccessAsync(user, cancellationToken);
+                await ReadAccessAsync(Token is null ? user : UserOfToken, cancellationToken);
 
-            TokenUsers = Token is null ? [] : await _client.GetTokenUsersAsync(cancellationToken);
+            // etcd, which knows no times, writes each request for the authentication status to its log.
+            _followsAccess = user is not null && await new RevisionClock(_client).AskAsync(0, cancellationToken) is not null;
             User = user;
             return true;
         }
@@ -104,14 +110,13 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     {
         try
         {
-            if (User is not null && _authRevision is not null && Token?.Problem is null)
-                await ReadAccessAsync(User, cancellationToken);
+            if (_followsAccess && Token?.Problem is null)
+                await ReadAccessAsync(Token is null ? User! : UserOfToken, cancellationToken);
         }
         catch (EtcdException e)
         {
             // The page's own requests report the cause. Only a token can become valid again without a reload.
-            if (e is EtcdAuthException && Token is null)
-                _authRevision = null;
+            _followsAccess = e is not EtcdAuthException || Token is not null;
         }
     }
 
@@ -144,6 +149,30 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
             await _client.DisposeAsync();
     }
 
+    /// <summary>A visitor without a name is admitted if the store lets this program read any key.</summary>
+    private async Task AdmitVisitorAsync(CancellationToken cancellationToken)
+    {
+        await Client.Kv.GetRangeAsync(EtcdRange.Single("\0"), Question, cancellationToken);
+        Access = Access.Full;
+        try
+        {
+            if ((Connection.Token ?? Connection.TokenFile) is not null)
+                await ReadAccessAsync(UserOfToken, cancellationToken);
+            else if (Connection.Tls?.CertFile is { } file)
+                await ReadAccessAsync(CommonNameOf(file), cancellationToken);
+        }
+        catch (EtcdAuthException)
+        {
+            // A simple token does not tell its user.
+        }
+
+        static string CommonNameOf(string file)
+        {
+            using var certificate = X509Certificate2.CreateFromPem(File.ReadAllText(file));
+            return certificate.GetNameInfo(X509NameType.SimpleName, forIssuer: false);
+        }
+    }
+
     private async Task ReadAccessAsync(string user, CancellationToken cancellationToken)
     {
         EtcdAuthStatus? status = null;
@@ -153,14 +182,16 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {
-            // Older releases of etcd tell only root. So authentication is enabled, and changes show after a reload.
+            // Older releases of etcd tell only root. So authentication is enabled.
         }
 
         // Enabling authentication does not advance the revision.
         ulong? revision = status is { IsEnabled: false } ? 0 : status?.Revision;
-        if (revision is null || revision != _authRevision)
-            Access = revision == 0 ? Access.Full : await Access.ReadAsync(Client.Auth, Token is null ? user : UserOfToken, cancellationToken);
+        // A renewed token may match other rules.
+        IReadOnlyList<string> users = Token is null ? [] : await Client.GetTokenUsersAsync(cancellationToken);
+        if (revision is null || revision != _authRevision || !users.SequenceEqual(TokenUsers))
+            Access = revision == 0 ? Access.Full : await Access.ReadAsync(Client.Auth, user, Connection.Namespace ?? "", cancellationToken);
 
-        _authRevision = revision;
+        (_authRevision, TokenUsers) = (revision, users);
     }
 }

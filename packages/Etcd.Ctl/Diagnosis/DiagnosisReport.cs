@@ -63,11 +63,12 @@ internal sealed class DiagnosisReport
         return new(await new ClusterSurvey(clients, options).RunAsync(cancellation), isAboutSecurity: false);
     }
 
-    /// <summary>The findings that are cheap enough to repeat every few seconds.</summary>
-    public static async Task<DiagnosisReport> CreateBriefAsync(EtcdClient client, EtcdClientOptions options, bool isRoot, CancellationToken cancellation)
+    /// <summary>The findings that are cheap enough to repeat every few seconds. After a denial, it reads only metrics.</summary>
+    public static async Task<DiagnosisReport> CreateBriefAsync(
+        EtcdClient client, EtcdClientOptions options, bool isRoot, EtcdException? denial, CancellationToken cancellation)
     {
         await using var clients = new SurveyClients(client, options);
-        return new(await new ClusterSurvey(clients, options).RunBrieflyAsync(isRoot, cancellation), isAboutSecurity: false);
+        return new(await new ClusterSurvey(clients, options).RunBrieflyAsync(isRoot, denial, cancellation), isAboutSecurity: false);
     }
 
     /// <summary>What a security review would find.</summary>

@@ -1,6 +1,7 @@
 using Etcd.Browser.Tests.Pages;
 using Etcd.Browser.Tests.Teams;
 using Etcd.Client;
+using Etcd.Configuration;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
 using static Etcd.Browser.Tests.Pages.ShownStore;
@@ -38,6 +39,14 @@ public sealed class OverviewPageTests : IAsyncLifetime
         await Expect(settings.GetByText("Rollout committed")).ToBeVisibleAsync();
         await Expect(orders).Not.ToContainTextAsync("stage");
 
+        var common = new EtcdSettingsStore(_cluster.Root, "config/common/");
+        EtcdSettingsPlan plan = await common.PlanEditAsync(new Dictionary<string, string?> { ["Color"] = "red" }, Cancel);
+        Task rollout = common.RollOutAsync(plan, "platform", null, new() { Bake = TimeSpan.FromHours(1) }, Cancel);
+        await Expect(orders).ToContainTextAsync("by platform");
+        await Expect(settings.GetByText("Abort and Promote need write access")).ToBeVisibleAsync();
+        await common.AbortRolloutAsync("platform", cancellationToken: Cancel);
+        await rollout;
+
         await _cluster.Root.Kv.PutAsync(
             "config-status/Orders/b/0", """{"service":"Orders","instance":"b","layers":["config/Orders/"],"revision":1,"reason":"invalid"}""", null, Cancel);
         _cluster.JobsFail = true;
@@ -48,5 +57,11 @@ public sealed class OverviewPageTests : IAsyncLifetime
         await Expect(overview.Locator("figure").First).ToContainTextAsync("at most");
         await Expect(overview.Locator(".findings summary")).ToContainTextAsync(["token"]);
         Assert.Empty(_cluster.Denials);
+
+        // The audit log would have shown one.
+        await _cluster.Root.Auth.AddUserAsync("stranger", "secret", null, Cancel);
+        await using var stranger = new EtcdClient($"Endpoints={_cluster.Url};Username=stranger;Password=secret");
+        await Assert.ThrowsAsync<EtcdAuthException>(async () => await stranger.Kv.GetAsync("config/Orders/Limit", null, Cancel));
+        await UntilAsync(() => _cluster.Denials.Any());
     }
 }

@@ -16,4 +16,14 @@ public sealed class KeyRangesTests
         Assert.Equal([EtcdRange.Prefix("q")], KeyRanges.All.Within(EtcdRange.Prefix("q")));
         Assert.Equal([EtcdRange.All], new KeyRanges([EtcdRange.From("b"), EtcdRange.All, EtcdRange.Single("a")]).Ranges);
     }
+
+    [Fact]
+    public void Permissions_are_relative_to_a_namespace()
+    {
+        KeyRanges some = new KeyRanges([EtcdRange.Single("team/"), EtcdRange.Prefix("team/a/"), EtcdRange.Prefix("other/")]).InNamespace("team/");
+
+        Assert.Equal([EtcdRange.Prefix("a/")], some.Ranges);
+        Assert.True(new KeyRanges([EtcdRange.Prefix("team/")]).InNamespace("team/").IsAll);
+        Assert.True(KeyRanges.All.InNamespace("team/").IsAll);
+    }
 }

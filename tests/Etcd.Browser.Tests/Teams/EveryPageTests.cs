@@ -36,7 +36,15 @@ public sealed class EveryPageTests : IAsyncLifetime
         ["not-found"] = null,
     };
 
-    private static readonly string[] WithoutDialog = ["History", "Resume", "Show as settings", "Hide their settings", "Run all checks", "Dismiss"];
+    // What a page shows after a button that opens no dialog.
+    private static readonly Dictionary<string, string> WithoutDialog = new()
+    {
+        ["History"] = "No run has been recorded",
+        ["Resume"] = "Pause",
+        ["Show as settings"] = "Hide their settings",
+        ["Hide their settings"] = "Show as settings",
+        ["Run all checks"] = "All checks",
+    };
 
     private readonly SharedCluster _cluster = new();
     private readonly SortedSet<string> _flaws = [];
@@ -81,7 +89,8 @@ public sealed class EveryPageTests : IAsyncLifetime
             await GoToAsync(page, path);
             await CheckContentAsync(page, shown, [.. SharedCluster.Services.Except(services)], isLimited: person != "root" && path is not ("members" or "not-found"));
             // A page asks for the revision of its permissions as often as for its data, so two of those include a refresh.
-            long polls = await _cluster.CountCallsAsync("AuthStatus") + (person != "root" && Routes.Contains(path) ? 2 : 0);
+            // The overview's survey is slower.
+            long polls = await _cluster.CountCallsAsync("AuthStatus") + (person == "root" ? 0 : path == "" ? 4 : 2);
             await CheckUsabilityAsync(page, $"{person}-{Regex.Replace(path, @"\W+", "-")}");
             await UntilAsync(async () => await _cluster.CountCallsAsync("AuthStatus") >= polls);
             Assert.Empty(_cluster.Denials);
@@ -90,13 +99,17 @@ public sealed class EveryPageTests : IAsyncLifetime
         List<string> used = [];
         foreach ((string path, string[] shown) in pages)
         {
-            await _cluster.ResetSettingsAsync();
-            await GoToAsync(page, path);
-            if (shown is [var text, ..] && path != "leases")
-                await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync(text);
+            // Each change starts from a freshly loaded page, whose buttons stay where they are.
+            do
+            {
+                await _cluster.ResetSettingsAsync();
+                await GoToAsync(page, path);
+                if (shown is [var text, ..] && !used.Contains("Revoke"))
+                    await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync(text);
 
-            await Expect(page.GetByRole(AriaRole.Main)).Not.ToContainTextAsync("Loading…");
-            await UseButtonsAsync(page, services.FirstOrDefault(), used);
+                await Expect(page.GetByRole(AriaRole.Main)).Not.ToContainTextAsync("Loading…");
+            }
+            while (await MakeChangeAsync(page, services.FirstOrDefault(), used));
         }
 
         Assert.Empty(_cluster.Denials);
@@ -104,7 +117,7 @@ public sealed class EveryPageTests : IAsyncLifetime
         if (mayChange)
             Assert.Superset(new HashSet<string> { "Edit", "Delete", "Revert", "Add setting", "Trigger", "Pause", "Evict", "New key", "Delete this folder" }, used.ToHashSet());
         else
-            Assert.Empty(used.Except(WithoutDialog));
+            Assert.Empty(used.Except(WithoutDialog.Keys));
     }
 
     // By way of another page, so that nothing of the previous one is left. Loading the application again would take much longer.
@@ -174,20 +187,30 @@ public sealed class EveryPageTests : IAsyncLifetime
 
     private static ILocator Errors(IPage page) => page.Locator("[role=alert], .problem");
 
-    /// <summary>Uses one button of each name that was not used yet, also those that appear meanwhile.</summary>
-    private async Task UseButtonsAsync(IPage page, string? service, List<string> used)
+    /// <summary>Uses buttons whose names are new, up to the first that opens a dialog. Returns whether there was one.</summary>
+    private async Task<bool> MakeChangeAsync(IPage page, string? service, List<string> used)
     {
-        const string Buttons = "main :is(button, fluent-button):not([disabled], .times *):visible";
-        const string Names = "all => all.map(e => e.role === 'switch' ? 'switch' : e.title || e.innerText.trim())";
-        while (await page.Locator(Buttons).EvaluateAllAsync<string[]>(Names) is var names && names.Except(used).FirstOrDefault() is { } name)
+        // A triggered run ends too soon to be cancelled. WorkPageTests has one that lasts.
+        const string Find = """
+            used => [...document.querySelectorAll('main :is(button, fluent-button):not([disabled], .times *)')]
+                .map(e => (e.dataset.name = e.role === 'switch' ? 'switch' : e.title || e.innerText.trim()))
+                .find(name => name !== 'Cancel run' && !used.includes(name)) ?? null
+            """;
+        while (await page.EvaluateAsync<string?>(Find, used) is { } name)
         {
             used.Add(name);
-            await page.Locator(Buttons).Nth(Array.IndexOf(names, name)).ClickAsync();
-            if (!WithoutDialog.Contains(name))
+            await page.Locator($"[data-name='{name}']").First.ClickAsync();
+            if (WithoutDialog.TryGetValue(name, out string? result))
+                await Expect(page.GetByRole(AriaRole.Main)).ToContainTextAsync(result);
+            else
                 await FinishDialogAsync(page, name, service);
 
             await Expect(Errors(page)).ToHaveTextAsync(Array.Empty<string>());
+            if (result is null)
+                return true;
         }
+
+        return false;
     }
 
     private async Task FinishDialogAsync(IPage page, string button, string? service)

@@ -35,6 +35,8 @@ internal sealed class SharedCluster : IAsyncDisposable
 
     public EtcdClient Root { get; private set; } = null!;
 
+    public string Url => _etcd.ClientUrl;
+
     public bool JobsFail { get; set; }
 
     /// <summary>The audit records of denied calls.</summary>

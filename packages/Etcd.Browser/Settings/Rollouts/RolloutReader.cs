@@ -13,6 +13,9 @@ internal sealed class RolloutReader(IEtcdClient client, IReadOnlyList<string> la
 {
     private static readonly EtcdListOptions NamesOnly = new() { KeysOnly = true };
 
+    /// <summary>The services whose instances the user may see; null for all.</summary>
+    public IReadOnlyList<string>? ReportingServices { get; set; }
+
     public ImmutableList<ShownRollout> Rollouts { get; private set; } = [];
 
     /// <summary>Adds or updates a rollout. One that was just started may end before a read sees it.</summary>
@@ -31,10 +34,18 @@ internal sealed class RolloutReader(IEtcdClient client, IReadOnlyList<string> la
     /// <returns>Whether a rollout has ended.</returns>
     public async Task<bool> ReadAsync(CancellationToken cancellationToken)
     {
+        // A rollout's progress comes from the instances' reports. The page says that both are hidden.
+        if (ReportingServices is [])
+        {
+            Rollouts = [];
+            return false;
+        }
+
         List<ShownRollout> gone = [.. Rollouts.Where(static rollout => !rollout.Progress.HasEnded)];
         foreach (string folder in (await FindFoldersAsync(cancellationToken)).Union(gone.Select(static rollout => rollout.Folder)).ToArray())
         {
-            EtcdRolloutProgress? progress = await IfPermittedAsync(new EtcdSettingsStore(client, folder).GetRolloutProgressAsync(cancellationToken));
+            var store = new EtcdSettingsStore(client, folder) { ReportingServices = ReportingServices };
+            EtcdRolloutProgress? progress = await IfPermittedAsync(store.GetRolloutProgressAsync(cancellationToken));
             if (progress is not null && progress.Keys.Any(key => layers.Any(layer => layer == "" || Layers.Contains(layer, key))))
             {
                 gone.RemoveAll(rollout => rollout.Progress.Id == progress.Id);

@@ -59,13 +59,14 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
     }
 
     /// <summary>Reads only what members keep ready. It proposes nothing, reads no keys, and asks nothing that the user would be denied.</summary>
-    public async Task<ClusterFacts> RunBrieflyAsync(bool isRoot, CancellationToken cancellation)
+    public async Task<ClusterFacts> RunBrieflyAsync(bool isRoot, EtcdException? denial, CancellationToken cancellation)
     {
-        ClusterFacts facts = await DiscoverAsync(cancellation);
+        ClusterFacts facts = await DiscoverAsync(cancellation, denial);
         if (!facts.Running.Any() || facts.HasSeveralClusters)
             return facts;
 
-        await SettleAsync(facts, Stopwatch.StartNew(), cancellation);
+        // It looks again only once, to add little load to a cluster in trouble.
+        await SettleAsync(facts, Stopwatch.StartNew(), cancellation, options.Timeout);
         EndpointFacts[] members = [.. facts.Running.Where(static e => e.Last is { Status: not null, HasLeader: true, IsLearner: false, Stall: null })];
         await Task.WhenAll(members.Select(e => AskForArchiveAsync(e, cancellation)));
         if (isRoot)
@@ -108,14 +109,14 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
             o.Applied));
 
     // An election, a short lag or stall, and a new leader's first look at the archive are no findings.
-    private async Task<bool> SettleAsync(ClusterFacts facts, Stopwatch elapsed, CancellationToken cancellation)
+    private async Task<bool> SettleAsync(ClusterFacts facts, Stopwatch elapsed, CancellationToken cancellation, TimeSpan? interval = null)
     {
         for (bool isFirst = true; IsUnsettled(); isFirst = false)
         {
             if (!isFirst && elapsed.Elapsed >= options.Timeout)
                 return false;
 
-            await Task.Delay(PollInterval, cancellation);
+            await Task.Delay(interval ?? PollInterval, cancellation);
             await ObserveAgainAsync(facts, cancellation);
         }
 
@@ -125,9 +126,9 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
             || facts.Lags(o) || o.Metrics?.Value("etcd_server_archive_restorable_age_seconds") is double.PositiveInfinity);
     }
 
-    private async Task<ClusterFacts> DiscoverAsync(CancellationToken cancellation)
+    private async Task<ClusterFacts> DiscoverAsync(CancellationToken cancellation, EtcdException? denial = null)
     {
-        Observation[] given = await Task.WhenAll(options.Endpoints.Distinct().Select(e => ObserveAsync(new(e), cancellation)));
+        Observation[] given = await Task.WhenAll(options.Endpoints.Distinct().Select(e => ObserveAsync(new(e) { Failure = denial }, cancellation)));
         clients.SignedInAt = given.FirstOrDefault(static o => o.Status is not null)?.Endpoint;
         MemberListResponse? list = Reference(given)?.Members;
         Observation[] advertised = await Task.WhenAll(

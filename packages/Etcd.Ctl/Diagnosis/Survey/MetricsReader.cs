@@ -39,7 +39,8 @@ internal static class MetricsReader
             return (new MetricsPage(await http.GetStringAsync(uri, cancellation)), null, expiry);
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested
-            && e is HttpRequestException or TaskCanceledException or UriFormatException or NotSupportedException or CryptographicException or IOException)
+            && e is HttpRequestException or TaskCanceledException or UriFormatException or NotSupportedException or CryptographicException or IOException
+                or UnauthorizedAccessException)
         {
             return (null, e is TaskCanceledException ? "timed out" : e.GetBaseException().Message, expiry);
         }
