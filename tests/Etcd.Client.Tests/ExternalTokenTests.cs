@@ -21,6 +21,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     private InProcessMember _member = null!;
     private EtcdClient _root = null!;
     private volatile string? _provided;
+    private string? _user;
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -48,10 +49,11 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_lock_and_a_watch_last_through_a_renewal_a_key_rotation_and_an_outage(bool usesFile)
+    [InlineData(true, null)]
+    [InlineData(false, "alice")]
+    public async Task A_lock_and_a_watch_last_through_a_renewal_a_key_rotation_and_an_outage(bool usesFile, string? user)
     {
+        _user = user;
         await _root.Auth.EnableAsync(null, Cancel);
         await using EtcdClient client = Connect(usesFile);
         await using var locks = new EtcdLocks(client, new EtcdLocksOptions { TimeToLive = TimeSpan.FromSeconds(12) });
@@ -220,7 +222,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     private EtcdClient Connect(bool usesFile, params string[] others)
     {
         var options = EtcdClientOptions.Parse($"Endpoints={string.Join(',', others.Append(_member.Url))}" + (usesFile ? $";TokenFile={_folder.File("token")}" : ""));
-        (options.TimeProvider, options.Timeout) = (_clock, Patience);
+        (options.TimeProvider, options.Timeout, options.Username) = (_clock, Patience, _user);
         options.TokenProvider = usesFile ? null : _ => new(_provided ?? throw new HttpRequestException("the issuer is down"));
         return new EtcdClient(options, _log.Factory);
     }

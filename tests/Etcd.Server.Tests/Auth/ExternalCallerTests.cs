@@ -96,6 +96,38 @@ public sealed class ExternalCallerTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_token_signs_in_as_each_matching_user_and_a_stream_ends_with_the_rule_of_its_own()
+    {
+        using var folder = new TempFolder();
+        MapAnnTo("root", "alice");
+        await using (AuthHost host = await StartAsync(o => _issuer.Configure(o) with { AuditLog = folder.File("audit.log") }, _clock))
+        {
+            await _issuer.UntilKnownAsync(host.Host.Member);
+            string token = _issuer.Token("ann");
+            Assert.Equal(token, await host.TokenAsync("root", token));
+            await FailsAsync(EtcdErrors.AuthFailed, host.TokenAsync("bob", token));
+            Metadata root = [new("token", token)], alice = [new("token", await host.TokenAsync("alice", token))];
+            await FailsAsync(EtcdErrors.PermissionDenied, host.Kv.PutAsync(Put("other"), alice, cancellationToken: Cancel).ResponseAsync);
+            using WatchCall lost = await WatchAsync(host, alice, "app/k"), kept = await WatchAsync(host, root, "app/k");
+
+            MapAnnTo("root");
+
+            Assert.Equal("Unavailable", await NextAsync(lost));
+            await FailsAsync(EtcdErrors.InvalidAuthToken, host.Kv.RangeAsync(Get("app/k"), alice, cancellationToken: Cancel).ResponseAsync);
+            await host.Kv.PutAsync(Put("app/k", "later"), root, cancellationToken: Cancel);
+            Assert.Equal("later", await NextAsync(kept));
+        }
+
+        Assert.Equal(
+            ["Authenticate ok root", "Authenticate denied bob", "Authenticate ok alice", "Put denied alice", "Watch denied alice", "Put ok root"],
+            File.ReadLines(folder.File("audit.log")).Select(static line => JsonNode.Parse(line)!).Where(static r => (string?)r["subject"] == "id:ann")
+                .Select(static r => $"{r["operation"]} {r["result"]} {r["user"]}"));
+
+        void MapAnnTo(params string[] users) => _issuer.List(
+            new { issuer = _issuer.Url, audience = "etcd", rules = users.Select(static user => new { claims = new { sub = "id:ann" }, user }) });
+    }
+
+    [Fact]
     public async Task A_member_without_keys_is_ready_and_sends_the_issuers_clients_elsewhere()
     {
         _issuer.Fault = FakeIssuer.Silent;
