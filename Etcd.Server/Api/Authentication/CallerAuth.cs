@@ -162,7 +162,9 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         ExternalIdentity identity = await Issuers!.VerifyAsync(token, call.CancellationToken);
         // A user may just have been added or deleted through another member.
         await reads.LinearizeAsync(call.CancellationToken);
-        return [.. identity.Users.Where(Current.Users.ContainsKey)];
+        return identity.Users.Where(Current.Users.ContainsKey).ToArray() is [_, ..] existing
+            ? existing
+            : throw Issuers.Refuse(identity.Subject, $"its rule names the user '{identity.User}', which does not exist", EtcdErrors.InvalidAuthToken);
     }
 
     /// <summary>Refuses anonymous calls.</summary>

@@ -124,7 +124,8 @@ public sealed class ExternalCallerTests : IAsyncLifetime
                 .Select(static r => $"{r["operation"]} {r["result"]} {r["user"]}"));
 
         void MapAnnTo(params string[] users) => _issuer.List(
-            new { issuer = _issuer.Url, audience = "etcd", rules = users.Select(static user => new { claims = new { sub = "id:ann" }, user }) });
+            new { issuer = _issuer.Url, audience = "etcd", rules = users.Select(static user => new { claims = new { sub = "id:ann" }, user }) },
+            new { issuer = _issuer.Url, audience = "etcd", rules = FakeIssuer.RulesFor("root") });
     }
 
     [Fact]
