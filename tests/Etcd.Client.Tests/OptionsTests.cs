@@ -112,7 +112,7 @@ public sealed class OptionsTests
         var options = new EtcdClientOptions
         {
             Endpoints = { "ftp://a", "http://a/path" },
-            Username = "app",
+            Password = "p",
             Token = "t",
             Timeout = TimeSpan.Zero,
             KeepAliveInterval = TimeSpan.FromMilliseconds(1),
