@@ -89,10 +89,10 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private CandidateChange[] CandidateChanges() => [.. _plan.Changes.Select(c => new CandidateChange(c.Key, c.NewValue, _plan.Basis.ModRevisionOf(c.Key)))];
 
     /// <summary>A plan without changes is already stored, so the reports tell whether it is accepted.</summary>
-    private async Task<EtcdRolloutProgress> JudgeStoredAsync(FolderSnapshot stored, IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
+    private async Task<EtcdRolloutProgress> JudgeStoredAsync(FolderSnapshot stored, EtcdInstanceReport[] reports, CancellationToken cancellation)
     {
         Say("No setting changes.");
-        if (reports.Count == 0)
+        if (reports.Length == 0)
             Say($"Warning: no instance{store.Reports.OfServices} reports that it reads '{_prefix}', so nothing was checked.");
         if (store.Reports.Gap is { } gap)
             Say(gap);
