@@ -49,8 +49,8 @@ internal sealed class RecentMetrics(BrowserOptions options, TimeProvider clock) 
         do
         {
             long time = clock.GetTimestamp();
-            var results = await Task.WhenAll(connection.Endpoints.Select(endpoint => MetricsReader.ReadAsync(endpoint, connection, stoppingToken)));
-            MetricsPage[] pages = [.. results.Select(static result => result.Page).OfType<MetricsPage>().DistinctBy(ProcessOf)];
+            MetricsPage?[] read = await Task.WhenAll(connection.Endpoints.Select(async url => (await MetricsReader.ReadAsync(url, connection, stoppingToken)).Page));
+            MetricsPage[] pages = [.. read.OfType<MetricsPage>().DistinctBy(ProcessOf)];
             if (last is { } previous)
                 _samples = [.. _samples.TakeLast(SamplesMax - 1), Compare(previous.Pages, pages, clock.GetElapsedTime(previous.Time, time))];
 

@@ -144,7 +144,7 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
         await PutAsync("rejected/Price", "-5");
         await store.Client.Kv.DeleteAsync(EtcdRange.Single("rejected/Password"), null, Cancel);
         await PutAsync(
-            "config-status/rejected/a/0",
+            "config-status/shop/a/0",
             $$"""{"service":"shop","instance":"a","layers":["rejected/"],"revision":{{good}},"rejectedRevision":{{good + 2}},"reason":"Range"}""");
 
         IPage page = await store.OpenAsync("settings?layer=rejected/");
