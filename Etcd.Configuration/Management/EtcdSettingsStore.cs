@@ -47,15 +47,9 @@ public sealed partial class EtcdSettingsStore
     /// <remarks>Results then say nothing about the instances of other services, which also read a shared layer.</remarks>
     public IReadOnlyList<string>? ReportingServices { get; init; }
 
-    /// <summary>
-    /// Whether to leave out the history and the rollouts of enclosing folders, such as <c>config/</c>, for a user who may not read them.
-    /// By default the store asks for them until that is denied, which the audit log records. A purge always asks.
-    /// </summary>
-    public bool SkipsParentHistory { get; init; }
-
     internal ReportReader Reports => LazyInitializer.EnsureInitialized(ref field, () => new(_kv, Prefix, ReportingServices));
 
-    internal ParentFolders Parents => LazyInitializer.EnsureInitialized(ref field, () => new(Prefix, SkipsParentHistory));
+    internal ParentFolders Parents => LazyInitializer.EnsureInitialized(ref field, () => new(Prefix));
 
     /// <summary>Reads all settings at one revision.</summary>
     /// <exception cref="EtcdConfigurationException">A value is not text.</exception>

@@ -38,8 +38,8 @@ public sealed record EtcdInstanceReport(
     /// <summary>Whose the layers are, by the reports that were read with this one; null to believe all that it claims.</summary>
     internal LayerOwners? Owners { get; init; }
 
-    /// <summary>The other service that a key or prefix belongs to; null if there is none.</summary>
-    internal string? OtherOwnerOf(string key) => Owners?.Of(key) is { } owner && owner != Service ? owner : null;
+    /// <summary>The other service that a key or prefix belongs to; null if there is none. Only Orders can report as Orders/worker.</summary>
+    internal string? OtherOwnerOf(string key) => Owners?.Of(key) is { } owner && owner != Service.Split('/')[0] ? owner : null;
 
     /// <summary>Whether it counts as a reader. For another service's key, its word is not enough.</summary>
     internal bool Reads(string key) => Claims(key) && OtherOwnerOf(key) is null;

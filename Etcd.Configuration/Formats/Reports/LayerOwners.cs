@@ -8,7 +8,7 @@ internal sealed class LayerOwners(IEnumerable<EtcdInstanceReport> reports)
 {
     private readonly HashSet<string> _owned =
     [
-        .. from layer in reports.SelectMany(static r => r.Layers, static (r, name) => (r.Service, Name: name)).Distinct()
+        .. from layer in reports.SelectMany(static r => r.Layers, static (r, name) => (Service: r.Service.Split('/')[0], Name: name)).Distinct()
            from folder in FoldersOf(layer.Name)
            where folder.End == layer.Name.Length && folder.Service == layer.Service
            select folder.Path,

@@ -4,9 +4,9 @@ using Etcd.Configuration.Formats;
 namespace Etcd.Configuration.Management;
 
 /// <summary>The enclosing folders whose history is worth asking for. Every denied call is in the audit log, so none is repeated. Thread-safe.</summary>
-internal sealed class ParentFolders(string prefix, bool skipsAll)
+internal sealed class ParentFolders(string prefix)
 {
-    private readonly ConcurrentDictionary<string, bool> _isDenied = new(HistoryKeys.ParentsOf(prefix).Select(p => KeyValuePair.Create(p, skipsAll)));
+    private readonly ConcurrentDictionary<string, bool> _isDenied = new(HistoryKeys.ParentsOf(prefix).Select(static p => KeyValuePair.Create(p, false)));
 
     public IEnumerable<string> Readable => HistoryKeys.ParentsOf(prefix).Where(parent => !_isDenied[parent]);
 

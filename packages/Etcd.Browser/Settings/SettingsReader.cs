@@ -98,6 +98,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
                 .. rollout.Canaries.Select(static report => new Instance(report, InstanceState.Canary)),
                 .. rollout.NeedsRestart.Select(static report => new Instance(report, InstanceState.NeedsRestart)),
                 .. rollout.Applied.Select(static report => new Instance(report, InstanceState.Applied)),
+                .. rollout.OtherReaders.Select(static report => new Instance(report, InstanceState.NotCounted)),
             ];
         }, cancellationToken);
         IEnumerable<Instance> worst = found.Items

@@ -13,6 +13,9 @@ public enum InstanceState
     Canary,
     NeedsRestart,
     Applied,
+
+    /// <summary>It reports that it reads the settings of another service, which nothing proves.</summary>
+    NotCounted,
 }
 
 public sealed record Instance(EtcdInstanceReport Report, InstanceState State);

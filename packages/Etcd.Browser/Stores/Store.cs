@@ -120,8 +120,8 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         }
     }
 
-    /// <summary>Sets the user for the pages that the person opens from now on. The first needs no name, so older members accept it too.</summary>
-    public void ChooseUser(string user) => _session!.Connection = Copy(Connection, TokenUsers is [var first, ..] && user == first ? null : user);
+    /// <summary>Sets the user for the pages that the person opens from now on.</summary>
+    public void ChooseUser(string user) => _session!.Connection = Copy(Connection, user);
 
     /// <summary>Copies the options that this program sets.</summary>
     public static EtcdClientOptions Copy(EtcdClientOptions connection, string? user)

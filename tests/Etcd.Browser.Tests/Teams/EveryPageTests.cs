@@ -43,6 +43,7 @@ public sealed class EveryPageTests : IAsyncLifetime
         ["Resume"] = "Pause",
         ["Show as settings"] = "Hide their settings",
         ["Hide their settings"] = "Show as settings",
+        ["Show older changes"] = "setup",
         ["Run all checks"] = "All checks",
     };
 
@@ -61,13 +62,19 @@ public sealed class EveryPageTests : IAsyncLifetime
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
+    [Fact]
+    public Task Every_page_shows_and_offers_what_a_person_in_two_teams_may() => VisitAsync("two-teams", "orders billing", "Billing", mayChange: true);
+
     [Theory]
-    [InlineData("two-teams", "orders billing", "Billing", true)]
-    [InlineData("root", null, "Orders Billing", true, Traits = ["Category", "Slow"])]
-    [InlineData("owner", "orders", "Orders", true, Traits = ["Category", "Slow"])]
-    [InlineData("viewer", "viewers", "Orders", false, Traits = ["Category", "Slow"])]
-    [InlineData("guest", "guests", "", false, Traits = ["Category", "Slow"])]
-    public async Task Every_page_shows_and_offers_what_a_person_may(string person, string? groups, string visible, bool mayChange)
+    [Trait("Category", "Slow")]
+    [InlineData("root", null, "Orders Billing", true)]
+    [InlineData("owner", "orders", "Orders", true)]
+    [InlineData("viewer", "viewers", "Orders", false)]
+    [InlineData("guest", "guests", "", false)]
+    public Task Every_page_shows_and_offers_what_a_person_may(string person, string? groups, string visible, bool mayChange) =>
+        VisitAsync(person, groups, visible, mayChange);
+
+    private async Task VisitAsync(string person, string? groups, string visible, bool mayChange)
     {
         string[] services = visible.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         IPage page = await _cluster.SignInAsync(groups?.Split(' '));

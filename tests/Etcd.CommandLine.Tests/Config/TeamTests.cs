@@ -114,11 +114,11 @@ public sealed class TeamTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true, 0)]
+    [InlineData(true, 1)]
     [InlineData(false, 2)]
-    public async Task A_store_repeats_no_denied_call_and_makes_none_if_it_is_told_what_it_may_read(bool isTold, int denials)
+    public async Task A_store_repeats_no_denied_call_and_asks_only_for_the_reports_that_it_is_given(bool isTold, int denials)
     {
-        var store = new EtcdSettingsStore(Connect("owner"), "config/Orders/") { ReportingServices = isTold ? ["Orders"] : null, SkipsParentHistory = isTold };
+        var store = new EtcdSettingsStore(Connect("owner"), "config/Orders/") { ReportingServices = isTold ? ["Orders"] : null };
         foreach (string value in (string[])["1", "2"])
         {
             EtcdSettingsResult result = await store.ApplyAsync(await PlanAsync(store, value), "ann", null, Cancel);
@@ -168,16 +168,18 @@ public sealed class TeamTests : IAsyncLifetime
         Assert.Equal(claimed == "Billing", (await RunAsync("root", "config status config/Orders/")).Contains("not counted", StringComparison.Ordinal));
     }
 
-    [Fact]
-    public async Task A_service_that_may_read_anothers_layer_still_rejects_its_candidates()
+    [Theory]
+    [InlineData("config/Orders/")]
+    [InlineData("config/Orders/Db/")]
+    public async Task A_service_that_may_read_anothers_layer_still_rejects_its_candidates(string layer)
     {
         foreach (string prefix in (string[])["config/Orders/", "config@rollout/Orders/"])
             await _root.Auth.GrantPermissionAsync("Billing", EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Cancel);
-        await StartAsync("Billing", static source => source.AddPrefix("config/Orders/", EtcdValueFormat.Json));
+        await StartAsync("Billing", source => source.AddPrefix(layer, EtcdValueFormat.Json));
         var store = new EtcdSettingsStore(_root, "config/Orders/");
 
-        Assert.StartsWith("Billing a rejected", (await store.CheckAsync(await PlanAsync(store, "{"), "ann", null, Cancel)).AbortReason);
-        Assert.StartsWith("Billing a rejected", (await store.RollOutAsync(await PlanAsync(store, "{"), "ann", null, OneStage, Cancel)).AbortReason);
+        Assert.StartsWith("Billing a rejected", (await store.CheckAsync(await PlanAsync(store, "{", "Db:Limit"), "ann", null, Cancel)).AbortReason);
+        Assert.StartsWith("Billing a rejected", (await store.RollOutAsync(await PlanAsync(store, "{", "Db:Limit"), "ann", null, OneStage, Cancel)).AbortReason);
     }
 
     private static Task<EtcdSettingsPlan> PlanAsync(EtcdSettingsStore store, string value, string name = "Limit") =>

@@ -25,7 +25,8 @@ internal sealed class CheckSession(
 
     /// <summary>Asks, and now and then again: a provider misses a request while it starts, reconnects or lags.</summary>
     /// <exception cref="EtcdConfigurationException">A permission is missing, or the candidate is too large.</exception>
-    public async Task AskAsync(IEnumerable<EtcdInstanceReport> reports, TimeSpan waited, CancellationToken cancellation)
+    public async Task AskAsync(
+        IEnumerable<EtcdInstanceReport> reports, IEnumerable<string> unprovenScopes, TimeSpan waited, CancellationToken cancellation)
     {
         EtcdInstanceReport[] able = [.. reports.Where(static report => report.Rollout is { Obstacle: null })];
         try
@@ -33,6 +34,8 @@ internal sealed class CheckSession(
             if (waited >= _nextRequest && Scopes(takesRequests: true) is [_, ..] scopes)
             {
                 await RequestAsync(scopes, cancellation).ConfigureAwait(false);
+                if (unprovenScopes.Except(scopes).ToArray() is [_, ..] others)
+                    await TryRequestAsync(others, cancellation).ConfigureAwait(false);
                 _nextRequest = waited + (waited < candidate.Patience / 4 ? candidate.Interval : candidate.Patience / 2);
             }
 
@@ -86,6 +89,18 @@ internal sealed class CheckSession(
         {
             throw new EtcdConfigurationException(
                 $"Permission denied: a check needs write access to exactly '{string.Join("', '", scopes.Select(RolloutKeys.Check))}'.", e);
+        }
+    }
+
+    private async Task TryRequestAsync(string[] scopes, CancellationToken cancellation)
+    {
+        try
+        {
+            await RequestAsync(scopes, cancellation).ConfigureAwait(false);
+        }
+        catch (EtcdConfigurationException)
+        {
+            // Any service can claim such a scope, so a denial must not fail the check. It warns that those instances have not responded.
         }
     }
 

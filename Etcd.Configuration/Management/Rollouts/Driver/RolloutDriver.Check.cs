@@ -44,7 +44,7 @@ internal sealed partial class RolloutDriver
             long start = clock.GetTimestamp();
             try
             {
-                await check.AskAsync(reports.Where(report => _progress.Keys.Any(report.Reads)), waited, cancellation).ConfigureAwait(false);
+                await check.AskAsync(reports.Where(report => _progress.Keys.Any(report.Reads)), UnprovenScopes, waited, cancellation).ConfigureAwait(false);
                 await Task.Delay(options.Interval / 3, clock, cancellation).ConfigureAwait(false);
                 reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
                 _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));

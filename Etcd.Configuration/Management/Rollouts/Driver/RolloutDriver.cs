@@ -12,6 +12,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 {
     private const int NamesShown = 3;
 
+    private const int UnprovenScopesMax = 4;
+
     private readonly string _prefix = store.Prefix;
     private EtcdRolloutProgress _progress = new(Guid.NewGuid().ToString("N")[..12], EtcdRolloutPhase.Checking);
     private FleetInstance[] _fleet = [];
@@ -21,7 +23,10 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private IEnumerable<FleetInstance> Participants => _fleet.Where(static i => i.Role != EtcdRolloutRole.Outside);
 
-    private IEnumerable<string> Scopes => ScopesOf(Participants.SelectMany(static i => i.Layers));
+    private IEnumerable<string> Scopes => ScopesOf(Participants.SelectMany(static i => i.Layers)).Union(UnprovenScopes);
+
+    // Another service proves that it reads these settings by responding, so it needs the candidate. A false report must not multiply its size.
+    private IEnumerable<string> UnprovenScopes => ScopesOf(_fleet.Where(static i => i.IsUnproven).SelectMany(static i => i.Layers)).Take(UnprovenScopesMax);
 
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
