@@ -2,6 +2,7 @@ using Etcd.Browser.Tests.Pages;
 using Etcd.Browser.Tests.Teams;
 using Etcd.Client;
 using Etcd.Configuration;
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
 using static Etcd.Browser.Tests.Pages.ShownStore;
@@ -51,11 +52,9 @@ public sealed class OverviewPageTests : IAsyncLifetime
             "config-status/Orders/b/0", """{"service":"Orders","instance":"b","layers":["config/Orders/"],"revision":1,"reason":"invalid"}""", null, Cancel);
         _cluster.JobsFail = true;
         await _cluster.Root.TriggerScheduleAsync("Orders/report", Cancel);
-        await _cluster.Root.Auth.DeleteUserAsync("guests", null, Cancel);
         await Expect(orders).ToContainTextAsync("1 of 2 instances reject");
         await Expect(orders).ToContainTextAsync("Orders/report: failed");
         await Expect(overview.Locator("figure").First).ToContainTextAsync("at most");
-        await Expect(overview.Locator(".findings summary")).ToContainTextAsync(["token"]);
         Assert.Empty(_cluster.Denials);
 
         // The audit log would have shown one.
@@ -63,5 +62,10 @@ public sealed class OverviewPageTests : IAsyncLifetime
         await using var stranger = new EtcdClient($"Endpoints={_cluster.Url};Username=stranger;Password=secret");
         await Assert.ThrowsAsync<EtcdAuthException>(async () => await stranger.Kv.GetAsync("config/Orders/Limit", null, Cancel));
         await UntilAsync(() => _cluster.Denials.Any());
+
+        ulong member = (await _cluster.Root.Cluster.ListMembersAsync(cancellationToken: Cancel))[0].Id;
+        await new Maintenance.MaintenanceClient(_cluster.Root.CreateCallInvoker()).AlarmAsync(
+            new() { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace, MemberID = member }, cancellationToken: Cancel);
+        await Expect(overview.Locator(".findings summary")).ToContainTextAsync(["NOSPACE"]);
     }
 }
