@@ -1,5 +1,6 @@
 using System.Globalization;
 using Aspire.Hosting.Membership;
+using Aspire.Hosting.Start;
 using Etcd.Client;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -16,7 +17,7 @@ internal static class ClusterCommands
         .WithClientButton("snapshot", "Take a snapshot", "Save", null, cluster.Resource, async (client, cancellationToken) =>
         {
             string folder = Path.Combine(cluster.ApplicationBuilder.AppHostDirectory, "snapshots");
-            Directory.CreateDirectory(folder);
+            GitIgnore.Add(folder, $"/{cluster.Resource.Name}-*.db");
             string file = Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"{cluster.Resource.Name}-{DateTime.Now:yyyyMMdd-HHmmss}.db"));
             await using (EtcdSnapshotStream snapshot = await client.Maintenance.SnapshotAsync(null, Patient, cancellationToken))
             await using (FileStream target = File.Create(file))

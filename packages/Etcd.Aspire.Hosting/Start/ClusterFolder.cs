@@ -13,12 +13,16 @@ internal sealed class ClusterFolder : IDisposable
     private const string DeclaredName = "declared-members";
     private const string CertificatesName = "certificates";
 
+    private static readonly string[] s_keys = [$"{CertificatesName}/ca.crt", $"{CertificatesName}/member.crt", $"{CertificatesName}/member.key", "sealing"];
+
     private readonly FileStream _lock;
     private readonly bool _isTemporary;
+    private readonly string[] _ignored;
 
-    private ClusterFolder(string path, bool isTemporary)
+    private ClusterFolder(string path, string cluster, bool isTemporary)
     {
         Path = path;
+        _ignored = [.. s_keys.Concat([LockName, RecordName, DeclaredName, $"{cluster}-[0-9]/"]).Select(static name => "/" + name)];
         _isTemporary = isTemporary;
         Directory.CreateDirectory(path);
         try
@@ -46,8 +50,11 @@ internal sealed class ClusterFolder : IDisposable
 
     /// <summary>Takes the folder; a new, temporary one if the cluster has none.</summary>
     public static ClusterFolder Take(EtcdClusterResource cluster) => cluster.DataDirectory is { } path
-        ? new(path, isTemporary: false)
-        : new(Directory.CreateTempSubdirectory($"{cluster.Name}-").FullName, isTemporary: true);
+        ? new(path, cluster.Name, isTemporary: false)
+        : new(Directory.CreateTempSubdirectory($"{cluster.Name}-").FullName, cluster.Name, isTemporary: true);
+
+    /// <summary>Keeps the data and the keys out of git.</summary>
+    public void Ignore() => GitIgnore.Add(Path, _ignored);
 
     /// <summary>
     /// The members that have data here, each as name=peer URL, or as its name where nothing more is known. They keep to these for good: only an empty
@@ -98,6 +105,9 @@ internal sealed class ClusterFolder : IDisposable
             File.Delete(_lock.Name);
             File.Delete(RecordFile);
             File.Delete(DeclaredFile);
+            if (!s_keys.Any(name => System.IO.Path.Exists(System.IO.Path.Combine(Path, name))))
+                GitIgnore.Remove(Path, _ignored);
+
             if (!Directory.EnumerateFileSystemEntries(Path).Any())
                 Directory.Delete(Path);
         }

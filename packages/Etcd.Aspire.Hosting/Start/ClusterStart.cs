@@ -7,6 +7,9 @@ namespace Aspire.Hosting.Start;
 /// <summary>Gives the members of an application's clusters their ports and folders, before anything is started.</summary>
 internal static partial class ClusterStart
 {
+    // All that an archive has is in its timelines (docs/internals/archive-format.md).
+    private const string TimelinePattern = "/[0-9]*Z-*/";
+
     /// <exception cref="DistributedApplicationException">A cluster cannot start so; the message says why, and what to do.</exception>
     public static void Prepare(IReadOnlyList<EtcdClusterResource> clusters, ClusterFolders folders, Func<IResource, ILogger> log)
     {
@@ -42,6 +45,7 @@ internal static partial class ClusterStart
                 throw NeedsItsAddresses(folder.Path, stored, scheme);
 
             // Only now: a start that is refused changes nothing.
+            folder.Ignore();
             if (cluster.IsFresh)
                 folder.DeleteData();
 
@@ -54,6 +58,8 @@ internal static partial class ClusterStart
 
             if (cluster is { Archive: not null, Executable: not null })
                 LogNoArchive(log);
+            else if (cluster.Archive is { IsS3: false } archive)
+                GitIgnore.Add(archive.Location, TimelinePattern);
 
             cluster.Certificates = cluster.HasTls ? ClusterCertificates.Ensure(folder.Certificates, DateTimeOffset.UtcNow) : null;
             cluster.Sealed.ForEach(settings => settings.EnsureKey(folder.Path));

@@ -180,6 +180,7 @@ public sealed partial class RunningAppHostTests(RunningAppHost app) : IClassFixt
         await RunAsync("etcd", "compact");
         string saved = (await RunAsync("etcd", "snapshot")).Message!["Saved ".Length..];
         Assert.NotEqual(0, new FileInfo(saved).Length);
+        Assert.Contains("/etcd-*.db", File.ReadAllLines(Path.Combine(Path.GetDirectoryName(saved)!, ".gitignore")));
         File.Delete(saved);
 
         static object? Shown(ResourceEvent e, string name) => e.Snapshot.Properties.FirstOrDefault(p => p.Name == name)?.Value;

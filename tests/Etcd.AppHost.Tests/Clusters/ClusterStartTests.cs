@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Aspire.Hosting.Run;
 using Aspire.Hosting.Start;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -102,6 +103,38 @@ public sealed class ClusterStartTests : IDisposable
         Stop(Start(1, FreePorts.TakeRow(2), isFresh: isFresh));
 
         Assert.Equal([key, notes, other], Directory.EnumerateFiles(Data, "*", SearchOption.AllDirectories).Order());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Needs("git")]
+    public async Task Git_sees_only_the_files_of_the_user(bool hasOwnRules)
+    {
+        string archive = Path.Combine(_directory, "archive");
+        File.WriteAllText(Path.Combine(Directory.CreateDirectory(Data).FullName, "notes.txt"), "mine");
+        if (hasOwnRules)
+            File.WriteAllText(Path.Combine(Data, ".gitignore"), "/notes.txt");
+
+        EtcdClusterResource cluster = Create(2, null, Data, isFresh: false);
+        (cluster.HasTls, cluster.Archive) = (true, new ArchiveSettings(archive, null, 1));
+        cluster.Sealed.Add(new SealedSettings("orders", "config/Orders/", []));
+        ClusterStart.Prepare([cluster], FoldersOf(cluster), static _ => NullLogger.Instance);
+        FoldersOf(cluster)[cluster].RecordChange(["etcd-0"], declared: 2);
+        string timeline = Path.Combine(archive, "20260501T120000.000Z-a59f2d3ba1c43d2e-8e9e05c52164694d");
+        foreach (string directory in cluster.Members.Select(static member => member.DataDirectory).Append(timeline))
+            File.WriteAllText(Path.Combine(Directory.CreateDirectory(directory).FullName, "data"), "data");
+
+        await GitAsync("init");
+        string expected = hasOwnRules ? "etcd/.gitignore" : "etcd/notes.txt";
+        Assert.Equal(expected, await GitAsync("ls-files", "--others", "--exclude-per-directory=.gitignore"));
+
+        // The keys outlast members that never stored anything.
+        Stop(cluster);
+        Assert.Equal(expected, await GitAsync("ls-files", "--others", "--exclude-per-directory=.gitignore"));
+
+        async Task<string> GitAsync(params string[] arguments) =>
+            (await CapturedProcess.RunAsync("git", arguments, folder: _directory, cancellation: TestContext.Current.CancellationToken)).Stdout.Trim();
     }
 
     [Fact]
