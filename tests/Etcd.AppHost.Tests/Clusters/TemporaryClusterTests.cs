@@ -1,3 +1,5 @@
+using Aspire.Hosting.Start;
+using Aspire.Hosting.Testing;
 using Etcd.AppHost.Tests.Services;
 using Etcd.TestKit.Processes;
 
@@ -32,6 +34,14 @@ public sealed class TemporaryClusterTests : IDisposable
 
         Assert.True(Directory.Exists(data));
         Assert.False(Directory.Exists(Path.GetDirectoryName(temporary.Members[0].DataDirectory)));
+    }
+
+    [Fact]
+    public async Task The_call_keeps_the_type_of_a_testing_builder_where_both_namespaces_are_imported()
+    {
+        await using IDistributedApplicationTestingBuilder test = DistributedApplicationTestingBuilder.Create().UseTemporaryEtcd();
+
+        Assert.Contains(test.Services, static service => service.ServiceType == typeof(TemporaryClusters));
     }
 
     /// <summary>The AppHost may start while a test runs, and members with data cannot move.</summary>
