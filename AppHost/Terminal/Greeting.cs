@@ -10,10 +10,19 @@ internal sealed class Greeting(DistributedApplicationModel model, ResourceNotifi
     private const string Dashboard = "aspire-dashboard";
 
     // config/common/Shop/Color and darkorange in base64, as the JSON gateway requires.
-    private const string Color = """{"key":"Y29uZmlnL2NvbW1vbi9TaG9wL0NvbG9y","value":"ZGFya29yYW5nZQ=="}""";
+    private const string Key = "Y29uZmlnL2NvbW1vbi9TaG9wL0NvbG9y";
+    private const string Value = "ZGFya29yYW5nZQ==";
 
     private static readonly TimeSpan s_lateMemberMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_linePause = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// cmd and Windows PowerShell need different escapes for JSON's quotes, and the AppHost cannot tell which one runs. So the command for
+    /// Windows has no inner double quotes, and nothing that either shell expands.
+    /// </summary>
+    public static string PutCommand(string url, bool isWindows) => isWindows
+        ? $$"""powershell -NoProfile -Command "irm {{url}}/v3/kv/put -Method Post -Body (ConvertTo-Json @{key='{{Key}}';value='{{Value}}'})" """.TrimEnd()
+        : $$"""curl {{url}}/v3/kv/put -d '{"key":"{{Key}}","value":"{{Value}}"}'""";
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -53,7 +62,7 @@ internal sealed class Greeting(DistributedApplicationModel model, ResourceNotifi
             Console.WriteLine($"Sample shop: {status.UrlOf(shop)}");
         }
 
-        Console.WriteLine($"To put a key: curl {cluster.Members[0].Client.Url}/v3/kv/put -d '{Color}'");
+        Console.WriteLine($"To put a key: {PutCommand(cluster.Members[0].Client.Url, OperatingSystem.IsWindows())}");
         Console.WriteLine("'help' lists the commands; Ctrl+C stops the cluster.");
     }
 

@@ -43,10 +43,10 @@ internal sealed partial class MarkdownPage(string name, string text)
         where line.Length > 0
         select line;
 
-    /// <summary>Each code block, with the source text of the paragraph before it.</summary>
+    /// <summary>Each code block, with the source text of the paragraph before it. PowerShell's forms repeat other blocks.</summary>
     public IEnumerable<(string Paragraph, string Code)> Steps =>
         from pair in _document.Zip(_document.Skip(1))
-        where pair.Second is CodeBlock
+        where pair.Second is CodeBlock and not FencedCodeBlock { Info: "powershell" }
         select (text.Substring(pair.First.Span.Start, pair.First.Span.Length), ((CodeBlock)pair.Second).Lines.ToString().Trim());
 
     public IEnumerable<string> CodeSpans => _document.Descendants<CodeInline>().Select(span => span.Content);
