@@ -204,6 +204,13 @@ public static class EtcdBuilderExtensions
         }
 
         e.Services.GetService<TemporaryClusters>()?.Detach();
+        // Aspire's CLI sets the variable. Its test host sets the same option, but not in the environment.
+        if (Environment.GetEnvironmentVariable("DcpPublisher__RandomizePorts") == "true")
+        {
+            Array.ForEach(clusters, static cluster => cluster.IsIsolated = true);
+            TemporaryClusters.FreeBrowserPorts(e.Model);
+        }
+
         ICollection<HealthCheckRegistration> checks = e.Services.GetRequiredService<IOptions<HealthCheckServiceOptions>>().Value.Registrations;
         foreach (EtcdClusterResource cluster in clusters)
         {

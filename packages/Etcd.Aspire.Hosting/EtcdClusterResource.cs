@@ -97,6 +97,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>Whether it belongs to a test, and so must leave the usual ports to the developer's clusters.</summary>
     internal bool IsTemporary { get; set; }
 
+    /// <summary>Whether it runs under "aspire run --isolated", and so must not take the ports that another checkout's cluster would.</summary>
+    internal bool IsIsolated { get; set; }
+
     /// <summary>Whether to delete the data at each start.</summary>
     internal bool IsFresh { get; set; }
 

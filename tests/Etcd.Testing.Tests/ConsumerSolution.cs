@@ -16,7 +16,10 @@ internal sealed partial class ConsumerSolution
 
     /// <param name="folder">Where to write it.</param>
     /// <param name="reference">Returns the MSBuild item that references one of our projects, given its folder in the repository.</param>
-    public ConsumerSolution(string folder, Func<string, string> reference)
+    public ConsumerSolution(string folder, Func<string, string> reference) => WriteTo(folder, reference);
+
+    /// <summary>Writes it again with the same ports, as a second checkout has them.</summary>
+    public void WriteTo(string folder, Func<string, string> reference)
     {
         Write("Solution", folder, reference);
         if (Aspire17 is not null)

@@ -10,7 +10,7 @@ namespace Etcd.Testing.Tests;
 /// <c>dotnet test tests/Etcd.Testing.Tests -p:RunSettingsFilePath= --filter SolutionTests</c>.
 /// </summary>
 [Trait("Category", "Slow")]
-public sealed class SolutionTests : IDisposable
+public sealed partial class SolutionTests : IDisposable
 {
     private const string Version = "0.0.1";
 
@@ -30,29 +30,8 @@ public sealed class SolutionTests : IDisposable
     [Fact]
     public async Task From_packages_it_runs_twice_on_kept_data()
     {
-        string packages = Path.Combine(Folder, "packages");
-        foreach (string project in Packed)
-        {
-            await Consumer.RunAsync(
-                Repository.Root, "pack", project, "-c", "Release", "-v", "q", "-o", packages, $"-p:Version={Version}", "-p:RunAnalyzers=false",
-                "--artifacts-path", Path.Combine(Folder, "artifacts"));
-        }
-
-        var solution = new ConsumerSolution(
-            Folder, static project => $"""<PackageReference Include="{Path.GetFileName(project)}" Version="{Version}" />""");
-        string settings = Path.Combine(Folder, "nuget.config");
-        await File.WriteAllTextAsync(settings, "<configuration />", Cancel);
-        await Consumer.RunAsync(Folder, "nuget", "add", "source", packages, "--name", "etcd", "--configfile", settings);
-        // The packages must not depend on the build that made them.
-        Directory.Delete(Path.Combine(Folder, "artifacts"), recursive: true);
-
-        // What was packed goes into a cache of its own. The rest may come from the user's.
-        string shared = (await Consumer.RunAsync(Folder, "nuget", "locals", "global-packages", "--list")).Split(": ", 2)[1].Trim();
-        // In a file, because Aspire 17 restores and builds services itself.
-        new XElement("Project", new XElement(
-            "PropertyGroup", new XElement("RestorePackagesPath", Path.Combine(Folder, "cache")), new XElement("RestoreFallbackFolders", shared)))
-            .Save(Path.Combine(Folder, "Directory.Build.targets"));
-        await RunTwiceAsync(solution);
+        await PackAsync();
+        await RunTwiceAsync(new ConsumerSolution(Folder, PackageReference));
     }
 
     [Fact]
@@ -67,6 +46,33 @@ public sealed class SolutionTests : IDisposable
             : $"""<ProjectReference Include="../etcd/{project}/{project}.csproj" />""");
 
         await RunTwiceAsync(solution);
+    }
+
+    private static string PackageReference(string project) => $"""<PackageReference Include="{Path.GetFileName(project)}" Version="{Version}" />""";
+
+    /// <summary>Makes the packages available to the solutions in the folder and below it.</summary>
+    private async Task PackAsync()
+    {
+        string packages = Path.Combine(Folder, "packages");
+        foreach (string project in Packed)
+        {
+            await Consumer.RunAsync(
+                Repository.Root, "pack", project, "-c", "Release", "-v", "q", "-o", packages, $"-p:Version={Version}", "-p:RunAnalyzers=false",
+                "--artifacts-path", Path.Combine(Folder, "artifacts"));
+        }
+
+        string settings = Path.Combine(Folder, "nuget.config");
+        await File.WriteAllTextAsync(settings, "<configuration />", Cancel);
+        await Consumer.RunAsync(Folder, "nuget", "add", "source", packages, "--name", "etcd", "--configfile", settings);
+        // The packages must not depend on the build that made them.
+        Directory.Delete(Path.Combine(Folder, "artifacts"), recursive: true);
+
+        // What was packed goes into a cache of its own. The rest may come from the user's.
+        string shared = (await Consumer.RunAsync(Folder, "nuget", "locals", "global-packages", "--list")).Split(": ", 2)[1].Trim();
+        // In a file, because Aspire 17 restores and builds services itself.
+        new XElement("Project", new XElement(
+            "PropertyGroup", new XElement("RestorePackagesPath", Path.Combine(Folder, "cache")), new XElement("RestoreFallbackFolders", shared)))
+            .Save(Path.Combine(Folder, "Directory.Build.targets"));
     }
 
     private async Task RunTwiceAsync(ConsumerSolution solution)
@@ -110,7 +116,11 @@ public sealed class SolutionTests : IDisposable
             await appHost.WaitForExitAsync(CancellationToken.None);
         }
 
-        Task UntilAsync(Uri address, string? expected) => appHost.WaitUntilAsync($"{address} returns {expected}", async () =>
+        Task UntilAsync(Uri address, string? expected) => UntilAnswersAsync(appHost, http, address, expected);
+    }
+
+    private static Task UntilAnswersAsync(CapturedProcess appHost, HttpClient http, Uri address, string? expected) =>
+        appHost.WaitUntilAsync($"{address} returns {expected}", async () =>
         {
             // Aspire's proxy may hold on to a request that arrives before the service listens.
             using var attempt = new CancellationTokenSource(TimeSpan.FromSeconds(5));
@@ -124,5 +134,4 @@ public sealed class SolutionTests : IDisposable
                 return false;
             }
         }, Cancel);
-    }
 }

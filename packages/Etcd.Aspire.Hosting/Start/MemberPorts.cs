@@ -5,6 +5,9 @@ namespace Aspire.Hosting.Start;
 /// </summary>
 internal static class MemberPorts
 {
+    // These rows end below the ports that Linux gives to outgoing connections.
+    private const int IsolatedRows = 200;
+
     // Those of etcd's own example of a local cluster, continued.
     private static readonly int[] s_usual = [2379, 22379, 32379, 42379, 52379, 62379, 12379];
 
@@ -27,7 +30,7 @@ internal static class MemberPorts
             return Require(cluster, [.. cluster.Members.Select((m, i) => isSameBase || IsAdded(m) ? recorded[i] : asked[i])], claims);
         }
 
-        if (cluster.IsTemporary)
+        if (cluster.IsTemporary || (cluster.IsIsolated && recorded is null))
             return Find(cluster, count, claims);
 
         // Members know each other by their ports. One that is alone may move.
@@ -102,6 +105,10 @@ internal static class MemberPorts
         const int last = 60000;
         // A stopped cluster with data needs its ports back, so temporary clusters take the rows in between.
         int first = cluster.IsTemporary ? 12379 + (step / 2) : 12379;
+        // Members with data keep their ports. So isolated clusters should differ even if their first runs do not overlap.
+        if (cluster.IsIsolated)
+            first += step * Random.Shared.Next(1, IsolatedRows);
+
         for (int port = first; port < last; port += step)
         {
             int[] row = [.. Enumerable.Range(0, count).Select(i => port + (2 * i))];

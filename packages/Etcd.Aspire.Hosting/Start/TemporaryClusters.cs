@@ -17,7 +17,12 @@ internal sealed class TemporaryClusters(DistributedApplicationModel model)
                 cluster.Annotations.Remove(redirect);
         }
 
-        // Aspire's test host randomizes only the ports of proxied endpoints.
+        FreeBrowserPorts(model);
+    }
+
+    /// <summary>Aspire's test host and its isolated mode randomize only the ports of proxied endpoints.</summary>
+    public static void FreeBrowserPorts(DistributedApplicationModel model)
+    {
         IEnumerable<EtcdBrowserResource> browsers = model.Resources.OfType<EtcdBrowserResource>();
         foreach (EndpointAnnotation endpoint in browsers.SelectMany(static b => b.Annotations.OfType<EndpointAnnotation>()))
             (endpoint.Port, endpoint.TargetPort) = (null, null);

@@ -47,6 +47,24 @@ public sealed class ClusterStartTests : IDisposable
     }
 
     [Fact]
+    public void Isolated_clusters_get_different_ports_even_in_turn_and_keep_them()
+    {
+        int[] first = [.. Enumerable.Range(0, 6).Select(Run)];
+
+        Assert.True(first.Distinct().Count() > 1, $"All have the port {first[0]}.");
+        Assert.Equal(first[^1], Run(5));
+
+        int Run(int checkout)
+        {
+            EtcdClusterResource cluster = Create(3, null, Path.Combine(_directory, $"{checkout}"), isFresh: false);
+            cluster.IsIsolated = true;
+            ClusterStart.Prepare([cluster], FoldersOf(cluster), static _ => NullLogger.Instance);
+            Stop(Store(cluster));
+            return ClientPorts(cluster)[0];
+        }
+    }
+
+    [Fact]
     public void What_is_set_aside_for_later_members_is_not_next_to_the_others()
     {
         int port = FreePorts.TakeRow(4);
