@@ -24,6 +24,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
 
     public Answer Of(PlanReview review, EtcdSettingsResult result) => Of(review, result, "changed at");
 
+    public Answer Of(EtcdSettingsResult result) => Of(null, result, "changed at");
+
     public Answer Of(IReadOnlyList<EtcdSettingsHistoryEntry> history, IReadOnlyList<EtcdRunningRollout> running) => new()
     {
         Simple = output =>
@@ -50,13 +52,13 @@ internal sealed class ChangeOutput(bool showsSecrets)
 
     private static string TimeOf(EtcdSettingsHistoryEntry entry) => entry.Time is { } time ? $"{time.UtcDateTime:s}Z" : "";
 
-    private Answer Of(PlanReview review, EtcdSettingsResult result, string verb) => new()
+    private Answer Of(PlanReview? review, EtcdSettingsResult result, string verb) => new()
     {
         Simple = output =>
         {
             (long revision, IReadOnlyList<EtcdSettingChange> changes) = result;
-            foreach (EtcdRunningRollout rollout in review.Running)
-                Print(output, rollout, review.Plan.Ends(rollout) ? "and storing these settings would end it" : "not committed yet");
+            foreach (EtcdRunningRollout rollout in review?.Running ?? [])
+                Print(output, rollout, review!.Plan.Ends(rollout) ? "and storing these settings would end it" : "not committed yet");
             foreach (EtcdSettingChange change in changes)
                 output.WriteLine(LineOf(change));
             output.WriteLine($"{changes.Count} {(changes.Count == 1 ? "setting" : "settings")} {verb} revision {revision}");
@@ -65,8 +67,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
         {
             json.Number("revision", result.Revision);
             json.List("changes", result.Changes, WriteChange, always: true);
-            json.List("manual_edits", review.Overwritten, WriteEntry);
-            json.List("running_rollouts", review.Running, WriteRollout);
+            json.List("manual_edits", review?.Overwritten ?? [], WriteEntry);
+            json.List("running_rollouts", review?.Running ?? [], WriteRollout);
             json.Texts("ended_rollouts", result.EndedRollouts);
         }),
     };

@@ -14,6 +14,7 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         "Imports, rolls out, exports, compares and reverts application settings",
         CommandGroups.Keys,
         new ConfigImportCommand(),
+        new ConfigSeedCommand(),
         new ConfigExportCommand(),
         new ConfigDiffCommand(),
         new ConfigHistoryCommand(),

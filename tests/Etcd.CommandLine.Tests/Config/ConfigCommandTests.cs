@@ -37,6 +37,26 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_seed_follows_its_file_but_keeps_and_names_a_manual_edit()
+    {
+        const string Seed = "config seed shop - --format env --author ann";
+        Assert.DoesNotContain("hunter", await RunAsync(0, Seed, "Price=1\nColor=red\nOld=1\nPassword=hunter"));
+        await RunAsync(0, "put shop/Price 99");
+
+        string output = await RunAsync(0, Seed, "Price=2\nColor=blue");
+
+        Assert.Contains("shop/Color: \"red\" -> \"blue\"\n", output);
+        Assert.Contains("Warning: Price was changed in etcd", output);
+        Assert.Equal("Color=blue\nPrice=99\n", await RunAsync(0, "config export shop --format env"));
+        Assert.Contains("ann  Seed from standard input", await RunAsync(0, "config history shop"));
+
+        // As when "kubectl exec" lacks its -i.
+        Assert.Contains("it is empty", await RunAsync(1, Seed));
+        Assert.Contains("\"changes\":[]", await RunAsync(0, $"{Seed} -w json", "Price=99\nColor=blue"));
+        Assert.Contains("shop/Price: \"99\" -> \"3\"", await RunAsync(0, Seed, "Price=3\nColor=blue"));
+    }
+
+    [Fact]
     public async Task The_status_fails_while_an_instance_lacks_a_key_that_it_uses()
     {
         await RunAsync(0, """put config-status/Shop/a/1 {"service":"Shop","instance":"a","layers":["app/"],"revision":2,"sealing":"""
