@@ -28,7 +28,8 @@ def entries($kind; $reference):
 def volume_files:
   pod.spec.volumes[]? as $volume | directory($volume) as $to | ($volume.projected.sources // [$volume])[] as $source
   | entries("Secret"; $source.secret // empty), entries("ConfigMap"; ($source.configMap // empty) + (pod.metadata | {namespace}))
-  | to_entries[] | "\($to)/\(.key) \(.value)";
+  | . as $all | $source.secret.items // [keys[] | {key: ., path: .}]
+  | .[] | "\($to)/\(.path) \($all[.key] // error("the key \(.key) is missing"))";
 
 # A file, then the arguments of "kubectl create token".
 def token_requests:

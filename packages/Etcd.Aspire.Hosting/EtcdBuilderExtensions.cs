@@ -2,6 +2,7 @@ using Aspire.Hosting.Connections;
 using Aspire.Hosting.Dashboard;
 using Aspire.Hosting.Membership;
 using Aspire.Hosting.Publish;
+using Aspire.Hosting.Publish.Chart;
 using Aspire.Hosting.Run;
 using Aspire.Hosting.Start;
 using Aspire.Hosting.Users;
@@ -192,12 +193,19 @@ public static class EtcdBuilderExtensions
     private static async Task PrepareAsync(IDistributedApplicationBuilder builder, BeforeStartEvent e)
     {
         EtcdClusterResource[] clusters = [.. e.Model.Resources.OfType<EtcdClusterResource>()];
-        foreach (DeclaredService service in clusters.SelectMany(static c => c.Services))
-            await service.GrantEnvironmentsAsync(builder);
+        foreach (EtcdClusterResource cluster in clusters)
+        {
+            // The AppHost's own environment may differ between the machines that publish the chart's values.
+            foreach (DeclaredService service in cluster.Services)
+                await service.GrantEnvironmentsAsync(builder, cluster.Chart is null ? builder.Environment.EnvironmentName : null);
+        }
 
         if (builder.ExecutionContext.IsPublishMode)
         {
-            foreach (EtcdMemberResource member in clusters.SelectMany(static c => c.Members))
+            foreach (EtcdClusterResource cluster in clusters)
+                cluster.ChartOutput = cluster.Chart is { } release ? await ChartOutput.PrepareAsync(builder, cluster, release) : null;
+
+            foreach (EtcdMemberResource member in clusters.Where(static c => c.Chart is null).SelectMany(static c => c.Members))
                 await PublishedMember.CompleteAsync(builder.CreateResourceBuilder(member));
 
             return;

@@ -1,5 +1,6 @@
 using Aspire.Hosting.Connections;
 using Aspire.Hosting.Publish;
+using Aspire.Hosting.Publish.Chart;
 using Aspire.Hosting.Run;
 using Aspire.Hosting.Users;
 
@@ -75,7 +76,13 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>Null without single sign-on.</summary>
     internal PublishedPeople? PublishedPeople { get; set; }
 
-    internal bool PublishesBrowser { get; set; }
+    internal PublishedBrowser? PublishedBrowser { get; set; }
+
+    /// <summary>Null unless the cluster is being published to the chart.</summary>
+    internal ChartRelease? Chart { get; set; }
+
+    /// <summary>What that writes, once the application starts.</summary>
+    internal ChartOutput? ChartOutput { get; set; }
 
     /// <summary>Whether published members read supplied certificates.</summary>
     internal bool HasCertificateVolume => HasTls && PublishedTls is null;
@@ -144,11 +151,22 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
         if (this.TryGetLastAnnotation(out ConnectionStringRedirectAnnotation? other))
             return other.Resource.ConnectionStringExpression;
 
+        if (Chart is not null)
+            return ReferenceExpression.Create($"{Chart.ConnectionString(this)}");
+
         return IsPublished ? PublishedConnectionString(user, password) : LocalConnectionString(user, password);
     }
 
     internal IEnumerable<KeyValuePair<string, ReferenceExpression>> ConnectionPropertiesOf(string user, ParameterResource? password)
     {
+        if (Chart is not null)
+        {
+            foreach ((string property, string value) in Chart.ConnectionProperties(this, user))
+                yield return new(property, ReferenceExpression.Create($"{value}"));
+
+            yield break;
+        }
+
         yield return new("Endpoints", Endpoints);
         if (_members.Length > 0)
         {

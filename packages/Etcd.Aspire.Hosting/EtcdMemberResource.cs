@@ -35,5 +35,8 @@ public class EtcdMemberResource(string name, string command, string workingDirec
     /// <summary>Whether its process is suspended.</summary>
     internal bool IsPaused { get; set; }
 
+    /// <summary>The annotations that this package gave it, before the AppHost could add any.</summary>
+    internal IResourceAnnotation[] OwnAnnotations { get; set; } = [];
+
     internal EndpointAnnotation Endpoint(string name) => Annotations.OfType<EndpointAnnotation>().Single(e => e.Name == name);
 }

@@ -11,7 +11,8 @@ public static class EtcdSettingsBuilderExtensions
 
     /// <summary>
     /// Imports a settings file at each start, before the resources that wait for the cluster start. Settings follow the file, except
-    /// those that someone has edited or deleted in the cluster since. A published cluster is not seeded.
+    /// those that someone has edited or deleted in the cluster since. A published cluster is not seeded, but <c>PublishAsEtcdChart</c>
+    /// writes a script that does the same.
     /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="path">An appsettings JSON, YAML or .env file, relative to the AppHost's directory.</param>
@@ -37,6 +38,7 @@ public static class EtcdSettingsBuilderExtensions
     /// <summary>
     /// Gives a service, and no other resource, the private key for its sealed settings. A local run creates the key, seeds the secrets sealed,
     /// and lets the key browser seal more. A deployment must be given the key as the parameter <c>CLUSTER-SERVICE-sealing-key</c>, and is not seeded.
+    /// With <c>PublishAsEtcdChart</c>, the key is in a Secret, and the sealed values come from a file of <c>WithSettings</c>.
     /// </summary>
     /// <typeparam name="T">The service's resource type.</typeparam>
     /// <param name="service">The service, which calls <c>AddEtcdConfiguration</c>.</param>
@@ -80,8 +82,13 @@ public static class EtcdSettingsBuilderExtensions
 
         string name = $"{cluster.Resource.Name}-{settings.Service}-sealing-key";
         ParameterResource key = cluster.Resource.IsPublished
-            ? builder.AddResource(RequiredSecret.Create(builder, name, KeyAdvice)).Resource
+            ? settings.KeyParameter = builder.AddResource(RequiredSecret.Create(builder, name, KeyAdvice)).Resource
             : new ParameterResource(name, _ => settings.PrivateKey, secret: true);
-        return service.WithEnvironment(context => context.EnvironmentVariables["Aspire__Etcd__Configuration__PrivateKey"] = key);
+        return service.WithEnvironment(context =>
+        {
+            // A pod of the chart's installation mounts its key.
+            if (cluster.Resource.Chart is null)
+                context.EnvironmentVariables["Aspire__Etcd__Configuration__PrivateKey"] = key;
+        });
     }
 }

@@ -17,7 +17,7 @@ public static partial class EtcdUserBuilderExtensions
     /// <remarks>
     /// The cluster needs <c>WithPassword</c>, and <c>PublishAsEtcdServer</c> when it is published. The user's password is the parameter
     /// <c>{cluster}-{user}-password</c>. A local run generates it; every deployment must set it to the same value. Each start of the cluster
-    /// revokes what is no longer declared.
+    /// revokes what is no longer declared. With <c>PublishAsEtcdChart</c>, the user signs in with a service account of its name instead.
     /// </remarks>
     /// <typeparam name="T">The service's resource type.</typeparam>
     /// <param name="service">The service.</param>
@@ -67,6 +67,7 @@ public static partial class EtcdUserBuilderExtensions
         user ??= AddUser(cluster, name);
         user.Limits ??= limits;
         user.Allow(read, readWrite);
+        user.Connections.Add((service.Resource, connectionName ?? cluster.Resource.Name));
         return service.WithReference(cluster.ApplicationBuilder.CreateResourceBuilder(user), connectionName ?? cluster.Resource.Name);
     }
 

@@ -29,6 +29,7 @@ internal static class MemberBuilder
             .WithEndpoint(name: EtcdMemberResource.ClientEndpointName, scheme: scheme, isProxied: false)
             .WithEndpoint(name: EtcdMemberResource.PeerEndpointName, scheme: scheme, isProxied: false);
         member = cluster.IsPublished ? member.AsPublished() : member.AsProcess(serverArguments, addCheck);
+        resource.OwnAnnotations = [.. resource.Annotations];
         cluster.ConfigureMember?.Invoke(member);
         return member;
     }

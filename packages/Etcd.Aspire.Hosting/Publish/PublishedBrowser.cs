@@ -1,7 +1,12 @@
 namespace Aspire.Hosting.Publish;
 
 /// <summary>The key browser as a container. It gets no credentials for the cluster: everyone signs in.</summary>
-internal static class PublishedBrowser
+/// <param name="Container">The container, which the chart replaces with its own.</param>
+/// <param name="PublicUrl">Where people open it.</param>
+/// <param name="SignOn">Null for passwords only.</param>
+/// <param name="Image">Null for the default.</param>
+/// <param name="IsConfigured">Whether the AppHost configures the container further.</param>
+internal sealed record PublishedBrowser(ContainerResource Container, string PublicUrl, EtcdSingleSignOn? SignOn, string? Image, bool IsConfigured)
 {
     private const int Port = 8379;
 
@@ -47,10 +52,10 @@ internal static class PublishedBrowser
     }
 
     // A build's output only points to the scripts and styles, so a container of it would serve dead pages.
-    private static string PackagedDirectory(IDistributedApplicationBuilder builder)
-    {
-        string directory = Path.GetDirectoryName(PackagedProgram.PathOf(PackagedProgram.Browser, builder.AppHostAssembly))!;
-        return Directory.Exists(Path.Combine(directory, "wwwroot")) ? directory : throw new DistributedApplicationException(
-            "From a git checkout, PublishWithBrowser needs an image. Build it from deploy/browser.Dockerfile.");
-    }
+    public string? FindProblem(IDistributedApplicationBuilder builder) => Image is null && !Directory.Exists(Path.Combine(PackagedDirectory(builder), "wwwroot"))
+        ? "From a git checkout, PublishWithBrowser needs an image. Build it from deploy/browser.Dockerfile."
+        : null;
+
+    private static string PackagedDirectory(IDistributedApplicationBuilder builder) =>
+        Path.GetDirectoryName(PackagedProgram.PathOf(PackagedProgram.Browser, builder.AppHostAssembly))!;
 }

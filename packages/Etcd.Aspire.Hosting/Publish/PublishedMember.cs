@@ -37,7 +37,8 @@ internal static partial class PublishedMember
     public static async Task CompleteAsync(IResourceBuilder<EtcdMemberResource> member)
     {
         EtcdClusterResource cluster = member.Resource.Parent;
-        if ((FindConflict(cluster) ?? cluster.PublishedTls?.FindProblem(member.ApplicationBuilder)) is { } conflict)
+        IDistributedApplicationBuilder builder = member.ApplicationBuilder;
+        if ((FindConflict(cluster) ?? cluster.PublishedTls?.FindProblem(builder) ?? cluster.PublishedBrowser?.FindProblem(builder)) is { } conflict)
             throw new DistributedApplicationException($"{cluster.Name}: {conflict}");
 
         if (cluster.PublishedServer is { } server)
@@ -69,12 +70,10 @@ internal static partial class PublishedMember
 
     private static string? FindConflict(EtcdClusterResource cluster) => cluster switch
     {
-        { PublishedServer: null } and ({ PublishedTls: not null } or { PublishesBrowser: true }) =>
-            "PublishWithTls and PublishWithBrowser need PublishAsEtcdServer.",
-        { PublishesBrowser: true, PasswordParameter: null } => "PublishWithBrowser needs WithPassword, or every visitor could change all keys.",
-        { PublishedPeople: { } people } when cluster.Users.Find(user => people.Users.Contains(user.UserName)) is { } shared =>
-            $"'{shared.UserName}' is the user of both a service and a group of people.",
-        _ => cluster.PublishedPeople?.FindProblem(cluster.Services),
+        { PublishedServer: null } and ({ PublishedTls: not null } or { PublishedBrowser: not null }) =>
+            "PublishWithTls and PublishWithBrowser need PublishAsEtcdServer or PublishAsEtcdChart.",
+        { PublishedBrowser: not null, PasswordParameter: null } => "PublishWithBrowser needs WithPassword, or every visitor could change all keys.",
+        _ => cluster.PublishedPeople?.FindProblem(cluster),
     };
 
     /// <summary>Kubernetes requires it of a volume's name. A name that it accepts may be in use, and stays as it is.</summary>

@@ -66,13 +66,20 @@ internal sealed record PublishedPeople(ILookup<string, EtcdUserGroup> Groups, st
         }
     }
 
-    /// <summary>Why a group's service would grant it the wrong keys; null if none would.</summary>
-    public string? FindProblem(IReadOnlyList<DeclaredService> services) => (
-        from user in Groups
-        from name in user.SelectMany(static g => g.Owns.Concat(g.Views))
-        let problem = Teams.FindProblem(name ?? "", services)
-        where problem is not null
-        select $"The group '{user.Key}' cannot own or view '{name}': that {problem}.").FirstOrDefault();
+    /// <summary>Why a group would get the wrong keys; null if none would.</summary>
+    public string? FindProblem(EtcdClusterResource cluster)
+    {
+        if (cluster.Users.Find(user => Groups.Contains(user.UserName)) is { } shared)
+            return $"'{shared.UserName}' is the user of both a service and a group of people.";
+
+        IEnumerable<string> problems =
+            from user in Groups
+            from name in user.SelectMany(static g => g.Owns.Concat(g.Views))
+            let problem = Teams.FindProblem(name ?? "", cluster.Services)
+            where problem is not null
+            select $"The group '{user.Key}' cannot own or view '{name}': that {problem}.";
+        return problems.FirstOrDefault();
+    }
 
     /// <summary>The users' entries in --managed-users.</summary>
     public IEnumerable<string> Grants(IReadOnlyList<DeclaredService> services) => Groups.SelectMany(user => GrantsOf(user, services));

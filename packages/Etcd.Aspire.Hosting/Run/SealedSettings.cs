@@ -17,6 +17,9 @@ internal sealed class SealedSettings(string service, string prefix, Dictionary<s
 
     public IReadOnlyCollection<string> Names => secrets.Keys;
 
+    /// <summary>The parameter that gives a deployment the private key; null in a local run.</summary>
+    public ParameterResource? KeyParameter { get; set; }
+
     /// <summary>In base64, as is <see cref="PublicKey"/>.</summary>
     public string PrivateKey => Convert.ToBase64String(File.ReadAllBytes(_keyFile));
 

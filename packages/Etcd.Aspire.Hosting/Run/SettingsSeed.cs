@@ -13,6 +13,10 @@ internal sealed partial class SettingsSeed
     private readonly Dictionary<string, SealedSettings> _sealed = [];
     private (string Prefix, IReadOnlyDictionary<string, string?> Settings, string Names)[] _pending = [];
 
+    /// <summary>The merged files by prefix, after <see cref="Read"/>.</summary>
+    public IEnumerable<KeyValuePair<string, IReadOnlyDictionary<string, string?>>> Pending =>
+        _pending.Select(static seed => KeyValuePair.Create(seed.Prefix, seed.Settings));
+
     public void Add(string path, string prefix) => _files.Add((path, prefix.EndsWith('/') ? prefix : prefix + "/"));
 
     public void Add(SealedSettings settings) => _sealed.Add(settings.Prefix, settings);

@@ -13,10 +13,13 @@ internal sealed record DeclaredService(IResource Resource, ServiceUser User, Ser
     /// <summary>The environments for which it also reads a layer of its own. Empty until <see cref="GrantEnvironmentsAsync"/>.</summary>
     public string[] OwnEnvironments { get; private set; } = [];
 
+    public IEnumerable<string> EnvironmentLayers =>
+        SharedEnvironments.Concat(OwnEnvironments.Select(name => $"{Keys.SettingsName}@{name}")).SelectMany(Keys.Layer);
+
     /// <summary>Call it at the start, because calls after <c>WithEtcdService</c> may still set the service's environment.</summary>
-    public async Task GrantEnvironmentsAsync(IDistributedApplicationBuilder builder)
+    public async Task GrantEnvironmentsAsync(IDistributedApplicationBuilder builder, string? hostEnvironment)
     {
-        (SharedEnvironments, OwnEnvironments) = await ServiceHost.EnvironmentsOfAsync(Resource, builder);
-        User.Allow(SharedEnvironments.Concat(OwnEnvironments.Select(name => $"{Keys.SettingsName}@{name}")).SelectMany(Keys.Layer), readWrite: []);
+        (SharedEnvironments, OwnEnvironments) = await ServiceHost.EnvironmentsOfAsync(Resource, builder, hostEnvironment);
+        User.Allow(EnvironmentLayers, readWrite: []);
     }
 }

@@ -29,13 +29,14 @@ internal static class ServiceHost
     /// The environments whose layers a service reads. The shared ones always include the standard three, because a
     /// deployment can choose one after publishing. Its own hold secrets, so they are limited to the environment that it is given.
     /// </summary>
-    public static async Task<(string[] Shared, string[] Own)> EnvironmentsOfAsync(IResource service, IDistributedApplicationBuilder builder)
+    public static async Task<(string[] Shared, string[] Own)> EnvironmentsOfAsync(
+        IResource service, IDistributedApplicationBuilder builder, string? hostEnvironment)
     {
         Dictionary<string, object> declared = await DeclaredVariables.OfAsync(service, builder.ExecutionContext);
         object[] given = [.. s_environmentVariables.Where(declared.ContainsKey).Select(name => declared[name])];
         string?[] names =
         [
-            Environments.Development, Environments.Staging, Environments.Production, builder.Environment.EnvironmentName,
+            Environments.Development, Environments.Staging, Environments.Production, hostEnvironment,
             .. given.OfType<string>(),
             .. builder.ExecutionContext.IsRunMode ? InLaunchProfiles(service) : [],
         ];

@@ -19,6 +19,9 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
 
     public SortedDictionary<string, EtcdPermissionType> Prefixes { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The resources that connect as this user, each with the name of its connection string.</summary>
+    public List<(IResource Service, string Name)> Connections { get; } = [];
+
     public EtcdUserLimits? Limits { get; set; }
 
     /// <summary>The variable from which the server reads the password.</summary>

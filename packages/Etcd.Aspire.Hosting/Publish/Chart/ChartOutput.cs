@@ -1,0 +1,114 @@
+using Aspire.Hosting.Connections;
+using YamlDotNet.Serialization;
+using YamlDotNet.Serialization.NamingConventions;
+
+namespace Aspire.Hosting.Publish.Chart;
+
+/// <summary>
+/// The files and warnings of a cluster that is published to the chart. They are complete before the first is written, so a refusal changes
+/// nothing. They are meant to be committed: no secret, path, time or random value may enter them.
+/// </summary>
+internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease release)
+{
+    private const string Marker = "# Published from the AppHost. Publishing again replaces this file.";
+
+    private static readonly ISerializer s_yaml = new SerializerBuilder()
+        .WithNamingConvention(CamelCaseNamingConvention.Instance)
+        .ConfigureDefaultValuesHandling(DefaultValuesHandling.OmitNull)
+        .WithQuotingNecessaryStrings(quoteYaml1_1Strings: true)
+        .WithIndentedSequences()
+        .WithNewLine("\n")
+        .DisableAliases()
+        .Build();
+
+    private readonly Dictionary<string, string> _files = new(StringComparer.OrdinalIgnoreCase);
+
+    public EtcdClusterResource Cluster => cluster;
+
+    public ChartRelease Release => release;
+
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>The Kubernetes objects that the operator must create first. Each ends a sentence that begins with "create".</summary>
+    public List<string> Prerequisites { get; } = [];
+
+    /// <summary>Describes the installation, and takes what it replaces out of the model. Call it before publishers read that.</summary>
+    /// <exception cref="DistributedApplicationException">The chart cannot express the cluster.</exception>
+    public static async Task<ChartOutput> PrepareAsync(IDistributedApplicationBuilder builder, EtcdClusterResource cluster, ChartRelease release)
+    {
+        var output = new ChartOutput(cluster, release);
+        if (FindConflict(builder, cluster) is { } conflict)
+            throw output.Refusal(conflict);
+
+        object values = await new ChartValues(output).CreateAsync(builder.ExecutionContext);
+        await ServicePatches.AddAsync(output, builder);
+        SeedScripts.Add(output);
+        string[] comments =
+        [
+            $"helm upgrade --install {release.Name} CHART --namespace {release.Namespace} -f values.yaml",
+            .. output.Prerequisites.Select(static prerequisite => $"Before that, create {prerequisite}"),
+        ];
+        output.Add("values.yaml", string.Concat(comments.Select(static line => $"# {line}\n")) + ToYaml(values));
+
+        IResource?[] replaced =
+        [
+            .. cluster.Members, cluster.PublishedBrowser?.Container, cluster.PublishedTls?.IssuingCa, cluster.PublishedTls?.CaData,
+            .. cluster.Sealed.Select(static settings => settings.KeyParameter),
+        ];
+        foreach (IResource resource in replaced.OfType<IResource>())
+            builder.Resources.Remove(resource);
+
+        return output;
+    }
+
+    public static string ToYaml(object value) => s_yaml.Serialize(value);
+
+    /// <summary>Kubernetes expands $(NAME) in arguments and variables.</summary>
+    public static string Literal(string text) => text.Replace("$", "$$", StringComparison.Ordinal);
+
+    public DistributedApplicationException Refusal(string reason) => new($"{cluster.Name}: {reason}");
+
+    public void Add(string path, string text)
+    {
+        if (!_files.TryAdd(path, $"{Marker}\n{text}"))
+            throw Refusal($"Two of its files would be named {path}, at least on Windows. Rename a service or a prefix of settings.");
+    }
+
+    /// <summary>Replaces the files of an earlier publishing, and leaves all others alone.</summary>
+    public void WriteTo(string directory)
+    {
+        if (_files.Keys.Select(name => Path.Combine(directory, name)).FirstOrDefault(static file => File.Exists(file) && !IsOurs(file)) is { } foreign)
+            throw Refusal($"{foreign} was not written by publishing. Move it, or choose another output path.");
+
+        string[] folders = [directory, Path.Combine(directory, "services"), Path.Combine(directory, "settings")];
+        foreach (string stale in folders.Where(Directory.Exists).SelectMany(Directory.GetFiles).Where(IsOurs))
+        {
+            // A copy that someone has made beside our files also has the marker.
+            if (Path.GetDirectoryName(stale) != directory || Path.GetFileNameWithoutExtension(stale) is "seed" or "issuer-ca")
+                File.Delete(stale);
+        }
+
+        foreach ((string name, string text) in _files)
+        {
+            string file = Path.Combine(directory, name);
+            Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+            File.WriteAllText(file, text);
+        }
+
+        static bool IsOurs(string file) => File.ReadLines(file).FirstOrDefault() == Marker;
+    }
+
+    private static string? FindConflict(IDistributedApplicationBuilder builder, EtcdClusterResource cluster) => cluster switch
+    {
+        { PublishedServer: not null } => "Call either PublishAsEtcdChart or PublishAsEtcdServer.",
+        _ when cluster.Members.Count % 2 == 0 => "The chart runs 1, 3, 5 or 7 members. Change WithMembers.",
+        _ when cluster.HasAnnotationOfType<ConnectionStringRedirectAnnotation>() =>
+            "A redirected connection string would give all services the same credentials. Remove it: the chart gives each its own.",
+        _ when builder.Resources.FirstOrDefault(r => r.RefersTo(cluster) || cluster.Members.Any(r.RefersTo)) is { } service =>
+            $"The chart gives no service root's password or a member's address. Connect '{service.Name}' with WithEtcdService or WithEtcdUser.",
+        _ when cluster.Users.Select(static user => user.UserName).Concat(cluster.PublishedPeople?.Users ?? [])
+            .FirstOrDefault(static name => !ChartRelease.DnsLabel.IsMatch(name)) is { } name =>
+            $"The chart's user names have at most 63 characters and no hyphen at either end, unlike '{name}'.",
+        _ => cluster.PublishedPeople?.FindProblem(cluster),
+    };
+}
