@@ -54,7 +54,7 @@ public sealed class EveryPageTests : IAsyncLifetime
         from page in typeof(BrowserOptions).Assembly.GetTypes()
         where !page.IsDefined(typeof(ExcludeFromInteractiveRoutingAttribute))
         from route in page.GetCustomAttributes<Microsoft.AspNetCore.Components.RouteAttribute>()
-        // Revoking a lease comes last, because it removes what other pages show.
+            // Revoking a lease comes last, because it removes what other pages show.
         orderby route.Template == "/leases"
         select route.Template[1..];
 
