@@ -25,6 +25,23 @@ public sealed partial class EtcdSettingsStore
         return [.. (await ReviewAsync(plan, isPreview: true, cancellationToken).ConfigureAwait(false)).Warnings.Distinct()];
     }
 
+    /// <summary>Like <see cref="ReviewSealedValuesAsync"/>, for the changes that <see cref="SeedAsync"/> would make. That method reviews nothing.</summary>
+    /// <returns>Warnings for the reviewer. They contain no values.</returns>
+    /// <exception cref="EtcdConfigurationException">An instance could not open a value, or the user may not read the reports.</exception>
+    public Task<IReadOnlyList<string>> ReviewSealedSeedAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken = default)
+    {
+        FileSettings seed = Copy(settings);
+        return ReviewSeedAsync();
+
+        async Task<IReadOnlyList<string>> ReviewSeedAsync()
+        {
+            (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
+            EtcdSettingChange[] changes = [.. Seed.Merge(seed, now, history).Changes];
+            EtcdSettingsPlan plan = new(now, changes, [.. changes.Select(change => now.NameOf(change.Key))]);
+            return [.. (await ReviewAsync(plan, isPreview: false, cancellationToken).ConfigureAwait(false)).Warnings.Distinct()];
+        }
+    }
+
     /// <summary>Lists the keys that the instances have or use, and those that values below the prefix are sealed for.</summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<IReadOnlyList<EtcdSealingKeyUse>> GetSealingKeysAsync(CancellationToken cancellationToken = default)

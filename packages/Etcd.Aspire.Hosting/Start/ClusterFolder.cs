@@ -13,16 +13,17 @@ internal sealed class ClusterFolder : IDisposable
     private const string DeclaredName = "declared-members";
     private const string CertificatesName = "certificates";
 
-    private static readonly string[] s_keys = [$"{CertificatesName}/ca.crt", $"{CertificatesName}/member.crt", $"{CertificatesName}/member.key", "sealing"];
+    private static readonly string[] s_keys = [$"{CertificatesName}/ca.crt", $"{CertificatesName}/member.crt", $"{CertificatesName}/member.key"];
 
     private readonly FileStream _lock;
     private readonly bool _isTemporary;
     private readonly string[] _ignored;
 
-    private ClusterFolder(string path, string cluster, bool isTemporary)
+    private ClusterFolder(string path, EtcdClusterResource cluster, bool isTemporary)
     {
         Path = path;
-        _ignored = [.. s_keys.Concat([LockName, RecordName, DeclaredName, $"{cluster}-[0-9]/"]).Select(static name => "/" + name)];
+        IEnumerable<string> sealingKeys = cluster.Sealed.SelectMany(static s => (string[])[$"sealing/{s.Service}.key", $"sealing/{s.Service}.pem"]);
+        _ignored = [.. s_keys.Concat([.. sealingKeys, LockName, RecordName, DeclaredName, $"{cluster.Name}-[0-9]/"]).Select(static name => "/" + name)];
         _isTemporary = isTemporary;
         Directory.CreateDirectory(path);
         try
@@ -50,8 +51,8 @@ internal sealed class ClusterFolder : IDisposable
 
     /// <summary>Takes the folder; a new, temporary one if the cluster has none.</summary>
     public static ClusterFolder Take(EtcdClusterResource cluster) => cluster.DataDirectory is { } path
-        ? new(path, cluster.Name, isTemporary: false)
-        : new(Directory.CreateTempSubdirectory($"{cluster.Name}-").FullName, cluster.Name, isTemporary: true);
+        ? new(path, cluster, isTemporary: false)
+        : new(Directory.CreateTempSubdirectory($"{cluster.Name}-").FullName, cluster, isTemporary: true);
 
     /// <summary>Keeps the data and the keys out of git.</summary>
     public void Ignore() => GitIgnore.Add(Path, _ignored);
@@ -105,7 +106,7 @@ internal sealed class ClusterFolder : IDisposable
             File.Delete(_lock.Name);
             File.Delete(RecordFile);
             File.Delete(DeclaredFile);
-            if (!s_keys.Any(name => System.IO.Path.Exists(System.IO.Path.Combine(Path, name))))
+            if (!s_keys.Append("sealing").Any(name => System.IO.Path.Exists(System.IO.Path.Combine(Path, name))))
                 GitIgnore.Remove(Path, _ignored);
 
             if (!Directory.EnumerateFileSystemEntries(Path).Any())

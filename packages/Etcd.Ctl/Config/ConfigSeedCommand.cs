@@ -30,6 +30,7 @@ internal sealed class ConfigSeedCommand : ConfigCommand
         from the file. Such a setting follows the file again once both have the same value.
 
         A prefix has one seed, so always pass the whole file. Seeding the same file again writes nothing.
+        A sealed value whose key a running instance lacks is refused.
 
           etcdctl config seed config/Orders/ orders.yaml
         """;
@@ -39,6 +40,7 @@ internal sealed class ConfigSeedCommand : ConfigCommand
         IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
         string comment = call.Has(_comment) ? call.Get(_comment)
             : $"Seed from {(call.Arguments[1] == "-" ? "standard input" : Path.GetFileName(call.Arguments[1]))}";
+        ChangeOutput.Warn(call, await store.ReviewSealedSeedAsync(settings, cancellation));
         EtcdSettingsResult result = await store.SeedAsync(settings, AuthorOf(call.Get(_author), server), comment, cancellation);
         ChangeOutput.Warn(call, result.Warnings);
         server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of(result));

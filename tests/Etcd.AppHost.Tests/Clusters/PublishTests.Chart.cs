@@ -26,6 +26,7 @@ public sealed partial class PublishTests
         ["write limit"] = static (etcd, shop) => shop.WithEtcdUser(etcd, ["a/"], limits: new() { WriteBytes = 1_000_000_001 }),
         ["but no user"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithSealedSettings(etcd, "config/b/"),
         ["the same arguments"] = static (etcd, _) => etcd.WithMembers(3).ConfigureMembers(static m => m.WithEnvironment("ZONE", m.Resource.Name)),
+        ["overrides the variable"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("ETCD_QUOTA_BACKEND_BYTES", "1")),
         ["--flag=value"] = static (etcd, _) => etcd.WithMemberArgs("-v"),
         ["variable URL"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("URL", ReferenceExpression.Create($"http://{"a"}"))),
         ["AWS_SECRET_ACCESS_KEY looks like a secret"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("AWS_SECRET_ACCESS_KEY", "x")),
@@ -109,7 +110,9 @@ public sealed partial class PublishTests
         Dictionary<string, string> files = await PublishChartAsync(etcd =>
         {
             AddShop(etcd).WithSealedSettings(etcd, "config/shop/", ("Db", Parameter(etcd, "db")));
-            etcd.ApplicationBuilder.AddContainer("cart", "cart").WithEtcdService(etcd);
+            etcd.ApplicationBuilder.AddContainer("cart", "cart").WithEtcdService(etcd.WithSettings(Write("limit.env", "Limit__Value=1000")))
+                .WithEnvironment("DOTNET_ENVIRONMENT", static () => "Staging").WithEnvironment("Aspire__Etcd__Client__Timeout", "5s");
+            etcd.ApplicationBuilder.AddContainer("tool", "tool").WithEtcdService(etcd).WithReference(etcd, "root").ExcludeFromManifest();
             etcd.WithArchive("backups").WithExecutable("etcd").WithPreviousPassword("shop").ConfigureMembers(static member => Bind(member, "data"));
             string caData = Convert.ToBase64String(System.Text.Encoding.ASCII.GetBytes(ca.Pem));
             etcd.PublishWithBrowser(BrowserUrl, new() { Issuer = SignOn.Issuer, ClientId = "b", CaData = caData, Groups = { SignOn.Groups[0] } }, configure: static _ => { });
@@ -119,8 +122,10 @@ public sealed partial class PublishTests
         [
             "'shop' will lack Db", "\"config/shop@Production/\"", "Secret default/etcd-shop-sealing", "claim default/etcd-archive", "WithExecutable",
             "WithPreviousPassword", "KubernetesPersistentVolumeBindingAnnotation", "argument configure", "revoked by shop, cart", "ETCD_TOKENFILE",
+            "ignore its DOTNET_ENVIRONMENT", "lacks its Aspire__Etcd__Client__Timeout", "Limit:Value in the settings",
         ];
         Assert.All(expected, text => Assert.Contains(Warnings, warning => warning.Contains(text, StringComparison.Ordinal)));
+        Assert.DoesNotContain("tool", string.Concat(files.Values), StringComparison.Ordinal);
         Assert.Contains("issuerCaConfigMap: etcd-issuer-ca", files["values.yaml"], StringComparison.Ordinal);
         Assert.Contains(ca.Pem.Split('\n')[1].Trim(), files["issuer-ca.yaml"], StringComparison.Ordinal);
     }

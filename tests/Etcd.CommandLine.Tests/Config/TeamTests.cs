@@ -86,6 +86,9 @@ public sealed class TeamTests : IAsyncLifetime
         long revision = (await _root.Kv.GetAsync(layer + "Limit", null, Cancel))!.ModRevision;
         await RunAsync("owner", $"config revert {layer} {revision} --wait");
         await RunAsync("owner", $"{import} --prune --wait", $"Secret={Seal("Secret")}");
+        using var otherKey = RSA.Create(3072);
+        string foreign = EtcdSealingKey.Parse(otherKey.ExportSubjectPublicKeyInfoPem()).Seal("Other", "hush");
+        Assert.Contains("Nothing was written", await RunAsync("owner", $"config seed {layer} - --format env", $"Other={foreign}", exitCode: 1));
         // It cannot rule out copies in the history of config/, and says so.
         Assert.Contains("1 setting purged", await RunAsync("owner", $"config purge {layer} --setting Limit", exitCode: 1));
         foreach (string command in (string[])["export", "history", "status"])

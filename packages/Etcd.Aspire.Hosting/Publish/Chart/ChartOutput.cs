@@ -37,6 +37,7 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
     public static async Task<ChartOutput> PrepareAsync(IDistributedApplicationBuilder builder, EtcdClusterResource cluster, ChartRelease release)
     {
         var output = new ChartOutput(cluster, release);
+        ForgetLocalServices(cluster);
         if (FindConflict(builder, cluster) is { } conflict)
             throw output.Refusal(conflict);
 
@@ -98,13 +99,22 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
         static bool IsOurs(string file) => File.ReadLines(file).FirstOrDefault() == Marker;
     }
 
+    // A tool that only runs locally must get no user in production.
+    private static void ForgetLocalServices(EtcdClusterResource cluster)
+    {
+        string[] local = [.. cluster.Services.Where(static service => service.Resource.IsExcludedFromPublish()).Select(static service => service.Resource.Name)];
+        cluster.Sealed.RemoveAll(settings => local.Contains(settings.Service));
+        cluster.Services.RemoveAll(static service => service.Resource.IsExcludedFromPublish());
+        cluster.Users.RemoveAll(static user => user.Connections.RemoveAll(static c => c.Service.IsExcludedFromPublish()) > 0 && user.Connections.Count == 0);
+    }
+
     private static string? FindConflict(IDistributedApplicationBuilder builder, EtcdClusterResource cluster) => cluster switch
     {
         { PublishedServer: not null } => "Call either PublishAsEtcdChart or PublishAsEtcdServer.",
         _ when cluster.Members.Count % 2 == 0 => "The chart runs 1, 3, 5 or 7 members. Change WithMembers.",
         _ when cluster.HasAnnotationOfType<ConnectionStringRedirectAnnotation>() =>
             "A redirected connection string would give all services the same credentials. Remove it: the chart gives each its own.",
-        _ when builder.Resources.FirstOrDefault(r => r.RefersTo(cluster) || cluster.Members.Any(r.RefersTo)) is { } service =>
+        _ when builder.Resources.FirstOrDefault(r => !r.IsExcludedFromPublish() && (r.RefersTo(cluster) || cluster.Members.Any(r.RefersTo))) is { } service =>
             $"The chart gives no service root's password or a member's address. Connect '{service.Name}' with WithEtcdService or WithEtcdUser.",
         _ when cluster.Users.Select(static user => user.UserName).Concat(cluster.PublishedPeople?.Users ?? [])
             .FirstOrDefault(static name => !ChartRelease.DnsLabel.IsMatch(name)) is { } name =>

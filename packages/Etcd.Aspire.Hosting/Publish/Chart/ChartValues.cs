@@ -9,15 +9,19 @@ namespace Aspire.Hosting.Publish.Chart;
 /// <summary>Translates a cluster into the chart's values. Services and teams keep their short declarations, which the chart expands.</summary>
 internal sealed class ChartValues(ChartOutput output)
 {
+    // The chart has no value for "for ever". This is the most that the server accepts.
+    private const int RetentionDaysMax = 36_500;
+
+    private static readonly string[] s_variablesWithFlags = ["ETCD_QUOTA_BACKEND_BYTES", "ETCD_AUTO_COMPACTION_MODE", "ETCD_AUTO_COMPACTION_RETENTION"];
+
     private readonly EtcdClusterResource _cluster = output.Cluster;
     private readonly ChartRelease _release = output.Release;
 
     public async Task<object> CreateAsync(DistributedApplicationExecutionContext execution)
     {
         (List<string> flags, SortedDictionary<string, object> variables) = await MemberSettingsAsync(execution);
-        // The value must be at least 1. A later flag overrides the chart's.
-        if (_cluster.Archive is { RetentionDays: 0 })
-            flags.Insert(0, "--archive-retention-days=0");
+        if (variables.Keys.Intersect(s_variablesWithFlags).FirstOrDefault() is { } shadowed)
+            throw output.Refusal($"The chart sets the flag of {shadowed}, which overrides the variable. Use WithMemberArgs instead.");
 
         var users = new SortedDictionary<string, object>(StringComparer.Ordinal);
         var limits = new SortedDictionary<string, object>(StringComparer.Ordinal);
@@ -47,7 +51,7 @@ internal sealed class ChartValues(ChartOutput output)
             UserLimits = limits.Count > 0 ? limits : null,
             Auth = Auth(_cluster.PublishedBrowser?.SignOn),
             Browser = _cluster.PublishedBrowser is { } browser ? Browser(browser) : null,
-            ExtraArgs = OrNull(flags.Select(ChartOutput.Literal)),
+            ExtraArgs = flags.Count > 0 ? flags.ConvertAll(ChartOutput.Literal) : null,
             ExtraEnv = OrNull(variables.Select(variable => Variable(variable.Key, variable.Value))),
         };
     }
@@ -125,7 +129,7 @@ internal sealed class ChartValues(ChartOutput output)
         {
             S3 = archive.IsS3 ? new { Url = archive.Location, Endpoint = archive.S3Endpoint } : null,
             ExistingClaim = claim,
-            RetentionDays = Math.Max(1, archive.RetentionDays),
+            RetentionDays = archive.RetentionDays == 0 ? RetentionDaysMax : archive.RetentionDays,
         };
     }
 

@@ -22,12 +22,8 @@ internal static partial class SeedScripts
 
         foreach ((string prefix, IReadOnlyDictionary<string, string?> settings) in seeds)
         {
-            if (settings.FirstOrDefault(static s => !string.IsNullOrWhiteSpace(s.Value) && !EtcdSealingKey.IsSealed(s.Value)
-                && EtcdSecrets.LooksSecret(s.Key, s.Value)).Key is { } secret)
-            {
-                throw output.Refusal($"{secret} in the settings for '{prefix}' looks like a secret, and would be published. "
-                    + "Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds.");
-            }
+            foreach ((string name, string? value) in settings)
+                RequireNoSecret(output, prefix, name, value);
 
             output.Add(FileOf(prefix), EtcdSettingsFile.Format(settings, EtcdSettingsFormat.Yaml));
         }
@@ -44,8 +40,9 @@ internal static partial class SeedScripts
             """.ReplaceLineEndings("\n"));
         output.Add("seed.ps1", $$"""
             # It keeps the settings that someone has edited in the cluster, and names them.
-            $OutputEncoding = New-Object Text.UTF8Encoding $false
+            $OutputEncoding = [Text.UTF8Encoding]::new($false)
             $program, $arguments = -split $(if ($env:ETCDCTL) { $env:ETCDCTL } else { '{{etcdctl}}' })
+            $null = Get-Command $program -ErrorAction Stop
             function Seed($prefix, $file) {
                 Get-Content -Raw -Encoding UTF8 (Join-Path $PSScriptRoot $file) -ErrorAction Stop | & $program $arguments config seed $prefix {{Options}}
                 if ($LASTEXITCODE) { exit $LASTEXITCODE }
@@ -56,6 +53,19 @@ internal static partial class SeedScripts
 
         string Calls(string function, string escapedQuote) =>
             string.Join('\n', seeds.Keys.Select(prefix => $"{function} '{prefix.Replace("'", escapedQuote, StringComparison.Ordinal)}' '{FileOf(prefix)}'"));
+    }
+
+    private static void RequireNoSecret(ChartOutput output, string prefix, string name, string? value)
+    {
+        if (string.IsNullOrWhiteSpace(value) || EtcdSealingKey.IsSealed(value) || !EtcdSecrets.LooksSecret(name, value))
+            return;
+
+        const string Advice = "Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds.";
+        // Masking also hides what it cannot judge, such as Limit:Value. That must not keep anyone from publishing.
+        if (EtcdSecrets.LooksSecret(name, null) || EtcdSecrets.LooksSecret("", value))
+            throw output.Refusal($"{name} in the settings for '{prefix}' looks like a secret, and would be published. {Advice}");
+
+        output.Warnings.Add($"{name} in the settings for '{prefix}' is published in clear. If it is a secret: {Advice}");
     }
 
     private static string FileOf(string prefix) => $"settings/{NotInFileName.Replace(prefix[..^1], ".")}.yaml";

@@ -6,6 +6,7 @@ namespace Aspire.Hosting.Publish.Chart;
 internal static class ServicePatches
 {
     private const string SealingKey = "sealing.key";
+    private const string PrivateKeyVariable = "Aspire__Etcd__Configuration__PrivateKey";
 
     // These choose the layers that a service reads, so its grants are right only with them.
     private static readonly string[] s_layerVariables = ["ASPNETCORE_ENVIRONMENT", "DOTNET_ENVIRONMENT", "Aspire__Etcd__Configuration__ServiceName"];
@@ -30,6 +31,7 @@ internal static class ServicePatches
                 throw output.Refusal($"'{service.Name}' has several users, but its pod has one service account and one token. Give it one user in one chart.");
 
             Dictionary<string, object> declared = await DeclaredVariables.OfAsync(service, builder.ExecutionContext);
+            await WarnOfOmittedAsync(output, service, declared, builder.ExecutionContext);
             object patch = Patch(output, service, user, [.. connections[service].Select(static c => c.Name).Distinct()], declared);
             output.Add(PathOf(service), ChartOutput.ToYaml(patch));
         }
@@ -45,6 +47,23 @@ internal static class ServicePatches
             // With a target, the patch applies whether or not the Deployment's file names a namespace.
             Patches = services.Select(static service => new { Path = PathOf(service), Target = new { Kind = "Deployment", Name = NameOf(service) } }),
         }));
+    }
+
+    // Only plain text is known when the grants are computed.
+    private static async Task WarnOfOmittedAsync(
+        ChartOutput output, IResource service, Dictionary<string, object> declared, DistributedApplicationExecutionContext execution)
+    {
+        var context = new EnvironmentCallbackContext(execution, service);
+        foreach (EnvironmentCallbackAnnotation variable in service.Annotations.OfType<EnvironmentCallbackAnnotation>().ToArray())
+            await variable.Callback(context);
+
+        foreach ((string name, object value) in context.EnvironmentVariables)
+        {
+            if (s_layerVariables.Contains(name) && !value.Equals(declared.GetValueOrDefault(name)))
+                output.Warnings.Add($"The patch and the grants of '{service.Name}' ignore its {name}. Set that as plain text, with WithEnvironment(name, text).");
+            else if (name.StartsWith("Aspire__Etcd__", StringComparison.OrdinalIgnoreCase) && name != PrivateKeyVariable && !s_layerVariables.Contains(name))
+                output.Warnings.Add($"The patch of '{service.Name}' lacks its {name}. Set that in its Deployment.");
+        }
     }
 
     private static string NameOf(IResource service) => service.Name.ToLowerInvariant();

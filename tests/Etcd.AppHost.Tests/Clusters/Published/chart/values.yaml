@@ -23,7 +23,7 @@ archive:
   s3:
     url: s3://backups/etcd
     endpoint: https://store.example
-  retentionDays: 1
+  retentionDays: 36500
 users:
   cart:
     service: Cart
@@ -96,7 +96,6 @@ browser:
       prompt: consent
     token: access
 extraArgs:
-  - --archive-retention-days=0
   - --log-level=warn
   - --audit-log=stderr
 extraEnv:
