@@ -2,8 +2,8 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Historypb;
 using Etcd.Protocol.Oncepb;
 using Etcd.Protocol.Restorepb;
-using Google.Protobuf.WellKnownTypes;
 using Etcd.Protocol.Usagepb;
+using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 
 namespace Etcd.Client;

@@ -32,6 +32,8 @@ internal static class BrowserServer
         // Of a start that fails, the command line tells in one line.
         builder.Logging.AddFilter("Microsoft", LogLevel.Warning).AddFilter("Microsoft.AspNetCore.DataProtection", LogLevel.Error)
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
+        // A form from before a restart is no fault. The sign-in page says that it has expired.
+        builder.Logging.AddFilter("Microsoft.AspNetCore.Antiforgery", LogLevel.None);
         builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(static hub => hub.MaximumReceiveMessageSize = MessageBytesMax);
         builder.Services.AddFluentUIComponents();
         builder.Services.AddSingleton(options).AddSingleton<Sessions>().AddScoped<Store>().AddScoped<LocalTime>().AddScoped<BatchDraft>();

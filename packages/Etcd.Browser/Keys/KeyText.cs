@@ -77,9 +77,10 @@ internal static class KeyText
         _ => false,
     };
 
-    // Format characters and other spaces; then Unicode's remaining Default_Ignorable_Code_Points, and the blank braille pattern.
+    // Format characters and other spaces; combining accents, which look like the composed letter; Unicode's remaining
+    // Default_Ignorable_Code_Points; and the blank braille pattern.
     private static bool IsInvisible(Rune rune) => !rune.IsAscii
         && (Rune.IsWhiteSpace(rune) || Rune.GetUnicodeCategory(rune) == UnicodeCategory.Format
-            || rune.Value is 0x34F or 0x115F or 0x1160 or 0x17B4 or 0x17B5 or (>= 0x180B and <= 0x180F) or 0x2065 or 0x3164 or (>= 0xFE00 and <= 0xFE0F)
+            || rune.Value is (>= 0x300 and <= 0x36F) or 0x115F or 0x1160 or 0x17B4 or 0x17B5 or (>= 0x180B and <= 0x180F) or 0x2065 or 0x3164 or (>= 0xFE00 and <= 0xFE0F)
                 or 0xFFA0 or (>= 0xFFF0 and <= 0xFFF8) or (>= 0xE0000 and <= 0xE0FFF) or 0x2800);
 }

@@ -13,6 +13,7 @@ public sealed class KeyTextTests
     [InlineData("a b/c", "a b/c")]
     [InlineData(" a  b /c ", @"\x20a\x20\x20b\x20/c\x20")]
     [InlineData("a\u200b\u00a0\u202e\ufeff\u3164b", @"a\u200b\u00a0\u202e\ufeff\u3164b")]
+    [InlineData("\u00e9e\u0301", "\u00e9e\\u0301")]
     [InlineData("a\U000e0041", @"a\U000e0041")]
     [InlineData(@"a\u200b", @"a\x5cu200b")]
     [InlineData(@"C:\users", @"C:\users")]

@@ -62,6 +62,10 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
     public async Task<ClusterFacts> RunBrieflyAsync(bool isRoot, EtcdException? denial, CancellationToken cancellation)
     {
         ClusterFacts facts = await DiscoverAsync(cancellation, denial);
+        // They were asked only for their metrics.
+        foreach (EndpointFacts silent in facts.Endpoints.Where(e => denial is not null && !e.Last.Responds))
+            silent.Last = silent.Last with { Failure = new EtcdException(silent.Last.MetricsFailure ?? "") };
+
         if (!facts.Running.Any() || facts.HasSeveralClusters)
             return facts;
 
@@ -71,7 +75,7 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         await Task.WhenAll(members.Select(e => AskForArchiveAsync(e, cancellation)));
         if (isRoot)
             facts.Gaps.AddRange((await Task.WhenAll(members.Select(e => AskForUsersAsync(e, cancellation)))).OfType<string>().Distinct());
-        else
+        else if (members.Length > 0)
             facts.Gaps.Add("the managed users and token rules: that needs the role root");
 
         facts.Gaps.Add("whether writes commit, whether the members have the same data, slow disks and refused calls");
