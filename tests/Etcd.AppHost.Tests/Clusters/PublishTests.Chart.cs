@@ -27,6 +27,7 @@ public sealed partial class PublishTests
         ["but no user"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithSealedSettings(etcd, "config/b/"),
         ["the same arguments"] = static (etcd, _) => etcd.WithMembers(3).ConfigureMembers(static m => m.WithEnvironment("ZONE", m.Resource.Name)),
         ["overrides the variable"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("ETCD_QUOTA_BACKEND_BYTES", "1")),
+        ["that is not published"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdUser(etcd, ["a/"], userName: "shop").ExcludeFromManifest(),
         ["--flag=value"] = static (etcd, _) => etcd.WithMemberArgs("-v"),
         ["variable URL"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("URL", ReferenceExpression.Create($"http://{"a"}"))),
         ["AWS_SECRET_ACCESS_KEY looks like a secret"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("AWS_SECRET_ACCESS_KEY", "x")),
@@ -145,6 +146,17 @@ public sealed partial class PublishTests
         Task<Dictionary<string, string>> PublishAsync(string password) => PublishChartAsync(etcd =>
             AddShop(etcd.WithSettings(Write("production.env", $"Db__Password={password}"), "config/shop@Production/"))
                 .WithSealedSettings(etcd, "config/shop/", ("Db:Password", Parameter(etcd, "db"))));
+    }
+
+    [Theory]
+    [InlineData("Header__Name=X-Api-Key\nHeader__Value=hunter")]
+    [InlineData("Args__0=--password\nArgs__1=hunter")]
+    public async Task A_value_whose_label_names_a_secret_is_not_published(string settings)
+    {
+        Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(
+            () => PublishChartAsync(etcd => AddShop(etcd.WithSettings(Write("a.env", settings)))));
+
+        Assert.Contains("looks like a secret", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

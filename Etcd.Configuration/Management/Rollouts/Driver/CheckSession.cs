@@ -98,9 +98,9 @@ internal sealed class CheckSession(
         {
             await RequestAsync(scopes, cancellation).ConfigureAwait(false);
         }
-        catch (EtcdConfigurationException)
+        catch (Exception e) when (e is EtcdConfigurationException || (e is EtcdException failure && SettingsWriter.LimitExceededBy(failure) is not null))
         {
-            // Any service can claim such a scope, so a denial must not fail the check. It warns that those instances have not responded.
+            // Any service can claim such a scope, so a refusal must not fail the check. It warns that those instances have not responded.
         }
     }
 

@@ -37,7 +37,7 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
     public static async Task<ChartOutput> PrepareAsync(IDistributedApplicationBuilder builder, EtcdClusterResource cluster, ChartRelease release)
     {
         var output = new ChartOutput(cluster, release);
-        ForgetLocalServices(cluster);
+        output.ForgetLocalServices(builder);
         if (FindConflict(builder, cluster) is { } conflict)
             throw output.Refusal(conflict);
 
@@ -100,12 +100,18 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
     }
 
     // A tool that only runs locally must get no user in production.
-    private static void ForgetLocalServices(EtcdClusterResource cluster)
+    private void ForgetLocalServices(IDistributedApplicationBuilder builder)
     {
-        string[] local = [.. cluster.Services.Where(static service => service.Resource.IsExcludedFromPublish()).Select(static service => service.Resource.Name)];
+        if (cluster.Users.Find(static user => user.Connections.DistinctBy(static c => c.Service.IsExcludedFromPublish()).Count() > 1) is { } shared)
+            throw Refusal($"The user '{shared.UserName}' also has the grants of a service that is not published. Give that service a user of its own.");
+
+        string[] local = [.. builder.Resources.Where(static resource => resource.IsExcludedFromPublish()).Select(static resource => resource.Name)];
+        foreach (IResource key in cluster.Sealed.Where(settings => local.Contains(settings.Service)).Select(static s => s.KeyParameter).OfType<IResource>())
+            builder.Resources.Remove(key);
+
         cluster.Sealed.RemoveAll(settings => local.Contains(settings.Service));
         cluster.Services.RemoveAll(static service => service.Resource.IsExcludedFromPublish());
-        cluster.Users.RemoveAll(static user => user.Connections.RemoveAll(static c => c.Service.IsExcludedFromPublish()) > 0 && user.Connections.Count == 0);
+        cluster.Users.RemoveAll(static user => user.Connections.Exists(static c => c.Service.IsExcludedFromPublish()));
     }
 
     private static string? FindConflict(IDistributedApplicationBuilder builder, EtcdClusterResource cluster) => cluster switch

@@ -23,7 +23,7 @@ internal static partial class SeedScripts
         foreach ((string prefix, IReadOnlyDictionary<string, string?> settings) in seeds)
         {
             foreach ((string name, string? value) in settings)
-                RequireNoSecret(output, prefix, name, value);
+                RequireNoSecret(output, prefix, settings, name, value);
 
             output.Add(FileOf(prefix), EtcdSettingsFile.Format(settings, EtcdSettingsFormat.Yaml));
         }
@@ -55,14 +55,18 @@ internal static partial class SeedScripts
             string.Join('\n', seeds.Keys.Select(prefix => $"{function} '{prefix.Replace("'", escapedQuote, StringComparison.Ordinal)}' '{FileOf(prefix)}'"));
     }
 
-    private static void RequireNoSecret(ChartOutput output, string prefix, string name, string? value)
+    private static void RequireNoSecret(ChartOutput output, string prefix, IReadOnlyDictionary<string, string?> settings, string name, string? value)
     {
         if (string.IsNullOrWhiteSpace(value) || EtcdSealingKey.IsSealed(value) || !EtcdSecrets.LooksSecret(name, value))
             return;
 
         const string Advice = "Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds.";
         // Masking also hides what it cannot judge, such as Limit:Value. That must not keep anyone from publishing.
-        if (EtcdSecrets.LooksSecret(name, null) || EtcdSecrets.LooksSecret("", value))
+        // A sibling may be its label, as a header's Name is for its Value.
+        string section = name[..(name.LastIndexOf(':') + 1)];
+        bool isLabeled = settings.Any(other => other.Key != name && other.Key.StartsWith(section, StringComparison.OrdinalIgnoreCase)
+            && other.Key.IndexOf(':', section.Length) < 0 && other.Value is { } label && EtcdSecrets.LooksSecret(label, null));
+        if (isLabeled || EtcdSecrets.LooksSecret(name, null) || EtcdSecrets.LooksSecret("", value))
             throw output.Refusal($"{name} in the settings for '{prefix}' looks like a secret, and would be published. {Advice}");
 
         output.Warnings.Add($"{name} in the settings for '{prefix}' is published in clear. If it is a secret: {Advice}");
