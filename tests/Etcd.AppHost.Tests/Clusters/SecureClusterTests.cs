@@ -89,7 +89,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
         await using EtcdClient client = await clusters.ConnectAsync(clusters.SecureCluster);
         await client.Kv.PutAsync("shown/on/the/page", "1", cancellationToken: Cancel);
 
-        await using Dashboard page = await Dashboard.OpenAsync(clusters.Application.GetEndpoint("vault-browser", "http").ToString());
+        await using Dashboard page = await Dashboard.OpenAsync($"{clusters.Application.GetEndpoint("vault-browser", "http")}keys");
 
         await Assertions.Expect(page.Page.GetByRole(AriaRole.Treeitem).Filter(new() { HasText = "shown/" })).ToBeVisibleAsync(new() { Timeout = Dashboard.Timeout });
         await Assertions.Expect(page.Page.GetByRole(AriaRole.Banner)).ToContainTextAsync("root");

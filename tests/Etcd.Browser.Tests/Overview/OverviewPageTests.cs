@@ -36,6 +36,8 @@ public sealed class OverviewPageTests : IAsyncLifetime
         await settings.GetByLabel("Bake time").FillAsync("3600");
         await settings.Button("Start rollout").ClickAsync();
         await Expect(orders).ToContainTextAsync("stage 1 of");
+        // Until then the button is disabled, which Playwright cannot tell of a custom element.
+        await Expect(settings.GetByText("Rolling out: stage 1")).ToBeVisibleAsync();
         await settings.Button("Promote to all").ClickAsync();
         await Expect(settings.GetByText("Rollout committed")).ToBeVisibleAsync();
         await Expect(orders).Not.ToContainTextAsync("stage");
