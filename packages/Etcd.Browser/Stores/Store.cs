@@ -92,7 +92,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
             else
                 await ReadAccessAsync(Token is null ? user : UserOfToken, cancellationToken);
 
-            // etcd, which knows no times, writes each request for the authentication status to its log.
+            // etcd writes each AuthStatus request to its Raft log, so it is not polled. Unlike this project's server, it lacks RevisionAt.
             _followsAccess = user is not null && await new RevisionClock(_client).AskAsync(0, cancellationToken) is not null;
             User = user;
             return true;
