@@ -14,10 +14,13 @@ internal sealed record CheckpointOptions
     /// <summary>Lowers <see cref="Bytes"/> while the state is small.</summary>
     public long BytesMin { get; init; } = long.MaxValue;
 
-    /// <summary>With this many bytes of records in memory only, further entries wait for a checkpoint.</summary>
+    /// <summary>When this many bytes of records exist only in memory, further entries wait for a checkpoint.</summary>
     public long UnwrittenBytesMax { get; init; } = 8 * Limits.CheckpointBytes;
 
-    /// <summary>The bytes after which a checkpoint is due. Each one lists all runs, leases, users and roles, so a larger state gets fewer.</summary>
+    /// <summary>
+    /// The number of bytes after which a checkpoint is due. Each checkpoint lists all runs, leases, users and roles, so a larger
+    /// state is checkpointed less often.
+    /// </summary>
     public long BytesFor(long storeBytes, long leaseBytes, int metaRecords) =>
         Math.Min(Bytes, Math.Max(BytesMin, (storeBytes / 32) + leaseBytes + (4096L * metaRecords)));
 }

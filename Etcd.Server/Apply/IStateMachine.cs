@@ -12,9 +12,9 @@ namespace Etcd.Server.Apply;
 internal interface IStateMachine
 {
     /// <summary>
-    /// Gives the reservation of the client that waits at this member for a request id; null if none does.
-    /// Only then are long responses built: other members, and this one when it
-    /// replays its log, may have less memory than the member that received the request.
+    /// Returns the memory reservation of the client that waits at this member for a request ID; null if no client waits. Long
+    /// responses are built only for a waiting client: other members, and this one when it replays its log, may have less memory
+    /// than the member that received the request.
     /// </summary>
     Func<ulong, Reservation?> Awaiting
     {
@@ -27,7 +27,7 @@ internal interface IStateMachine
     /// <returns>The outcome for the request with that id; null if there can be none.</returns>
     ApplyOutcome? Apply(in Entry entry, out ulong requestId);
 
-    /// <summary>Applies one committed membership change. Readers may see it at once.</summary>
+    /// <summary>Applies one committed membership change. Readers may see it immediately.</summary>
     /// <param name="entry">The next entry, of type <see cref="EntryType.ConfChange"/>.</param>
     /// <param name="requestId">The id of the request in the entry; zero if none.</param>
     /// <param name="change">The change for raft; without a member if it was refused.</param>
@@ -39,7 +39,7 @@ internal interface IStateMachine
     void Publish(LogIndex applied);
 
     /// <summary>
-    /// Discards everything applied since the last <see cref="Publish"/>, because an entry hit damaged data halfway: readers keep the
+    /// Discards everything applied since the last <see cref="Publish"/>, because an entry hit corrupt data halfway: readers keep the
     /// published state, and nothing more is applied until the whole state is replaced.
     /// </summary>
     void Abandon();

@@ -8,12 +8,13 @@ using Google.Protobuf;
 namespace Etcd.Server.Apply;
 
 /// <summary>
-/// The restore that is safe for locks: the new state has the snapshot's keys without a lease and, over them, the present keys with a lease.
-/// A lease is live until its revoke is applied, so no clock takes part and all members decide alike.
+/// Builds the state for a live restore that keeps leases, which is safe for locks: the snapshot's keys without a lease,
+/// overlaid with the current keys that have one. A lease is live until its revoke is applied, so no clock is involved and all
+/// members get the same result.
 /// </summary>
 internal static class KeptLeases
 {
-    /// <summary>Gives a prepared state the present leased keys in place of its own. Apply thread.</summary>
+    /// <summary>Replaces the leased keys of a prepared state with the store's current leased keys. Apply thread.</summary>
     /// <exception cref="IOException">A record cannot be read.</exception>
     public static LeaseReport MergeInto(PreparedState state, MvccStore store, LeaseManager leases)
     {

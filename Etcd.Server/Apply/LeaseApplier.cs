@@ -19,7 +19,7 @@ internal sealed class LeaseApplier(LeaseManager leases, ILeasedKeyDeleter delete
 {
     /// <summary>Applies a LeaseGrantRequest; the outcome contains the granted lease.</summary>
     /// <param name="payload">The request.</param>
-    /// <param name="second">When it was made, by the log: Unix time; zero if the log does not say.</param>
+    /// <param name="second">The entry's timestamp, in Unix time; zero if it has none.</param>
     public ApplyOutcome Grant(ReadOnlyMemory<byte> payload, long second = 0)
     {
         LeaseGrantRequest request = LeaseGrantRequest.Parser.ParseKnown(payload.Span);
@@ -29,7 +29,7 @@ internal sealed class LeaseApplier(LeaseManager leases, ILeasedKeyDeleter delete
             : Refused(grant.Status);
     }
 
-    /// <summary>Applies a LeaseRevokeRequest: ends the lease and deletes its keys, at one revision.</summary>
+    /// <summary>Applies a LeaseRevokeRequest: removes the lease and deletes its keys, at one revision.</summary>
     public ApplyOutcome Revoke(ReadOnlyMemory<byte> payload)
     {
         LeaseRevokeRequest request = LeaseRevokeRequest.Parser.ParseKnown(payload.Span);

@@ -20,11 +20,14 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
     private int _length;
     private Reservation? _memory;
 
-    /// <summary>Why the response has no room; null if it has. It is then unusable, and further keys are neither read nor written.</summary>
+    /// <summary>
+    /// Why the response does not fit into memory; null if it fits. Once set, the response is unusable, and further keys are neither
+    /// read nor written.
+    /// </summary>
     public EtcdError? Refusal { get; private set; }
 
     /// <summary>Starts a new response.</summary>
-    /// <param name="memory">Reserves it, and the reads for it; null for no limit.</param>
+    /// <param name="memory">Reserves memory for the response and its reads; null for no limit.</param>
     public void Clear(Reservation? memory = null) => (_memory, Refusal, _length) = (memory, null, 0);
 
     /// <summary>Reads keys for this response. A committed entry cannot be refused, so lack of memory only sets <see cref="Refusal"/>.</summary>
@@ -36,7 +39,7 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
             found.Memory = _memory;
             ReadStatus status = Refusal is null ? reads.Range(query, found) : ReadStatus.Ok;
 
-            // At once, so that the array does not grow by doubling.
+            // Grow in one step, so that the array does not double repeatedly.
             if (TryGrow(found.KvBytes + ((long)found.Kvs.Length * Reservation.BytesPerKey)))
                 return status;
         }
@@ -120,7 +123,7 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
         if (Refusal is not null || needed <= _bytes.Length)
             return Refusal is null;
 
-        // Within what was reserved ahead, nothing can be refused.
+        // Growth within the existing reservation cannot be refused.
         long size = Math.Max(needed, Math.Min(2L * _bytes.Length, bytesMax));
         if (_memory is { } memory && size > KeptBytesMax)
         {

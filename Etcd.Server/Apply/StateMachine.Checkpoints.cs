@@ -10,8 +10,9 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Apply;
 
 /// <content>
-/// Checkpoints: make the whole state at one index durable in the store's folder, atomically: keys, all other state and the index.
-/// Started here between two batches, which takes a moment; written by the thread that calls <see cref="MvccStore.RunDiskOnce"/>.
+/// Checkpoints make the whole state at one index durable in the store's directory, atomically: the keys, all other state and
+/// the index. A checkpoint starts here between two batches, which is quick. The thread that calls
+/// <see cref="MvccStore.RunDiskOnce"/> writes it.
 /// </content>
 internal sealed partial class StateMachine
 {
@@ -32,16 +33,18 @@ internal sealed partial class StateMachine
     private CheckpointMark _writing;
     private LogIndex _writingPrepared;
 
-    // Since the last checkpoint began. Refused entries leave no records, but a restart loads them too.
+    // The size of the entries since the last checkpoint began. Refused entries leave no records, but a restart loads them too.
     private long _entryBytes;
 
-    // In the last checkpoint, without leases: mostly users and roles, which this thread encodes.
+    // The number of meta records in the last checkpoint, without leases: mostly users and roles, which this thread encodes.
     private int _metaRecords;
 
     public CheckpointOptions Checkpoints { get; init; } = new();
 
     /// <inheritdoc/>
-    /// <remarks>Not while no checkpoint can succeed: the entries that make room, or raise an alarm, must still be applied.</remarks>
+    /// <remarks>
+    /// False while no checkpoint can succeed, because the entries that free space or raise an alarm must still be applied.
+    /// </remarks>
     public bool IsBacklogged => _store.UnwrittenBytes >= Checkpoints.UnwrittenBytesMax
         && _store is { HasDisk: true, IsAbandoned: false, IsDamaged: false } && CanCheckpoint;
 
@@ -49,7 +52,7 @@ internal sealed partial class StateMachine
     /// Returns the space freed by compaction to the file system; completes when that is done. Readers and writers continue. Thread-safe;
     /// call <see cref="Maintain"/> soon after.
     /// </summary>
-    /// <returns>Fails with <see cref="IOException"/> if the disk is full, or data that must be read is damaged.</returns>
+    /// <returns>Fails with <see cref="IOException"/> if the disk is full, or data that must be read is corrupt.</returns>
     public Task DefragmentAsync()
     {
         // An in-memory store frees space as soon as it is compacted.
@@ -62,7 +65,7 @@ internal sealed partial class StateMachine
     }
 
     /// <summary>
-    /// Rewrites a damaged file from memory; completes when the new one is durable. Thread-safe; call <see cref="Maintain"/>
+    /// Rewrites a corrupt file from memory; completes when the new one is durable. Thread-safe; call <see cref="Maintain"/>
     /// soon after.
     /// </summary>
     /// <returns>Fails with <see cref="IOException"/> if the disk is full, or records are lost.</returns>
@@ -181,7 +184,7 @@ internal sealed partial class StateMachine
         if (_defragments.Count == 0)
             return;
 
-        // The operator may have made room; if not, report the full disk.
+        // The operator may have freed space; if not, report the full disk.
         _notBefore = default;
         _store.Defragment();
     }
@@ -211,7 +214,7 @@ internal sealed partial class StateMachine
         if (IsBacklogged)
             BeginCheckpoint();
 
-        // Start copies first, even during a rest: one checkpoint serves many.
+        // Start file copies first, even while throttled, because one checkpoint covers many of them.
         if (Rests)
             return StoreWork.Waiting;
 

@@ -130,8 +130,8 @@ internal sealed partial class StateMachine : IStateSnapshots
     /// </summary>
     /// <param name="folder">The folder, opened but not locked. Nobody else may write to it.</param>
     /// <returns>The open files. The caller closes them when the state is not needed any more.</returns>
-    /// <exception cref="StoreException">Its files are damaged or missing.</exception>
-    /// <exception cref="InvalidDataException">The state other than keys is damaged.</exception>
+    /// <exception cref="StoreException">Its files are corrupt or missing.</exception>
+    /// <exception cref="InvalidDataException">The state other than keys is corrupt.</exception>
     public IReadOnlyList<StoreFile> LoadInPlace(StoreFolder folder)
     {
         StoreImport store = StoreLoader.Load(folder, new PageCache(PagesInPlaceBytes), _store.Budget);
@@ -141,9 +141,9 @@ internal sealed partial class StateMachine : IStateSnapshots
         return import.Store.Files;
     }
 
-    /// <summary>As <see cref="Load"/>, but loads all intact data from another store's folder that may be damaged.</summary>
-    /// <param name="folder">The folder; only read, not taken over.</param>
-    /// <param name="tell">Receives a message for each damaged part.</param>
+    /// <summary>As <see cref="Load"/>, but loads all intact data from another store's folder that may be corrupt.</summary>
+    /// <param name="folder">The folder, which is only read.</param>
+    /// <param name="tell">Receives a message for each corrupt part.</param>
     public void LoadSound(StoreFolder folder, Action<string> tell)
     {
         StoreImport store = _store.NewImport();

@@ -11,11 +11,12 @@ using Google.Protobuf;
 namespace Etcd.Server.Apply;
 
 /// <content>
-/// A restore into the running cluster: a prepared state takes the place of all keys and leases, at one entry of the log. Everything else stays: the
-/// members, the users, the alarms, the cluster's version. In one mode, so do the leases and their keys (<see cref="KeptLeases"/>).
-/// <para>The replicated state has one number for this, the id of the state that the cluster can switch to (<see cref="PreparedState"/>). A state can be
-/// used once, a later one takes its place, and it ends when a member joins, because that one does not have it, or turns out to be of etcd or an older
-/// version, because no command of a restore gets into the log any more.</para>
+/// A live restore: a prepared state replaces all keys and leases, at one entry of the log. The members, users, alarms and
+/// cluster version are kept. In one mode, so are the leases and their keys (<see cref="KeptLeases"/>).
+/// <para>The replicated state holds one number for this: the ID of the state that the cluster can switch to
+/// (<see cref="PreparedState"/>). A prepared state can be used once, and a later one replaces it. It is discarded when a member
+/// joins, because that member lacks it. It is also discarded when a member turns out to run etcd or an older release, because
+/// no restore command may enter the log then.</para>
 /// </content>
 internal sealed partial class StateMachine
 {
@@ -35,15 +36,15 @@ internal sealed partial class StateMachine
     public Action<StateExport, long, long>? AfterSwitch { private get; set; }
 
     /// <summary>
-    /// Whether the state must be saved soon, though little has changed. After a command that older versions lack, so that they can open the folder: they
-    /// then need not read the command.
+    /// Whether a checkpoint is due soon, although little has changed. That is the case after a command that older releases do not
+    /// know: once a checkpoint covers it, they can open the data directory without reading it.
     /// </summary>
     private bool WantsCheckpoint => _store.WantsCheckpoint || _checkpointed < _lastOwn;
 
     /// <summary>Applies a command of a restore.</summary>
     /// <returns>
-    /// The outcome. Its body is the id of the begun preparation, or the revision of the replaced state, in 8 bytes; it is empty if the command was too
-    /// late, and had no effect. A switch that keeps leases appends its <see cref="LeaseReport"/>.
+    /// The outcome. Its body is an 8-byte number: the ID of the new preparation, or the revision of the replaced state. The body is
+    /// empty if the command came too late and had no effect. A switch that keeps leases appends its <see cref="LeaseReport"/>.
     /// </returns>
     private ApplyOutcome Restore(in CommandReader command)
     {
@@ -74,14 +75,14 @@ internal sealed partial class StateMachine
         return new ApplyOutcome(_store.WorkingRevision, body);
     }
 
-    /// <summary>Gives up the prepared state, if there is one.</summary>
+    /// <summary>Discards the prepared state, if there is one.</summary>
     private void Withdraw()
     {
         LogIndex prepared = PreparedState;
         if (prepared == LogIndex.Zero)
             return;
 
-        // In this order: whoever adds a state looks at the number afterwards.
+        // Clear the ID first: a thread that adds a state checks the ID afterwards.
         Volatile.Write(ref _prepared, 0);
         Prepared.Withdraw(prepared);
     }
@@ -89,10 +90,11 @@ internal sealed partial class StateMachine
     private ApplyOutcome SwitchTo(PreparedName name, bool keepsLeases)
     {
         (PreparedState state, LeaseReport? report) = TakePrepared(name, keepsLeases);
-        // What was applied before in this batch belongs to the old state.
+        // The entries applied earlier in this batch belong to the old state.
         _store.Publish();
         long replaced = _store.WorkingRevision;
-        // Clients go on watching at the revision after the last one that they have seen. That one must be compacted, or they would miss the change.
+        // Clients resume watching at the revision after the last one that they saw. That revision must be compacted, or they would
+        // miss the change.
         long revision = Math.Max(replaced, state.Revision) + 2;
         StateImport import = state.Import;
         import.Store.Add(new Revision(revision, 0), isTombstone: false, []);
@@ -122,7 +124,7 @@ internal sealed partial class StateMachine
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
             state?.Import.Store.GiveUp();
-            // The other members have the state. As with any lost records, one of them sends its own.
+            // The other members have the state. As for any lost records, the repair fetches it from one of them.
             var lost = new StoreException(
                 StoreError.Corrupt, $"the state for the restore cannot be read: {e.Message}", (e as FileSystemException)?.Path ?? name.ToString());
             if (_store.HasDisk)

@@ -82,7 +82,7 @@ internal sealed partial class StateMachine : IStateMachine
     /// <summary>Records compaction durations; may be null.</summary>
     public CompactionMetrics? CompactionMetrics { get; init; }
 
-    /// <summary>Learns who writes; may be null. It has no effect on the state.</summary>
+    /// <summary>Tracks who writes to the cluster; may be null. It has no effect on the state.</summary>
     public ClusterWriters? Writers { get; init; }
 
     public AlarmBoard Alarms { get; } = new();
@@ -160,7 +160,9 @@ internal sealed partial class StateMachine : IStateMachine
         };
     }
 
-    /// <summary>Does what a member's other threads do between two batches: it writes to the disk, and drops compacted versions.</summary>
+    /// <summary>
+    /// Does the background work on the calling thread, between two batches: writes to the disk, and drops compacted versions.
+    /// </summary>
     public void MaintainAlone()
     {
         while (_store.RunDiskOnce() || ((NeedsMaintenance || IsBacklogged) && Maintain() == TimeSpan.Zero) || IsBacklogged)
@@ -240,7 +242,7 @@ internal sealed partial class StateMachine : IStateMachine
             default:
                 if (CommandFields.ChangesUsers(command.Field))
                 {
-                    // Permission changes are visible at once; publish first, so that new permissions never apply to older data.
+                    // Permission changes are visible immediately; publish first, so that new permissions never apply to older data.
                     _store.Publish();
                 }
 

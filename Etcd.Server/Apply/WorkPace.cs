@@ -3,18 +3,18 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Apply;
 
 /// <summary>
-/// Limits background work to a quarter of the time while entries are applied, and leaves CPU and disk to requests. Otherwise a compaction
-/// would occupy a CPU until it is done, and writers would wait behind it. For one thread at a time.
+/// Throttles background work to a quarter of the time while entries are being applied, to leave CPU and disk for requests.
+/// Otherwise a compaction would occupy a CPU until it is done, and writers would wait behind it. One thread at a time.
 /// </summary>
 /// <param name="clock">The clock.</param>
 internal sealed class WorkPace(TimeProvider clock)
 {
     private const int RestsPerWork = 3;
 
-    // Less than this gives rests too short for a thread's sleep.
+    // Shorter slices of work would give pauses that are too short for a thread to sleep.
     private static readonly TimeSpan SliceMin = TimeSpan.FromMilliseconds(1);
 
-    // Bounds the rest after work that was only slow because of the disk.
+    // Bounds the pause after work that was only slow because of the disk.
     private static readonly TimeSpan RestMax = TimeSpan.FromMilliseconds(100);
 
     private LogIndex _applied;
@@ -23,7 +23,7 @@ internal sealed class WorkPace(TimeProvider clock)
     private TimeSpan _rest;
     private long _copyBegan;
 
-    /// <summary>How long to rest before the next work; zero if it may start now.</summary>
+    /// <summary>How long to pause before the next work; zero if it may start now.</summary>
     public TimeSpan Rest
     {
         get

@@ -3,8 +3,10 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>The name of a timeline: <c>20260501T120000.000Z-CLUSTER-MEMBER</c>. Ordinal order is the order in which they began.</summary>
-/// <param name="Began">When it was begun, by the clock of its first writer.</param>
+/// <summary>
+/// The name of a timeline: <c>20260501T120000.000Z-CLUSTER-MEMBER</c>. Names sort in the order in which the timelines began.
+/// </summary>
+/// <param name="Began">The timeline's start time, by the clock of its first writer.</param>
 /// <param name="ClusterId">The cluster.</param>
 /// <param name="Member">The member that began it.</param>
 internal readonly record struct TimelineName(DateTimeOffset Began, ulong ClusterId, MemberId Member)
@@ -13,7 +15,7 @@ internal readonly record struct TimelineName(DateTimeOffset Began, ulong Cluster
 
     private const string TimeFormat = "yyyyMMdd'T'HHmmss.fff'Z'";
 
-    /// <summary>The object with the format's version.</summary>
+    /// <summary>The name of the object that holds the timeline's format version.</summary>
     public string Description => this + "/" + DescriptionFile;
 
     /// <summary>The folder of its log.</summary>
@@ -45,10 +47,13 @@ internal readonly record struct TimelineName(DateTimeOffset Began, ulong Cluster
         string.Create(CultureInfo.InvariantCulture, $"{Began.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)}-{ClusterId:x16}-{Member.Value:x16}");
 }
 
-/// <summary>The name of a full state: <c>INDEX-REVISION-SECOND-MEMBER</c>. Its parts are in a folder of this name, its description beside it.</summary>
+/// <summary>
+/// The name of a full state (a snapshot of the whole database): <c>INDEX-REVISION-SECOND-MEMBER</c>. The state's parts are in a
+/// folder of this name, and its manifest is next to that folder.
+/// </summary>
 /// <param name="Index">The last log entry in it.</param>
 /// <param name="Revision">The store's revision.</param>
-/// <param name="Second">When it was taken, in Unix time: not before any time that its entries have.</param>
+/// <param name="Second">When the state was taken, in Unix time. Never earlier than the timestamp of any entry in it.</param>
 /// <param name="Member">The member that took it.</param>
 internal readonly record struct StateName(LogIndex Index, long Revision, long Second, MemberId Member)
 {
@@ -75,11 +80,13 @@ internal readonly record struct StateName(LogIndex Index, long Revision, long Se
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Index.Value:x16}-{Revision}-{Second}-{Member.Value:x16}");
 }
 
-/// <summary>The name of a piece of the log: <c>FIRST-LAST-REVISION-SECOND.wal.gz</c>.</summary>
+/// <summary>The name of an archived log chunk: <c>FIRST-LAST-REVISION-SECOND.wal.gz</c>.</summary>
 /// <param name="First">Its first entry.</param>
 /// <param name="Last">Its last entry.</param>
-/// <param name="Revision">A revision that the store has reached with these entries; the last one, unless the cluster was busy.</param>
-/// <param name="Second">The time of its last request, in Unix time. Older versions give the time at which they wrote the piece.</param>
+/// <param name="Revision">The store's revision after these entries. It may be an earlier revision if the cluster was busy.</param>
+/// <param name="Second">
+/// The time of the chunk's last request, in Unix time. Older releases store the time at which they wrote the chunk.
+/// </param>
 internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Revision, long Second)
 {
     private const string Extension = ".wal.gz";
@@ -107,20 +114,26 @@ internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Re
 }
 
 /// <summary>
-/// The name of a mark, <c>INDEX-SECOND-AGE</c>: an empty object that says how far the log had come. It tells a quiet cluster from an archive
-/// that was not written, and a log that ends from one that has lost its end.
+/// The name of a mark, <c>INDEX-SECOND-AGE</c>. A mark is an empty object that records how far the log had progressed at a
+/// given time. Marks distinguish an idle cluster from an archive that was not being written, and a complete log from a
+/// truncated one.
 /// </summary>
 /// <param name="Index">The last archived entry.</param>
 /// <param name="Second">No later entry was committed before this second, in Unix time; zero if that was not confirmed.</param>
 /// <param name="Age">For how many seconds the lineage has been archived, by monotonic clocks. Setting a clock does not change it.</param>
 internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
 {
-    /// <summary>Clocks that differ by more than this are not skewed: one is wrong. The store notices that within a minute.</summary>
+    /// <summary>
+    /// The maximum clock skew. If two clocks differ by more, one of them is wrong. The store detects that within a minute.
+    /// </summary>
     public const long SkewSecondsMax = 120;
 
     private const long SecondsPerHour = 3600;
 
-    /// <summary>Whether an hour of age ends, or the time leaps, between this mark and the next. Retention and readers need such marks.</summary>
+    /// <summary>
+    /// Whether the age crosses an hour boundary, or the wall clock jumps, between this mark and the next. Retention and readers
+    /// need such marks, so they are kept.
+    /// </summary>
     public bool IsFarFrom(MarkName next) =>
         Age / SecondsPerHour != next.Age / SecondsPerHour
         || (Second != 0 && next.Second != 0 && Math.Abs(next.Second - Second) > SkewSecondsMax);
@@ -144,7 +157,9 @@ internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Index.Value:x16}-{Second}-{Age}");
 }
 
-/// <summary>The names of tags: empty objects directly in a timeline's folder.</summary>
+/// <summary>
+/// The names of tags. A tag is an empty object directly in a timeline's folder that records a fact about the timeline.
+/// </summary>
 internal static class TagNames
 {
     /// <summary>The lineage split from an earlier one, whose end is not part of its history.</summary>
@@ -162,10 +177,13 @@ internal static class TagNames
     /// <summary>The timeline follows this one in its lineage.</summary>
     public static string Predecessor(TimelineName name) => PredecessorPrefix + name;
 
-    /// <summary>This member reaches the timeline and can write to it.</summary>
+    /// <summary>This member can reach the timeline and write to it.</summary>
     public static string Member(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"member-{id.Value:x16}");
 
-    /// <summary>A founder at one of the cluster's peer URLs has this ID. It shows where the timeline was written.</summary>
+    /// <summary>
+    /// A founding member at one of the cluster's peer URLs would have this ID. The tag identifies the deployment that wrote the
+    /// timeline.
+    /// </summary>
     public static string Founder(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"{FounderPrefix}{id.Value:x16}");
 
     public static bool IsFounder(string tag) => tag.StartsWith(FounderPrefix, StringComparison.Ordinal);
@@ -191,7 +209,7 @@ internal static class TagNames
         tags.FirstOrDefault(tag => tag.StartsWith(prefix, StringComparison.Ordinal))?[prefix.Length..] ?? "";
 }
 
-/// <summary>The numbers in names.</summary>
+/// <summary>Parses the numbers in object names.</summary>
 file static class Hex
 {
     public static bool TryParse(string text, out ulong value) => ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value);

@@ -4,20 +4,20 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>Where an archive is, as people write it: a folder, or <c>s3://bucket/prefix</c>.</summary>
-/// <param name="Name">The place; empty for none.</param>
-/// <param name="S3Endpoint">The URL of another S3 store than Amazon's; empty for Amazon's.</param>
+/// <summary>The location of an archive, as the user specifies it: a directory, or <c>s3://bucket/prefix</c>.</summary>
+/// <param name="Name">The location; empty if there is no archive.</param>
+/// <param name="S3Endpoint">The URL of an S3-compatible store; empty for Amazon S3.</param>
 internal sealed record ArchivePlace(string Name, string S3Endpoint)
 {
     public string S3Endpoint { get; init; } = Redaction.WithoutUserInfo(S3Endpoint);
 
-    /// <summary>The credentials for S3; null to look for them as Amazon's tools do.</summary>
+    /// <summary>The credentials for S3; null to use the AWS default credential chain.</summary>
     public AWSCredentials? Credentials { get; init; }
 
     public bool IsS3 => S3Target.Matches(Name);
 
-    /// <summary>Checks the form of the place.</summary>
-    /// <exception cref="FormatException">It is malformed.</exception>
+    /// <summary>Validates the syntax of the location.</summary>
+    /// <exception cref="FormatException">The location is malformed.</exception>
     public void Check()
     {
         if (Redaction.HasUrlCredentials(Name) || Redaction.HasUrlCredentials(S3Endpoint))
@@ -29,11 +29,11 @@ internal sealed record ArchivePlace(string Name, string S3Endpoint)
             throw new FormatException($"\"{Name}\" is neither a directory nor s3://bucket/prefix");
     }
 
-    /// <summary>Opens the archive. Does not look whether there is any.</summary>
-    /// <param name="files">The disk, for a folder.</param>
-    /// <param name="user">Differs between all that write to the archive at the same time.</param>
-    /// <param name="stopping">Ends calls to a store.</param>
-    /// <exception cref="FormatException">The place is malformed.</exception>
+    /// <summary>Opens the archive, without checking that it exists.</summary>
+    /// <param name="files">The file system, for an archive in a directory.</param>
+    /// <param name="user">A name that is unique among the archive's concurrent writers.</param>
+    /// <param name="stopping">Cancels calls to S3.</param>
+    /// <exception cref="FormatException">The location is malformed.</exception>
     public IArchiveTarget Open(IFileSystem files, string user, CancellationToken stopping)
     {
         Check();

@@ -4,12 +4,13 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Archive;
 
 /// <summary>
-/// An archive in a folder, which several members may share. A file gets its name when it is complete and durable. Until then it has a name of its
-/// writer's own; if the writer ends meanwhile, it deletes that file when it writes to the folder again.
+/// Stores an archive in a directory, which several members may share. Each file is written under a temporary name that is
+/// unique to its writer, and renamed once it is complete and durable. A writer that crashed deletes its temporary file the next
+/// time it writes to that directory.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="folder">The root folder.</param>
-/// <param name="writer">Differs between all that write at the same time.</param>
+/// <param name="writer">A name that is unique among concurrent writers.</param>
 internal sealed class FolderTarget(IFileSystem files, string folder, string writer) : IArchiveTarget
 {
     private const string PartExtension = ".tmp";
@@ -76,7 +77,7 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
         }
         catch
         {
-            // Also if somebody has deleted the folder.
+            // Prepare the directory again next time. This also covers a directory that someone has deleted.
             _prepared.Remove(directory);
             throw;
         }
@@ -89,8 +90,8 @@ internal sealed class FolderTarget(IFileSystem files, string folder, string writ
         if (files.FileExists(path))
             files.DeleteFile(path);
 
-        // Listing a folder after each deletion would take quadratic time. These two are the first part of a state and the description
-        // of a timeline, which are deleted last.
+        // Listing the directory after each deletion would take quadratic time. So list it only after the files that are deleted
+        // last: the first part of a state, and the description of a timeline.
         if (Path.GetFileName(path) is StateDescription.FirstPart or TimelineName.DescriptionFile)
             DeleteIfEmpty(Path.GetDirectoryName(path)!);
     }

@@ -3,7 +3,7 @@ using System.IO.Compression;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>Reads objects that are compressed with gzip, whose checksum tells damage.</summary>
+/// <summary>Decompresses archive objects. The gzip checksum detects corruption.</summary>
 internal static class Gzip
 {
     private const int BufferBytes = 128 * 1024;
@@ -11,9 +11,9 @@ internal static class Gzip
     /// <summary>Decompresses an object.</summary>
     /// <param name="name">Its name, for the error.</param>
     /// <param name="compressed">Its content: one or more gzip files.</param>
-    /// <param name="target">Receives what was compressed.</param>
-    /// <returns>The number of bytes. A truncated object just gives fewer.</returns>
-    /// <exception cref="InvalidDataException">The content is damaged.</exception>
+    /// <param name="target">Receives the decompressed data.</param>
+    /// <returns>The number of decompressed bytes. A truncated object yields fewer bytes, not an error.</returns>
+    /// <exception cref="InvalidDataException">The content is corrupt.</exception>
     public static long Decompress(string name, byte[] compressed, Stream target)
     {
         try
@@ -32,11 +32,11 @@ internal static class Gzip
         }
     }
 
-    /// <summary>Decompresses a damaged object as far as possible. No checksum covers the result.</summary>
+    /// <summary>Decompresses a corrupt object as far as possible. No checksum covers the result.</summary>
     public static void Salvage(byte[] compressed, Stream target)
     {
         using var gzip = new GZipStream(new MemoryStream(compressed), CompressionMode.Decompress);
-        // The read that meets the damage returns nothing, so reads are as short as the log's alignment.
+        // The read that hits the corruption returns no data, so read in steps as small as the WAL's record alignment.
         Span<byte> buffer = stackalloc byte[8];
         try
         {
@@ -45,7 +45,7 @@ internal static class Gzip
         }
         catch (InvalidDataException)
         {
-            // The caller knows that the object is damaged.
+            // The caller knows that the object is corrupt.
         }
     }
 }

@@ -1,9 +1,9 @@
 namespace Etcd.Server.Archive;
 
 /// <summary>
-/// The place of an archive: objects with names like paths, each of which is there as a whole or not at all, and never changes. Objects become visible
-/// to all users of the place at once. One thread at a time.
-/// <para>Failures are thrown as <see cref="IOException"/>. Then the object may be there or not.</para>
+/// The object store that holds an archive. Objects have path-like names, are written atomically and never change. A written
+/// object is immediately visible to all users of the store. One thread at a time.
+/// <para>Failures are thrown as <see cref="IOException"/>. After a failure, the object may or may not exist.</para>
 /// </summary>
 internal interface IArchiveTarget : IDisposable
 {
@@ -14,7 +14,9 @@ internal interface IArchiveTarget : IDisposable
     /// <summary>As <see cref="List(string)"/>, but only the names that sort after <paramref name="after"/>.</summary>
     IReadOnlyList<string> List(string folder, string after) => [.. List(folder).Where(name => string.CompareOrdinal(name, after) > 0)];
 
-    /// <summary>Looks for the archive's root. <see cref="Write"/> never creates it: its volume may just not be mounted.</summary>
+    /// <summary>
+    /// Checks whether the archive's root exists. <see cref="Write"/> never creates the root, because its volume may be unmounted.
+    /// </summary>
     ArchiveRoot FindRoot() => ArchiveRoot.Present;
 
     /// <summary>Creates the archive's root.</summary>
@@ -33,7 +35,7 @@ internal interface IArchiveTarget : IDisposable
     void Delete(string name);
 }
 
-/// <summary>What is at the place of an archive. The names are stored in members' bookmarks.</summary>
+/// <summary>The state of an archive's root directory. The names of these values are stored in members' bookmark files.</summary>
 internal enum ArchiveRoot
 {
     Missing,

@@ -1,8 +1,8 @@
 namespace Etcd.Server.Archive;
 
 /// <summary>
-/// The timelines of one raft log. A cluster's id cannot tell them apart from others: a restored copy, and a cluster that restarts empty, get
-/// the same id from the same flags.
+/// The timelines that belong to one raft log. The cluster ID is not enough to group them: a restored copy, and a cluster that
+/// restarts empty, derive the same ID from the same flags.
 /// </summary>
 /// <param name="Id">The name of its first timeline, which may have expired.</param>
 /// <param name="Timelines">Its timelines in the order of the log, including those without a state.</param>
@@ -11,25 +11,28 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     /// <summary>The timeline that reaches furthest.</summary>
     public Timeline Newest => Timelines[^1];
 
-    /// <summary>The newest timeline, not counting attempts that never got a state. Requires <see cref="WasRestorable"/>.</summary>
+    /// <summary>The newest timeline, ignoring those that never got a complete state. Requires <see cref="WasRestorable"/>.</summary>
     public Timeline Current => Timelines.Last(static t => t.WasRestorable);
 
     /// <summary>The marks of all its timelines.</summary>
     public IEnumerable<MarkName> Marks => Timelines.SelectMany(static t => t.Marks);
 
-    /// <summary>Its <see cref="MarkName.Age"/>.</summary>
+    /// <summary>The highest <see cref="MarkName.Age"/> among the lineage's marks.</summary>
     public long Age => Marks.Select(static m => m.Age).DefaultIfEmpty().Max();
 
-    /// <summary>Whether it is, or once was, a backup.</summary>
+    /// <summary>Whether the lineage has, or once had, a complete state to restore from.</summary>
     public bool WasRestorable => Timelines.Any(static t => t.WasRestorable);
 
     /// <inheritdoc cref="TagNames.Fork"/>
     public bool IsFork => Timelines.Any(static t => t.Tags.Contains(TagNames.Fork));
 
-    /// <summary>The latest time in its names that is not after a limit.</summary>
+    /// <summary>The latest time in the lineage's object names, ignoring times after a limit.</summary>
     public long LastSecondUpTo(long limit) => Timelines.Max(t => t.LastSecondUpTo(limit));
 
-    /// <summary>Whether it begins behind another's end. A new member that leads after a gap in the archive cannot tell its lineage, and begins one.</summary>
+    /// <summary>
+    /// Whether this lineage begins after the end of another. If a new member leads after a gap in the archive, it cannot identify
+    /// its lineage and begins a new one.
+    /// </summary>
     public bool Follows(Lineage earlier) => !IsFork && Follows(Timelines[0], earlier.Current);
 
     /// <summary>Groups timelines into lineages, oldest first.</summary>
@@ -53,8 +56,8 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     }
 
     /// <summary>
-    /// Older versions do not name the lineage. Within one, the log index and the revision only grow, whereas a restored or empty cluster
-    /// counts its log from the start.
+    /// Infers whether a timeline continues another, because older releases write no lineage tag. Within a lineage, the log index
+    /// and the revision only grow, whereas a restored or empty cluster starts its log from the beginning.
     /// </summary>
     private static bool Follows(Timeline later, Timeline earlier) =>
         later.Name.ClusterId == earlier.Name.ClusterId

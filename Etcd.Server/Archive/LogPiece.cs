@@ -6,19 +6,22 @@ using Etcd.Server.Wal;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>A piece of the log: a segment of the write-ahead log (docs/internals/wal-format.md) with nothing but committed entries, compressed with gzip.</summary>
+/// <summary>
+/// Encodes and decodes a log chunk: a gzip-compressed WAL segment (docs/internals/wal-format.md) that contains only committed
+/// entries.
+/// </summary>
 internal static class LogPiece
 {
-    // What the compression reads is then still in the processor's cache.
+    // Small enough that the data is still in the CPU cache when it is compressed.
     private const int BufferBytes = 64 * 1024;
 
-    // How much larger the log is than its compressed form.
+    // The typical compression ratio of the log.
     private const int UsualRatio = 4;
 
     /// <summary>Encodes entries.</summary>
     /// <param name="entries">Consecutive entries, as <see cref="EntryCodec"/> writes them.</param>
     /// <param name="owner">The member.</param>
-    /// <param name="target">Receives the piece.</param>
+    /// <param name="target">Receives the chunk.</param>
     public static void Write(IEnumerable<ReadOnlyMemory<byte>> entries, MemberMetadata owner, Stream target)
     {
         using var gzip = new GZipStream(target, CompressionLevel.Fastest, leaveOpen: true);
@@ -32,10 +35,10 @@ internal static class LogPiece
         writer.Flush();
     }
 
-    /// <summary>Reads the entries of a piece, and checks that they are those of its name.</summary>
-    /// <param name="name">The piece.</param>
+    /// <summary>Decodes the entries of a chunk, and checks that their indexes match the chunk's name.</summary>
+    /// <param name="name">The chunk.</param>
     /// <param name="content">Its content.</param>
-    /// <returns>The entries, up to the damage if there is any: each has its own checksum.</returns>
+    /// <returns>The entries up to the first corruption, if there is any. Each entry has its own checksum.</returns>
     public static (List<Entry> Entries, string? Damage) Decode(PieceName name, byte[] content)
     {
         try

@@ -2,7 +2,7 @@ using System.Buffers;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>A growing content in memory that is used again after it is disposed.</summary>
+/// <summary>A write-only stream over a growing pooled buffer. Disposing the stream returns the buffer to the pool.</summary>
 /// <param name="bytes">The expected size.</param>
 internal sealed class PooledContent(int bytes) : Stream
 {

@@ -85,7 +85,7 @@ internal sealed class S3Session : HttpClientFactory, IDisposable
         }
         catch (Exception) when (closed.IsCancellationRequested)
         {
-            // Nobody is left to observe a fault.
+            // No caller is left to observe a fault.
             throw new OperationCanceledException(closed);
         }
     }
@@ -98,7 +98,7 @@ internal sealed class S3Session : HttpClientFactory, IDisposable
 
         config.ServiceURL = endpoint;
         config.AuthenticationRegion = SigningRegion;
-        // Other stores rarely have a domain for each bucket, or know the newest checksums.
+        // Other stores rarely support a host name per bucket, or the newest checksum algorithms.
         config.ForcePathStyle = true;
         config.RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED;
         config.ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED;

@@ -24,11 +24,13 @@ internal sealed class S3Target : IArchiveTarget
     private readonly CancellationToken _stopping;
     private S3Session? _session;
 
-    /// <summary>Connects with the first call.</summary>
+    /// <summary>Creates the client. It connects at the first call.</summary>
     /// <param name="place">The bucket and prefix: <c>s3://bucket/prefix</c>.</param>
-    /// <param name="endpoint">The URL of another store than Amazon's; empty for Amazon's, unless its SDK's own settings say otherwise.</param>
-    /// <param name="stopping">Ends calls.</param>
-    /// <param name="credentials">The credentials; null to look for them as Amazon's tools do.</param>
+    /// <param name="endpoint">
+    /// The URL of an S3-compatible store; empty for Amazon S3, unless the AWS SDK's own settings say otherwise.
+    /// </param>
+    /// <param name="stopping">Cancels calls.</param>
+    /// <param name="credentials">The credentials; null to use the AWS default credential chain.</param>
     /// <exception cref="FormatException">The place or the endpoint is malformed.</exception>
     public S3Target(string place, string endpoint, CancellationToken stopping, AWSCredentials? credentials = null)
     {
@@ -87,7 +89,7 @@ internal sealed class S3Target : IArchiveTarget
             }
             catch (IOException) when (attempt < ReadAttempts)
             {
-                // The SDK repeats requests, but not the rest of an answer that broke off.
+                // The SDK retries requests, but not a response body that was interrupted.
             }
         }
     });

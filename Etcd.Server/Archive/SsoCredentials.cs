@@ -27,7 +27,10 @@ internal sealed class SsoCredentials(SSOAWSCredentials profile) : AWSCredentials
         return false;
     }
 
-    /// <summary>Must precede the reading of profiles. The SDK would load these clients by reflection, which fails in a native build.</summary>
+    /// <summary>
+    /// Registers the SSO clients; call it before profiles are read. The SDK would load them by reflection, which fails in a native
+    /// build.
+    /// </summary>
     public static void RegisterClients()
     {
         GlobalRuntimeDependencyRegistry.Instance.RegisterSSOClient(static context =>

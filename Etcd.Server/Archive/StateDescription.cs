@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>Describes a full state, in JSON. It is written last, so a state with a description is complete.</summary>
+/// <summary>The JSON manifest of a full state. It is written last, so a state that has a manifest is complete.</summary>
 /// <param name="Parts">Number of parts: gzip files that together are an etcd database.</param>
 /// <param name="Bytes">Size of the database.</param>
 internal sealed record StateDescription(int Parts, long Bytes)
@@ -15,7 +15,9 @@ internal sealed record StateDescription(int Parts, long Bytes)
     /// <summary>The last compaction in the state; -1 if there was none.</summary>
     public long CompactRevision { get; init; }
 
-    /// <summary>The hashes of the history up to the state's revision that the running members gave (HashKV); empty if none could be had.</summary>
+    /// <summary>
+    /// The running members' hashes (HashKV) of the history up to the state's revision; empty if no hash was available.
+    /// </summary>
     public IReadOnlyDictionary<MemberId, uint> Hashes { get; init; } = new Dictionary<MemberId, uint>();
 
     /// <summary>The name of a part.</summary>
@@ -25,12 +27,12 @@ internal sealed record StateDescription(int Parts, long Bytes)
     public static string PartName(TimelineName timeline, StateName state, int number) =>
         string.Create(CultureInfo.InvariantCulture, $"{timeline.States}{state}/{number:d5}.db.gz");
 
-    /// <summary>The name of the description.</summary>
+    /// <summary>The object name of a state's manifest.</summary>
     public static string NameOf(TimelineName timeline, StateName state) => timeline.States + state + StateName.Extension;
 
-    /// <summary>Reads the description of a state.</summary>
+    /// <summary>Reads the manifest of a state.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    /// <exception cref="InvalidDataException">It is damaged or missing.</exception>
+    /// <exception cref="InvalidDataException">The manifest is corrupt or missing.</exception>
     public static StateDescription Read(IArchiveTarget target, TimelineName timeline, StateName state)
     {
         string name = NameOf(timeline, state);
@@ -54,8 +56,8 @@ internal sealed record StateDescription(int Parts, long Bytes)
         }
     }
 
-    /// <summary>Checks that a state's description can be read and that its parts exist. Does not read the parts.</summary>
-    /// <returns>What is wrong; null if nothing is.</returns>
+    /// <summary>Checks that a state's manifest can be read and that its parts exist. Does not read the parts.</summary>
+    /// <returns>A description of the problem; null if there is no problem.</returns>
     public static string? FindLoss(IArchiveTarget target, TimelineName timeline, StateName state)
     {
         try

@@ -5,13 +5,15 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Archive;
 
 /// <summary>
-/// One unbroken history of a cluster: full states, and the log from the first of them on. A new one begins where the log cannot be continued: after a
-/// restore, or when the archive was away for so long that the members had deleted their log.
-/// <para>Several members may write to it, if more than one believes to lead. They write the same entries, so pieces may overlap.</para>
+/// One unbroken history of a cluster in the archive: full states, and the log from the first of them on. A new timeline begins
+/// where the log cannot be continued: after a restore, or when the archive was unavailable for so long that the members have
+/// purged their WAL.
+/// <para>Several members may write to a timeline if each believes that it is the leader. They write the same entries, so chunks
+/// may overlap.</para>
 /// </summary>
 /// <param name="Name">Its name.</param>
 /// <param name="States">The complete states, oldest first.</param>
-/// <param name="Pieces">The pieces of the log, by their first entry.</param>
+/// <param name="Pieces">The log chunks, ordered by their first entry.</param>
 internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> States, IReadOnlyList<PieceName> Pieces)
 {
     private const int Version = 1;
@@ -25,45 +27,52 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
     /// <summary>The objects directly in its folder: the description, and <see cref="TagNames"/>.</summary>
     public IReadOnlyList<string> Tags { get; init; } = [];
 
-    /// <summary>The entry from which two clusters wrote to it, so that it cannot be trusted; null if there is none.</summary>
+    /// <summary>
+    /// The index from which two clusters wrote to the timeline, which cannot be trusted from there on; null if there was no
+    /// conflict.
+    /// </summary>
     public LogIndex? Conflict => TagNames.ConflictIn(Tags);
 
     /// <summary>Whether it has, or once had, a complete state.</summary>
     public bool WasRestorable => States.Count > 0 || Marks.Count > 0;
 
-    /// <summary>Whether only an older version wrote it. It then does not say for how long the cluster was quiet after its end.</summary>
+    /// <summary>
+    /// Whether only an older release wrote the timeline. It then does not record how long the cluster was idle after its end.
+    /// </summary>
     public bool IsUnmarked => Marks.Count == 0 && TagNames.LineageIn(Tags) is null;
 
-    /// <summary>The last piece of the log that continues the newest state without a gap; null if there is none.</summary>
+    /// <summary>The last chunk of the log that continues the newest state without a gap; null if there is none.</summary>
     public PieceName? End => field ??= SinceNewestState().Select(static p => (PieceName?)p).LastOrDefault();
 
     /// <summary>The last entry that it has or once had.</summary>
     public LogIndex LastIndex => new(Max(static s => s.Index.Value, static p => p.Last.Value, static m => m.Index.Value));
 
-    /// <summary>The last revision in its names; a busy cluster may already have archived a few more.</summary>
+    /// <summary>The highest revision in the timeline's object names. A busy cluster may already have archived a few more.</summary>
     public long LastRevision => Max(static s => s.Revision, static p => p.Revision, static _ => 0L);
 
-    /// <summary>The latest time in its names.</summary>
+    /// <summary>The latest time in the timeline's object names.</summary>
     public long LastSecond => LastSecondUpTo(long.MaxValue);
 
     /// <summary>The time of its last request.</summary>
     public long LastWrite => Pieces.Count > 0 ? Pieces.MaxBy(static p => p.Last.Value).Second : LastSecond;
 
-    /// <summary>A text that changes whenever a leader writes to it.</summary>
+    /// <summary>A fingerprint that changes whenever a leader writes to the timeline.</summary>
     public string Activity => $"{Name}/{LastIndex}/{States.Count}/{(Marks is [.., var mark] ? mark.ToString() : "")}";
 
-    /// <summary>Its side of a choice between two histories, for an operator.</summary>
+    /// <summary>Describes the timeline for an operator who must choose between two histories.</summary>
     public string Describe() => string.Create(
         CultureInfo.InvariantCulture,
         $"revision {LastRevision}, last write at {DateTimeOffset.FromUnixTimeSeconds(LastWrite).UtcDateTime:s}Z or earlier (--timeline {Name})");
 
     /// <summary>
-    /// Whether it was written at other peer URLs than those of these founders.
-    /// Without <see cref="TagNames.Founder"/> tags, that is unknown.
+    /// Whether the timeline was written by a deployment at other peer URLs than these founders'. False if it has no
+    /// <see cref="TagNames.Founder"/> tags, because its origin is then unknown.
     /// </summary>
     public bool IsElsewhere(IEnumerable<MemberId> founders) => Tags.Any(TagNames.IsFounder) && !founders.Select(TagNames.Founder).Any(Tags.Contains);
 
-    /// <summary>The latest time in its names, ignoring those after a limit, which a wrong clock gave.</summary>
+    /// <summary>
+    /// The latest time in the timeline's object names. Times after the limit came from a wrong clock and are ignored.
+    /// </summary>
     public long LastSecondUpTo(long limit)
     {
         return Max(s => Within(s.Second), p => Within(p.Second), m => Within(m.Second));
@@ -71,7 +80,7 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
         long Within(long second) => second <= limit ? second : 0;
     }
 
-    /// <summary>Begins a timeline: writes the version of its format, so that later versions may change it.</summary>
+    /// <summary>Begins a timeline by writing its format version, which lets later releases change the format.</summary>
     public static void Begin(IArchiveTarget target, TimelineName name)
     {
         using var bytes = new MemoryStream();
@@ -85,8 +94,8 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
         target.Write(name.Description, bytes.ToArray());
     }
 
-    /// <summary>Makes sure that this version of the server knows the format of a timeline.</summary>
-    /// <exception cref="InvalidDataException">It does not.</exception>
+    /// <summary>Checks that this release supports the format of a timeline.</summary>
+    /// <exception cref="InvalidDataException">The format is newer, or the timeline's description is missing or corrupt.</exception>
     public static void RequireKnown(IArchiveTarget target, TimelineName name)
     {
         try
@@ -111,10 +120,10 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
         }
     }
 
-    /// <summary>Lists what a timeline has.</summary>
+    /// <summary>Lists the objects of a timeline.</summary>
     /// <param name="target">The archive.</param>
     /// <param name="name">The timeline.</param>
-    /// <param name="from">Leaves out the marks and pieces that begin before this entry.</param>
+    /// <param name="from">Leaves out the marks and chunks that begin before this entry.</param>
     public static Timeline Read(IArchiveTarget target, TimelineName name, LogIndex from = default)
     {
         // The log is listed last. Marks and states are written after the log reaches them, so they never claim more than was listed.
@@ -128,13 +137,13 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
     public static IReadOnlyList<MarkName> ReadMarks(IArchiveTarget target, TimelineName name, LogIndex from) =>
         [.. Parse<MarkName>(target.List(name.Marks, Before(from)), MarkName.TryParse).OrderBy(static m => (m.Index.Value, m.Age, m.Second))];
 
-    /// <summary>The pieces from the newest state's last entry on, up to the end or the first gap.</summary>
+    /// <summary>The chunks from the newest state's last entry on, up to the end or the first gap.</summary>
     public IEnumerable<PieceName> SinceNewestState() => States.Count == 0 ? [] : After(new LogIndex(States[^1].Index.Value - 1));
 
     /// <summary>The last entry up to which the log after an index has no gap.</summary>
     public LogIndex Reach(LogIndex index) => After(index).Select(static p => p.Last).LastOrDefault(index);
 
-    /// <summary>The pieces that together have all entries after an index, as few as possible, up to the end or the first gap.</summary>
+    /// <summary>The chunks that together have all entries after an index, as few as possible, up to the end or the first gap.</summary>
     public IEnumerable<PieceName> After(LogIndex index)
     {
         int at = 0;

@@ -3,14 +3,16 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Archive;
 
-/// <summary>Reads single entries of a timeline, to compare it with a member's history. Each costs a piece.</summary>
+/// <summary>
+/// Reads individual entries of a timeline, to compare it with a member's history. Each lookup reads a whole chunk.
+/// </summary>
 internal static class TimelineEntries
 {
-    /// <summary>The entries of a piece, up to any corruption; none if it has been deleted.</summary>
+    /// <summary>The entries of a chunk, up to any corruption; empty if the chunk has been deleted.</summary>
     public static List<Entry> EntriesOf(this Timeline timeline, PieceName piece, IArchiveTarget target) =>
         target.Read(timeline.Name.Log + piece) is { } content ? LogPiece.Decode(piece, content).Entries : [];
 
-    /// <summary>Null if its log lacks the entry.</summary>
+    /// <summary>Reads the entry at an index; null if the timeline's log lacks it.</summary>
     public static Entry? EntryAt(this Timeline timeline, LogIndex index, IArchiveTarget target) => timeline.Pieces
         .Where(piece => piece.First <= index && index <= piece.Last)
         .SelectMany(piece => timeline.EntriesOf(piece, target))
@@ -18,7 +20,7 @@ internal static class TimelineEntries
         .Select(static entry => (Entry?)entry)
         .FirstOrDefault();
 
-    /// <summary>Whether a member with these committed terms cannot have the timeline's log up to an index.</summary>
+    /// <summary>Whether a member's committed terms prove that its log differs from the timeline's log up to an index.</summary>
     public static bool Contradicts(this Timeline timeline, IReadOnlyList<TermSpan> terms, LogIndex index, IArchiveTarget target)
     {
         if (timeline.EntryAt(index, target) is not { } entry || terms.LastOrDefault(span => span.First < index) is not { First.Value: > 0 } shared)

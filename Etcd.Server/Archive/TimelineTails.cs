@@ -3,8 +3,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Archive;
 
 /// <summary>
-/// Lists timelines repeatedly, after the first time only from their newest state on. A month of log has tens of thousands of objects, and S3
-/// lists a thousand per request.
+/// Lists timelines incrementally: after the first listing, only from their newest state on. A month of log has tens of
+/// thousands of objects, and S3 lists a thousand per request.
 /// </summary>
 internal sealed class TimelineTails(IArchiveTarget target)
 {
@@ -18,7 +18,7 @@ internal sealed class TimelineTails(IArchiveTarget target)
     {
         LogIndex from = _from.GetValueOrDefault(name);
         var timeline = Timeline.Read(target, name, from);
-        // What seems to be missing may now be part of a joined piece that begins earlier.
+        // Entries that seem to be missing may now be in a merged chunk that begins earlier.
         if (from != default && (timeline.End?.Last != timeline.LastIndex || timeline is { Marks: [], IsUnmarked: false }))
             timeline = Timeline.Read(target, name);
 

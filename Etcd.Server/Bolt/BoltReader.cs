@@ -7,7 +7,7 @@ namespace Etcd.Server.Bolt;
 /// Reads a bbolt database without trusting it. Checks each length, page number and order before using it, and stops if a tree leads back to a
 /// page it has already visited. It cannot detect a changed byte inside a value, because only the first two pages have checksums. Keeps one
 /// page per level of the tree in memory, never the whole file.
-/// <para>If the file is damaged, every member throws <see cref="InvalidDataException"/> with the error and its position. One thread.</para>
+/// <para>If the file is corrupt, every method throws <see cref="InvalidDataException"/> with the error and its position. One thread.</para>
 /// </summary>
 internal sealed class BoltReader
 {
@@ -83,7 +83,7 @@ internal sealed class BoltReader
 
     private static InvalidDataException NoDatabase(string why) => new($"this is not a bbolt database: {why}");
 
-    // A torn write may have damaged one of the two pages. The other one then has the previous state.
+    // A torn write may have corrupted one of the two pages. The other one then has the previous state.
     private BoltMeta FindMeta()
     {
         string? firstWrong = TryMeta(0, out BoltMeta first);

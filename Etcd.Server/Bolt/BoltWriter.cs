@@ -44,7 +44,7 @@ internal sealed class BoltWriter
     public long Length => checked((long)_pages * BoltFormat.PageBytes);
 
     /// <summary>Writes the file.</summary>
-    /// <param name="target">Receives pieces of about 256 KiB.</param>
+    /// <param name="target">Receives chunks of about 256 KiB.</param>
     public void WriteTo(Stream target)
     {
         foreach (ReadOnlyMemory<byte> piece in Pieces())
@@ -52,7 +52,7 @@ internal sealed class BoltWriter
     }
 
     /// <summary>
-    /// Returns the file in pieces of about 256 KiB, for callers that wait between pieces without blocking a thread. A piece is valid
+    /// Returns the file in chunks of about 256 KiB, for callers that wait between chunks without blocking a thread. A chunk is valid
     /// until the next one is requested.
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces()

@@ -31,8 +31,8 @@ internal sealed class ApplyOutcome
     }
 
     /// <summary>
-    /// The command was applied, but this member has run out of space: its client gets an error, and the member must raise its alarm. Members
-    /// may differ in which commands this affects, but not in what they apply.
+    /// Creates the outcome of a command that was applied although this member has run out of space: its client gets an error, and
+    /// the member must raise its alarm. Members may differ in which commands this affects, but not in what they apply.
     /// </summary>
     /// <param name="applied">The command's successful outcome.</param>
     /// <param name="isRetryable">A retryable write keeps its response, because its attempts must get the same result on all members.</param>
@@ -40,7 +40,10 @@ internal sealed class ApplyOutcome
         ? new(applied.Revision, applied.Body) { IsBeyondQuota = true }
         : new(EtcdErrors.NoSpace, applied.Revision) { IsBeyondQuota = true };
 
-    /// <summary>The command was applied, but its response is not available. A timeout tells etcd's clients no more than that.</summary>
+    /// <summary>
+    /// Creates the outcome of a command that was applied, but whose response is not available. etcd's clients get a timeout, which
+    /// leaves the result open.
+    /// </summary>
     /// <param name="revision">The store's revision.</param>
     public static ApplyOutcome WithoutResponse(long revision) => new(EtcdErrors.Timeout, revision);
 

@@ -7,10 +7,11 @@ using Google.Protobuf;
 namespace Etcd.Server.Commands;
 
 /// <summary>
-/// The attributes that a member announces after each start: a ClusterMemberAttrSetRequest. Members of this server add their own fields, which
-/// etcd and older versions of this server ignore: 1000, <see cref="Server.Membership.Member.ResetsLeaseCheckpoints"/>, 1001,
-/// <see cref="Server.Membership.Member.SwitchesState"/>, and 1002, <see cref="Server.Membership.Member.SwitchesKeepingLeases"/>, all bools.
-/// They are therefore announced again when such a member is upgraded or leaves.
+/// The attributes that a member announces after each start: a ClusterMemberAttrSetRequest. Members of this server add three
+/// Boolean fields, which etcd and older releases ignore: 1000, <see cref="Server.Membership.Member.ResetsLeaseCheckpoints"/>;
+/// 1001, <see cref="Server.Membership.Member.SwitchesState"/>; and 1002,
+/// <see cref="Server.Membership.Member.SwitchesKeepingLeases"/>. They are therefore announced again when such a member is
+/// upgraded or leaves.
 /// </summary>
 internal static class AttributesCommand
 {

@@ -32,7 +32,8 @@ internal static class CommandFields
     public const int ClusterMemberAttrSet = 1301;
     public const int DowngradeInfoSet = 1302;
 
-    // Commands that only this server knows (RestoreCommands). Other members stop at them, so they never get them.
+    // Commands that only this server knows (RestoreCommands). Other members would stop at them, so they must never receive
+    // them.
     public const int SwitchState = 10000;
     public const int WithdrawState = 10001;
     public const int PrepareState = 10002;
@@ -43,7 +44,9 @@ internal static class CommandFields
         or (>= AuthUserAdd and <= AuthRoleList) or (>= AuthRoleAdd and <= AuthRoleRevokePermission)
         or (>= ClusterVersionSet and <= DowngradeInfoSet) || IsOwn(field);
 
-    /// <summary>Whether the original etcd, and versions of this server without restores into the running cluster, lack the command.</summary>
+    /// <summary>
+    /// Whether the command is an extension that etcd, and releases of this server without live restores, do not know.
+    /// </summary>
     public static bool IsOwn(int field) => field is >= SwitchState and <= SwitchKeepingLeases;
 
     /// <summary>Whether the command switches to a prepared state, in either mode.</summary>

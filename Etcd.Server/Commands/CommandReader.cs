@@ -34,7 +34,7 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
 
     /// <summary>Reads an entry's data. Skips unknown fields.</summary>
     /// <param name="data">The entry's data.</param>
-    /// <exception cref="ProtoFormatException">The data is malformed, so the log is damaged.</exception>
+    /// <exception cref="ProtoFormatException">The data is malformed, so the log is corrupt.</exception>
     public static CommandReader Read(ReadOnlyMemory<byte> data)
     {
         ulong requestId = 0;

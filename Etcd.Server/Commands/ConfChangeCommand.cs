@@ -47,7 +47,7 @@ internal sealed record ConfChangeCommand(ulong RequestId, ConfChangeKind Kind, M
         return change.ToByteArray();
     }
 
-    /// <summary>Decodes a change. Throws if the data is malformed, because the log is damaged then.</summary>
+    /// <summary>Decodes a change. Throws if the data is malformed, because the log is corrupt then.</summary>
     /// <param name="data">The entry's data.</param>
     public static ConfChangeCommand Decode(ReadOnlySpan<byte> data)
     {

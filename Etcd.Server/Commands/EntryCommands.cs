@@ -2,13 +2,19 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Commands;
 
-/// <summary>Questions about the command in a log entry.</summary>
+/// <summary>Extension methods that inspect the command in a log entry.</summary>
 internal static class EntryCommands
 {
-    /// <summary>Whether it is a command as it was proposed: not a membership change, a leader's first entry or a redacted one.</summary>
+    /// <summary>
+    /// Whether the entry holds a command as it was proposed, and not a membership change, a leader's first entry or a redacted
+    /// entry.
+    /// </summary>
     public static bool IsRequest(this Entry entry) => entry.Type == EntryType.Normal && !entry.Data.IsEmpty;
 
-    /// <summary>When it was proposed; zero for membership changes, a leader's first entry, and requests to members of etcd.</summary>
+    /// <summary>
+    /// When the entry was proposed, in Unix time; zero for membership changes, a leader's first entry, and requests to etcd
+    /// members.
+    /// </summary>
     public static long Second(this Entry entry) => entry.IsRequest() ? CommandReader.Read(entry.Data).Second : 0;
 
     /// <summary>Whether applying it can raise the revision.</summary>

@@ -7,7 +7,8 @@ namespace Etcd.Server.Commands;
 
 /// <summary>
 /// Removes tokens and plaintext passwords from entries for the archive, without changing the state that they replay to.
-/// Invariant: no result is a normal entry with data. Every release compares those with its own log, and takes a difference for another cluster.
+/// Invariant: a redacted entry is never a normal entry with data. Every release compares such entries with its own log, and
+/// would mistake a difference for another cluster.
 /// </summary>
 internal static class EntryRedaction
 {
@@ -33,7 +34,7 @@ internal static class EntryRedaction
         }
         catch (InvalidProtocolBufferException)
         {
-            // Apply has denied it without parsing it. It must not stop the archive.
+            // The state machine denied this entry without parsing it. It must not stop the archive.
             return null;
         }
 

@@ -2,7 +2,10 @@ using Google.Protobuf;
 
 namespace Etcd.Server.Commands;
 
-/// <summary>Parses commands from the log. etcd passes on a client's unknown fields, and keeping one takes fifty times its length.</summary>
+/// <summary>
+/// Parses commands from the log, discarding unknown fields. etcd passes on a client's unknown fields, and keeping one takes
+/// fifty times its length in memory.
+/// </summary>
 internal static class KnownFields
 {
     public static T ParseKnown<T>(this MessageParser<T> parser, ReadOnlySpan<byte> message)

@@ -26,7 +26,7 @@ internal static class LegacyRequest
     /// <summary>Applies the request, if it has any effect.</summary>
     /// <param name="data">The entry's data.</param>
     /// <param name="cluster">The members.</param>
-    /// <exception cref="ProtoFormatException">The data is malformed, so the log is damaged.</exception>
+    /// <exception cref="ProtoFormatException">The data is malformed, so the log is corrupt.</exception>
     public static void Apply(ReadOnlySpan<byte> data, ClusterState cluster)
     {
         (string method, string path, string value) = Read(data);

@@ -97,7 +97,7 @@ internal enum RaftCommandKind
     /// <summary>Replaces all keys and leases; see <see cref="RestoreCommands"/>.</summary>
     SwitchState = CommandFields.SwitchState,
 
-    /// <summary>Gives up a prepared state.</summary>
+    /// <summary>Discards a prepared state.</summary>
     WithdrawState = CommandFields.WithdrawState,
 
     /// <summary>Begins the preparation of a state.</summary>
@@ -159,22 +159,22 @@ internal sealed class RaftCommand
     /// <summary>Cancelled when the client gives up. The command is then not proposed a second time.</summary>
     public CancellationToken Cancellation { get; set; }
 
-    /// <summary>Reserves the keys in its response; null if there are none to speak of.</summary>
+    /// <summary>Reserves memory for the keys in the response; null if the response has no significant keys.</summary>
     public Reservation? Memory { get; set; }
 
-    /// <summary>The call that proposes it; null if the member does.</summary>
+    /// <summary>The reservation of the client call that proposes the command; null if the member proposes it by itself.</summary>
     public Reservation? Call { get; set; }
 
     /// <summary>
-    /// Whether it undoes an earlier write of a call that has failed. No client would retry it, so a member that lags in applying still accepts it.
-    /// Those earlier writes bound the number.
+    /// Whether the command undoes an earlier write of a call that has failed. No client would retry it, so even a member that lags
+    /// in applying accepts it. The earlier writes bound the number of such commands.
     /// </summary>
     public bool IsCleanup { get; set; }
 
-    /// <summary>Stored values that it writes again (ignore_value).</summary>
+    /// <summary>The size of the stored values that the command writes again (ignore_value).</summary>
     public long CopiedBytes { get; set; }
 
-    /// <summary>What it may add to the index, which can be twenty times its length.</summary>
+    /// <summary>The memory that the command may add to the index, which can be twenty times its length.</summary>
     public long StateBytes { get; set; }
 
     /// <summary>The name of the command's user; empty if there is none.</summary>

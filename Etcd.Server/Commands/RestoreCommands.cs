@@ -34,7 +34,7 @@ internal static class RestoreCommands
     }
 
     /// <summary>Reads a switch, or a WithdrawState, which has no hash.</summary>
-    /// <exception cref="ProtoFormatException">The payload is malformed, so the log is damaged.</exception>
+    /// <exception cref="ProtoFormatException">The payload is malformed, so the log is corrupt.</exception>
     public static PreparedName Read(ReadOnlySpan<byte> payload)
     {
         ulong id = 0;

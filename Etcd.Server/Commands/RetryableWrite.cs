@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Commands;
 
-/// <summary>What all attempts of one write have in common (oncepb.KV).</summary>
+/// <summary>Identifies a write across all of its attempts, so that it is applied at most once (oncepb.KV).</summary>
 /// <param name="Id">Chosen by the client.</param>
 /// <param name="Since">An entry that was applied before the first attempt, so the write can only be after it.</param>
 internal readonly record struct RetryableWrite(UInt128 Id, LogIndex Since)
@@ -23,8 +23,8 @@ internal readonly record struct RetryableWrite(UInt128 Id, LogIndex Since)
     public long SinceRevision { get; init; }
 
     /// <summary>
-    /// Tells an attempt from another request under the same id. It is compared only within one process, so the seed can be random, and a client
-    /// cannot construct a collision.
+    /// Distinguishes a retry from a different request with the same ID. Fingerprints are compared only within one process, so the
+    /// seed can be random, and a client cannot construct a collision.
     /// </summary>
     public static ulong Fingerprint(int field, ReadOnlySpan<byte> payload) =>
         XxHash3.HashToUInt64(payload, ((long)HashCode.Combine(field) << 32) | (uint)HashCode.Combine(~field));

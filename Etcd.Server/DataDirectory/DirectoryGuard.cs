@@ -9,12 +9,12 @@ namespace Etcd.Server.DataDirectory;
 /// </summary>
 /// <param name="wal">The log.</param>
 /// <param name="store">The store's folder.</param>
-/// <param name="onMissing">Told of a missing file, once until all are back.</param>
+/// <param name="onMissing">Called when a file is missing, and not again until all files are back.</param>
 internal sealed class DirectoryGuard(WriteAheadLog wal, StoreFolder store, Action<string> onMissing)
 {
     private string? _missing;
 
-    /// <summary>Returns false only with proof. Costs two path lookups, which may block.</summary>
+    /// <summary>Returns false only if a directory is provably gone or replaced. Costs two path lookups, which may block.</summary>
     public bool IsInPlace()
     {
         string? missing = wal.MissingFile ?? store.MissingFile;

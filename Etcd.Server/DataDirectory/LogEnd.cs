@@ -8,7 +8,7 @@ namespace Etcd.Server.DataDirectory;
 /// Records, outside the log, an entry that the log has certainly reached, so that a truncated or missing log is not mistaken for a shorter
 /// one (docs/internals/storage-format.md, LOG-END). Records only committed entries that are durable in the log. No crash removes these and no leader
 /// replaces them, so a log that ends earlier has lost data.
-/// <para>Writes are not synced. They survive the end of the process at once, and a crash of the machine once the system has written them. An
+/// <para>Writes are not synced. They survive the end of the process immediately, and a crash of the machine once the system has written them. An
 /// outdated record proves less, but nothing false. One thread at a time.</para>
 /// <para>It costs up to 3% of the CPU time of an isolated put, and under 1% with three members.</para>
 /// </summary>

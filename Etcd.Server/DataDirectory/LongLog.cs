@@ -10,12 +10,13 @@ using Etcd.Server.Wal;
 namespace Etcd.Server.DataDirectory;
 
 /// <summary>
-/// Replays a log whose entries do not fit into memory, as after the memory limit was lowered. Raft holds all entries that it starts with. So the
-/// committed ones are applied while the log is read a second time, and raft starts after them. Only before the member's threads run.
+/// Replays a log whose entries do not fit into memory, for example after the memory limit was lowered. Raft holds all entries
+/// that it starts with in memory. So the committed entries are applied while the log is read a second time, and raft starts
+/// after them. Call it only before the member's threads run.
 /// </summary>
 internal sealed class LongLog
 {
-    // An entry's place in a list, and its array.
+    // The memory of an entry's slot in a list and of its array header.
     private const int EntryOverheadBytes = 96;
     private const int BatchBytes = 256 * 1024;
 
@@ -38,7 +39,7 @@ internal sealed class LongLog
 
     /// <summary>Selects the entries whose data a first read keeps: as many as a running member may hold, and all membership changes.</summary>
     /// <param name="budget">The member's memory.</param>
-    /// <param name="onLong">Called if it leaves some out. The entries are then of use only to <see cref="Replay"/>.</param>
+    /// <param name="onLong">Called if the data of some entries is dropped. Only <see cref="Replay"/> can use the entries then.</param>
     public static Func<Entry, bool> Selector(MemoryBudget budget, Action onLong)
     {
         long bytesLeft = budget.RetainedLogBytes + (2 * budget.QueueBytes);

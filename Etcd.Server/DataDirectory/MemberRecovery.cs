@@ -70,11 +70,11 @@ internal sealed record RecoveredMember(
     /// </summary>
     /// <param name="state">The state machine; must be empty.</param>
     /// <returns>
-    /// Usually null. If the store's files are damaged but other members can provide the state, the damage; the state machine then knows only
+    /// Usually null. If the store's files are corrupt but other members can provide the state, the corruption; the state machine then knows only
     /// the members.
     /// </returns>
-    /// <exception cref="InvalidDataException">The snapshot's state is damaged.</exception>
-    /// <exception cref="StoreException">The store's files are damaged, and there are no other members.</exception>
+    /// <exception cref="InvalidDataException">The snapshot's state is corrupt.</exception>
+    /// <exception cref="StoreException">The store's files are corrupt, and there are no other members.</exception>
     public StoreException? InstallInto(IStateSnapshots state)
     {
         StoreException? damage = Install(state);
@@ -136,7 +136,7 @@ internal static class MemberRecovery
     /// <param name="options">Options for writing the log.</param>
     /// <param name="forceNewCluster">Whether to turn a member with data into a cluster of its own; see <see cref="ForcedCluster"/>.</param>
     /// <param name="budget">Limits the entries in memory; see <see cref="RecoveredMember.HasLongLog"/>. Null for no limit.</param>
-    /// <exception cref="WalException">The log is damaged or in use by another process, or the snapshot that it needs is missing.</exception>
+    /// <exception cref="WalException">The log is corrupt or in use by another process, or the snapshot that it needs is missing.</exception>
     /// <exception cref="TakeOverException">etcd left a state that cannot be taken over.</exception>
     /// <exception cref="NotSupportedException">A new cluster was requested, but the member does not belong to one.</exception>
     public static RecoveredMember Open(

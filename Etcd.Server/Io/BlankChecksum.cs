@@ -12,7 +12,9 @@ internal static class BlankChecksum
 
     public static string Of(string text) => $"{Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):B32}".Replace('0', ' ').Replace('1', '\t');
 
-    /// <summary>Whether a text ends with a checksum, and that does not match what precedes it. The corrupt character may be in the checksum.</summary>
+    /// <summary>
+    /// Whether a text ends with a checksum that does not match the text before it. The corrupt character may be in the checksum.
+    /// </summary>
     public static bool IsWrongAtEndOf(string text) =>
         text.Length > Length && text[^Length..].Count(static c => c is ' ' or '\t') >= Length - 1 && text[^Length..] != Of(text[..^Length]);
 }

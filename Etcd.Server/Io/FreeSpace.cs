@@ -1,6 +1,8 @@
 namespace Etcd.Server.Io;
 
-/// <summary>The free space of a member's disks. A dead mount blocks one reader at most; the others get the last values. Thread-safe.</summary>
+/// <summary>
+/// The free space of a member's disks. A dead mount blocks at most one caller; the others get the last values. Thread-safe.
+/// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="directories">The directories, each with a name for metrics.</param>
 internal sealed class FreeSpace(IFileSystem files, params (string Name, string Path)[] directories)

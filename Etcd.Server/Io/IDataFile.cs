@@ -18,8 +18,8 @@ internal interface IDataFile : IDisposable
     bool IsPoisoned { get; }
 
     /// <summary>
-    /// Whether a path still leads to this locked file. False only with proof: the system reports no file there, or another one. Never fails.
-    /// Any thread.
+    /// Whether a path still leads to this locked file. False only if the system reports no file or a different file there. Never
+    /// fails. Any thread.
     /// </summary>
     bool IsAt(string path) => true;
 
@@ -27,7 +27,9 @@ internal interface IDataFile : IDisposable
     int ReadAt(Span<byte> buffer, long offset);
 
     /// <summary>Fills <paramref name="buffer"/> from the system's cache, without waiting for the disk.</summary>
-    /// <returns>False for any obstacle, also an error or the end of the file: <see cref="ReadAt"/> then tells which.</returns>
+    /// <returns>
+    /// False if that is not possible, including on an error or at the end of the file. <see cref="ReadAt"/> then gives the reason.
+    /// </returns>
     bool TryReadCached(Span<byte> buffer, long offset) => false;
 
     /// <summary>Asks the system to start reading a range into its cache. Never fails.</summary>

@@ -43,7 +43,7 @@ internal interface IFileSystem
     /// </summary>
     void Rename(string from, string to);
 
-    /// <summary>Deletes a file. Its name is free at once, and open handles keep working.</summary>
+    /// <summary>Deletes a file. Its name is free immediately, and open handles keep working.</summary>
     void DeleteFile(string path);
 
     /// <summary>Deletes an empty directory. On Windows, the files deleted from it must be closed.</summary>

@@ -6,7 +6,9 @@ internal interface ISnapshotContent : IDisposable
     /// <summary>Number of bytes that <see cref="WriteTo"/> writes.</summary>
     long Length { get; }
 
-    /// <summary>Writes the state in large pieces. Blocks on the target, so do not call it on a thread that serves requests. Call it once.</summary>
+    /// <summary>
+    /// Writes the state in large chunks. Blocks on the target, so do not call it on a thread that serves requests. Call it once.
+    /// </summary>
     /// <param name="target">Receives the state.</param>
     void WriteTo(Stream target);
 }

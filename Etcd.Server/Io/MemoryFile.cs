@@ -1,7 +1,7 @@
 namespace Etcd.Server.Io;
 
-/// <summary>Content in memory, for code that reads files. Cannot be written.</summary>
-/// <param name="path">What errors call it.</param>
+/// <summary>A read-only file in memory.</summary>
+/// <param name="path">The name to use in error messages.</param>
 /// <param name="content">The content.</param>
 internal sealed class MemoryFile(string path, ReadOnlyMemory<byte> content) : IDataFile
 {

@@ -2,7 +2,9 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Io;
 
-/// <summary>A file that is written from front to back into a stream, which the caller disposes of. Nothing about it is durable.</summary>
+/// <summary>
+/// A write-only file that is written sequentially into a stream, which the caller disposes. Syncing it has no effect.
+/// </summary>
 /// <param name="target">The stream.</param>
 internal sealed class StreamFile(Stream target) : IDataFile
 {

@@ -6,7 +6,9 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>What a member that does not serve tells its operator. The simulator's operator follows these texts.</summary>
+/// <summary>
+/// The messages that tell an operator why a member does not serve, and what to do. The simulator's operator follows them.
+/// </summary>
 internal static class Advice
 {
     public const string ForCopy = "If this data directory is a copy, make it a cluster of its own: stop the other copies, give it its own archive "
@@ -47,7 +49,7 @@ internal static class Advice
         + $"and {(rival.Report.HasQuorum ? "serves" : "has no quorum")}. If you are restoring a snapshot on each host, continue. Otherwise choose one side. "
         + $"The other loses the writes that only it has: back up its members, stop them, and {Rejoin(flags, "each")}";
 
-    /// <summary>Why the archive keeps empty members from founding a cluster.</summary>
+    /// <summary>Explains why the archive prevents empty members from founding a cluster.</summary>
     public static string For(ServerOptions flags, ArchiveFinding archive, string? failure)
     {
         string place = flags.Archive.Name;

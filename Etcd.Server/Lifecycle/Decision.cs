@@ -2,39 +2,42 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>What a member does next.</summary>
+/// <summary>The next step in a member's lifecycle.</summary>
 internal enum NextStep
 {
-    /// <summary>Run with the data that it has.</summary>
+    /// <summary>Run with the existing data.</summary>
     Resume,
     Found,
     Join,
 
-    /// <summary>Give up its ID, set its data aside if it has any, and join as a new member.</summary>
+    /// <summary>Give up the member's ID, move any data aside, and join as a new member.</summary>
     Replace,
 
-    /// <summary>Make a cluster from the archive.</summary>
+    /// <summary>Restore a cluster from the archive.</summary>
     Restore,
 
-    /// <summary>Ask again.</summary>
+    /// <summary>Gather the facts again later.</summary>
     Wait,
 
-    /// <summary>Keep its data, and serve nobody.</summary>
+    /// <summary>Keep the data, but do not serve it.</summary>
     Withdraw,
 }
 
 /// <summary>A result of <see cref="LifecycleRules"/>.</summary>
 /// <param name="Step">What to do.</param>
-/// <param name="Reason">What the operator must know of it; empty for an ordinary start.</param>
+/// <param name="Reason">An explanation for the operator; empty for an ordinary start.</param>
 internal sealed record Decision(NextStep Step, string Reason = "")
 {
     /// <summary>The peers that are waited for, each with the cause.</summary>
     public IReadOnlyList<string> Obstacles { get; init; } = [];
 
-    /// <summary>What is wrong with the data of a member that withdraws. Null if only its place is wrong, which the next start judges again.</summary>
+    /// <summary>
+    /// The fault in the data of a member that withdraws. Null if only the member's address is at fault, which the next start
+    /// evaluates again.
+    /// </summary>
     public HistoryFault? Fault { get; init; }
 
-    /// <summary>The peers with another history beside which a member resumes.</summary>
+    /// <summary>The peers that have a different history, although this member resumes.</summary>
     public IReadOnlyList<Sighting> Rivals { get; init; } = [];
 
     /// <summary>Whether a member that resumes obeys --force-new-cluster.</summary>

@@ -6,15 +6,18 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>What a member has learned from its disk, its peers and its archive. Each situation has its own kind.</summary>
+/// <summary>
+/// The input of <see cref="LifecycleRules"/>: what a member has learned from its disk, its peers and its archive. Each
+/// situation has its own subtype.
+/// </summary>
 internal abstract record Facts;
 
-/// <summary>It has no data, and runs with --auto-bootstrap.</summary>
-/// <param name="Planned">The cluster that its flags describe; null if it only joins.</param>
+/// <summary>The member has no data, and runs with --auto-bootstrap.</summary>
+/// <param name="Planned">The ID of the cluster that its flags describe; null if it only joins.</param>
 /// <param name="IsWilling">Whether it has listened for unlisted members with data, and none has dialed it.</param>
-/// <param name="Replies">One from each peer.</param>
-/// <param name="Announced">The peers whose first start it has recorded. They were empty while it was.</param>
-/// <param name="Archive">What the archive has.</param>
+/// <param name="Replies">One reply from each peer.</param>
+/// <param name="Announced">The peers whose first start it has recorded. They were empty at the same time as this member.</param>
+/// <param name="Archive">The result of inspecting the archive.</param>
 internal sealed record EmptyFacts(
     ulong? Planned, bool IsWilling, IReadOnlyList<FirstStartReply> Replies, IReadOnlyCollection<MemberId> Announced, ArchiveFinding Archive) : Facts
 {
@@ -25,19 +28,19 @@ internal sealed record EmptyFacts(
     public bool IsBackingOff { get; init; }
 }
 
-/// <summary>It has no data, and its flags or its cluster have given it an ID.</summary>
+/// <summary>The member has no data, and its flags or its cluster have given it an ID.</summary>
 /// <param name="Others">The number of the other voters.</param>
-/// <param name="Answers">One from each of them that has responded.</param>
-/// <param name="Begun">How many of those have data now, but were empty while this member was.</param>
+/// <param name="Answers">The responses received from those voters.</param>
+/// <param name="Begun">How many of the responders have data now, but were empty at the same time as this member.</param>
 /// <param name="MayBeNew">Whether a majority without data may found a cluster.</param>
 internal sealed record UnusedIdFacts(int Others, IReadOnlyCollection<FirstStartAnswer> Answers, int Begun, bool MayBeNew) : Facts;
 
-/// <summary>It has data, which it has not opened.</summary>
+/// <summary>The member has data, but has not opened it yet.</summary>
 /// <param name="Verdict">The verdict against that data; usually null.</param>
 /// <param name="HasSpentForce">Whether --force-new-cluster was set at the last start.</param>
 internal sealed record StoredFacts(Verdict? Verdict, bool HasSpentForce) : Facts
 {
-    /// <summary>All that peers with data have replied to a forced start so far.</summary>
+    /// <summary>The replies that peers with data have given during a forced start so far.</summary>
     public IReadOnlyList<FirstStartReply> WithData { get; init; } = [];
 
     /// <summary>What the listed peers have reported to a forced start without --auto-bootstrap.</summary>
@@ -46,16 +49,16 @@ internal sealed record StoredFacts(Verdict? Verdict, bool HasSpentForce) : Facts
     /// <summary>How many peers were asked.</summary>
     public int Others { get; init; }
 
-    /// <summary>Whether silent peers have had their time to respond.</summary>
+    /// <summary>Whether silent peers have had enough time to respond.</summary>
     public bool HasListened { get; init; }
 }
 
-/// <summary>It has opened its data, or runs with it.</summary>
-/// <param name="Own">The member. Until it runs, this describes the end of its log.</param>
-/// <param name="Peers">What other members have reported.</param>
+/// <summary>The member has opened its data, or is running.</summary>
+/// <param name="Own">The member's own report. Until the member runs, it describes the end of the log.</param>
+/// <param name="Peers">The other members' reports.</param>
 internal sealed record OpenFacts(MemberReport Own, IReadOnlyList<Sighting> Peers) : Facts
 {
-    /// <summary>Null unless it starts with other peer URLs than its data has.</summary>
+    /// <summary>The change of address, if the member starts with other peer URLs than those in its data; otherwise null.</summary>
     public Move? Move { get; init; }
 
     /// <summary>Whether it has been part of a quorum since its start.</summary>
@@ -64,27 +67,33 @@ internal sealed record OpenFacts(MemberReport Own, IReadOnlyList<Sighting> Peers
     /// <summary>Whether it has founded its cluster, or first started from a restored snapshot, within the last seconds.</summary>
     public bool IsNew { get; init; }
 
-    /// <summary>The peers with its history. A member that was down relies on what they have seen meanwhile.</summary>
+    /// <summary>
+    /// The peers that share this member's history. A member that was down relies on what they have observed meanwhile.
+    /// </summary>
     public IEnumerable<MemberReport> Witnesses() => Peers.Select(static s => s.Report).OfType<MemberReport>().Where(peer => Histories.AreSame(Own, peer));
 }
 
-/// <summary>What is known of the peer URLs in a member's data, if its flags have others.</summary>
+/// <summary>
+/// A difference between the peer URLs in a member's flags and those in its data. The member has either moved or is a copy.
+/// </summary>
 /// <param name="From">The URLs in its data.</param>
 /// <param name="IsOccupied">Whether a member of its cluster responds there, or did at an earlier start.</param>
 /// <param name="IsAlias">Whether they resolve to the addresses in the flags.</param>
 /// <param name="IsConfirmed">Whether a peer knows the member by its new URLs. It may have been down during its update.</param>
 internal sealed record Move(IReadOnlyList<string> From, bool IsOccupied, bool IsAlias, bool IsConfirmed);
 
-/// <summary>It runs, and its archive has entries that its cluster lacks.</summary>
+/// <summary>The member is running, and its archive has entries that its cluster lacks.</summary>
 /// <param name="Surplus">Those entries.</param>
 /// <param name="ServedUntil">When its cluster is last known to have served, in Unix milliseconds; null until its peers were asked.</param>
 internal sealed record ArchiveFacts(ArchiveSurplus Surplus, long? ServedUntil) : Facts;
 
-/// <summary>It runs, and after its request a peer has reached another process with its ID at its peer URL.</summary>
+/// <summary>
+/// The member is running, and a peer that it contacted has reached another process with the same ID at the member's peer URL.
+/// </summary>
 internal sealed record SecondProcessFacts(MemberId Peer, MemberId Self) : Facts;
 
-/// <summary>It has withdrawn.</summary>
-/// <param name="Verdict">Why.</param>
+/// <summary>The member has withdrawn: it keeps its data, but does not serve it.</summary>
+/// <param name="Verdict">The reason.</param>
 /// <param name="Own">Its data, up to the end of its log.</param>
 /// <param name="Serving">The peers that have a quorum.</param>
 internal sealed record WithdrawnFacts(Verdict Verdict, MemberReport Own, IReadOnlyList<MemberReport> Serving) : Facts

@@ -2,7 +2,9 @@ using Etcd.Server.Lifecycle.Bootstrap;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>The listeners of a process, and the member behind them. <see cref="MemberDriver"/> makes one call at a time.</summary>
+/// <summary>
+/// The listeners of a process, and the member that serves them. <see cref="MemberDriver"/> makes one call at a time.
+/// </summary>
 internal interface IMemberPorts
 {
     /// <summary>Opens the peer port, unless it is open. Until there is a member, only the process's status responds there.</summary>

@@ -9,27 +9,27 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>All that the lifecycle uses of the outside world, except its ports. The simulator replaces each of these.</summary>
+/// <summary>The lifecycle's external dependencies, except for its ports. The simulator replaces each of them.</summary>
 internal sealed record LifecycleParts(ServerOptions Options, IFileSystem Files, IPeerCalls Calls, IReportCalls Reports, TimeProvider Clock, ILogger Log)
 {
     public MemberFolders Folders { get; } = new MemberSettings(Options).Folders;
 
     public StartRecords Starts { get; init; } = new(Files, new MemberSettings(Options).Folders.Member, !Options.UnsafeNoFsync);
 
-    /// <summary>The simulator's mutations change the rules.</summary>
+    /// <summary>The decision function. The simulator replaces it for mutation testing.</summary>
     public Func<ServerOptions, Facts, Decision> Rules { get; init; } = LifecycleRules.Decide;
 
 #pragma warning disable RS0030 // These are what is injected.
-    /// <summary>Makes a unique text of letters and digits.</summary>
+    /// <summary>Generates a unique alphanumeric name.</summary>
     public Func<string> NewName { get; init; } = static () => RandomNumberGenerator.GetHexString(16, lowercase: true);
 
-    /// <summary>Runs work that a blocked caller waits for.</summary>
+    /// <summary>Runs work in the background, while the caller may block on its result.</summary>
     public Action<Action> RunBeside { get; init; } = static work => Task.Run(work);
 #pragma warning restore RS0030
 
     public Func<CancellationToken, IArchiveTarget> OpenArchive { get; init; } = cancellation => Options.Archive.Open(Files, "recovery", cancellation);
 
-    /// <summary>For the log of a recovered cluster.</summary>
+    /// <summary>The WAL options for a recovered cluster.</summary>
     public WalOptions Wal { get; init; } = new();
 
     public bool HasData => WriteAheadLog.Exists(Files, Options.EffectiveWalDir);
@@ -44,7 +44,7 @@ internal sealed record LifecycleParts(ServerOptions Options, IFileSystem Files, 
         return await call(either.Token);
     }
 
-    /// <summary>Renames the folder of a stopped member, and numbers it if an earlier one has that suffix.</summary>
+    /// <summary>Renames the directory of a stopped member by adding a suffix, and a number if that name is taken.</summary>
     /// <returns>The new path.</returns>
     public string SetAside(string suffix)
     {

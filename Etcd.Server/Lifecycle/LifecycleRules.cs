@@ -6,8 +6,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Lifecycle;
 
 /// <summary>
-/// Decides whether a member resumes, founds, joins, is replaced, restores, waits or withdraws: the table in docs/reference/lifecycle.md. Pure.
-/// Silence is never proof against a member's data, and a serving quorum yields only to its own successor.
+/// Decides whether a member resumes, founds, joins, is replaced, restores, waits or withdraws, as in the table in
+/// docs/reference/lifecycle.md. Pure. A peer's silence never counts as evidence against a member's data, and a serving quorum
+/// yields only to its own successor.
 /// </summary>
 internal static class LifecycleRules
 {
@@ -55,7 +56,7 @@ internal static class LifecycleRules
     {
         null => reply.Error,
         { HasTakenPart: true } => "it knows that this member had data",
-        // Any other member with data is a faster founder.
+        // A peer with data that announced its first start here has only founded this same cluster sooner.
         { IsEmpty: false } when !facts.Announced.Contains(reply.From.Id) => "it has data",
         { IsEmpty: true } when facts.Planned is null => reply.Error,
         { HeldClusterId: not 0 } => "it is empty, and its archive does not allow a new cluster",
@@ -85,17 +86,23 @@ internal static class LifecycleRules
             : new(NextStep.Wait);
     }
 
-    /// <summary>Peers withdraw when they reach a forced member. A copy at another URL is no danger to them.</summary>
+    /// <summary>
+    /// Why a forced start must be refused; null if it may proceed. Peers withdraw when they reach a forced member, so their quorum
+    /// blocks it. A copy at another URL does not endanger them.
+    /// </summary>
     private static string? ObjectionToForce(ServerOptions flags, StoredFacts facts)
     {
         Sighting[] running = [.. facts.Peers.Where(s => s.Report is { Condition: MemberState.Running } report && report.HasMemberAt(InitialCluster.Advertised(flags)))];
-        // They may be electing a leader, if this member was theirs.
+        // The peers may be electing a leader, if this member was their leader.
         return running.Any(s => s.Report!.HasQuorum || running.Count(r => s.Report.Voters().Any(m => m.Id == r.Report!.Member)) > s.Report.Voters().Length / 2)
             ? $"a quorum responds: {string.Join(", ", running.Select(static s => s.Name))}. To replace their data, stop them first"
             : null;
     }
 
-    /// <summary>With --auto-bootstrap, all members share their flags. So the flag acts at most once, and not while there could be a quorum.</summary>
+    /// <summary>
+    /// Why a forced start under --auto-bootstrap must be refused; null if it may proceed. All members share their flags there, so
+    /// the flag acts at most once, and never while there could be a quorum.
+    /// </summary>
     private static string? ObjectionToSharedForce(StoredFacts facts)
     {
         static string[] Names(IEnumerable<FirstStartReply> replies) => [.. replies.Select(static r => r.From.Name).Distinct().Order(StringComparer.Ordinal)];
@@ -111,7 +118,10 @@ internal static class LifecycleRules
             : null;
     }
 
-    /// <summary>Other peer URLs alone do not make a copy: etcd ignores the flag after the first start, and a member may have moved.</summary>
+    /// <summary>
+    /// Withdraws a member whose data is provably a copy. Different peer URLs alone do not prove that: etcd ignores the flag after
+    /// the first start, and the member may have moved.
+    /// </summary>
     private static Decision? JudgeMove(ServerOptions flags, OpenFacts facts)
     {
         if (facts.Move is not { IsConfirmed: false } move)
@@ -127,7 +137,10 @@ internal static class LifecycleRules
             + $"not at {string.Join(',', InitialCluster.Advertised(flags))}, and {proof}. {Advice.ForCopy}");
     }
 
-    /// <summary>Raft cannot see a split across a change of the members, since each side may have a quorum of those that it knows.</summary>
+    /// <summary>
+    /// Compares the member's history with its peers' histories. Raft cannot detect a split brain across a membership change,
+    /// because each side may have a quorum of the members that it knows.
+    /// </summary>
     private static Decision JudgeByPeers(ServerOptions flags, OpenFacts facts)
     {
         MemberReport own = facts.Own;
@@ -174,7 +187,8 @@ internal static class LifecycleRules
             }
         }
 
-        // An operator's later choice does not yield to the members that were given up. For unrelated ones, that must be known from their records.
+        // An operator's later choice does not yield to the members that it abandoned. For unrelated members, their contact records
+        // must show that they were replaced.
         bool IsGivenUp(MemberReport peer) => Histories.Succeeds(own, here, peer) || (Histories.TakesPlace(own, here, peer) && peer.LastContact(here) > 0);
         Sighting[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !IsGivenUp(s.Report))];
         return IsOutnumbered(flags, facts, serving)
@@ -196,7 +210,8 @@ internal static class LifecycleRules
         if (voters.Length > 0 && voters.Count(m => !serving.Any(s => UrlComparison.Overlap(m.Urls, s.Urls))) <= voters.Length / 2)
             return true;
 
-        // A member that serves counts only those that have grown from its own past: it has acknowledged entries that it lacks.
+        // A member that has served counts only peers that descend from its own history: then it has acknowledged entries that it
+        // now lacks.
         Sighting[] counted = [.. serving.Where(s => s.Report is { } peer && (flags.AutoBootstrap || peer.HasMemberAt(InitialCluster.Advertised(flags)))
             && (!facts.HasServed || (peer.HasMember(own.Member) && peer.Epoch() == own.Epoch() && Histories.AreRelated(own, peer))))];
         string[][] listed = [.. InitialCluster.Of(flags).Members.Values];
@@ -204,7 +219,8 @@ internal static class LifecycleRules
     }
 
     /// <summary>
-    /// A copy that shares the archive leaves the same entries as a lost past. They are proof only if nothing else can have written them.
+    /// Decides about archived entries that the cluster lacks. A copy that shares the archive leaves the same traces as lost data,
+    /// so the entries prove a loss only if no other cluster can have written them.
     /// </summary>
     private static Decision JudgeByArchive(ArchiveFacts facts) => facts.Surplus switch
     {

@@ -10,9 +10,10 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Lifecycle;
 
 /// <summary>
-/// Carries out the decisions of <see cref="LifecycleRules"/>, in the server, Etcd.Testing and the simulator. Every change of state is written
-/// to the data directory, and the next <i>life</i> starts from there, just as a new process would. Under --auto-bootstrap the process outlives
-/// its member, because an orchestrator would only restart a process that exits.
+/// Runs a member's lifecycle by executing the decisions of <see cref="LifecycleRules"/>, in the server, Etcd.Testing and the
+/// simulator. Every change of state is written to the data directory, and the next run of the member starts from there, just as
+/// a new process would. Under --auto-bootstrap the process outlives its member, because an orchestrator would only restart a
+/// process that exits.
 /// </summary>
 internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, IMemberPorts ports)
 {
@@ -20,7 +21,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
-    // A verdict that the disk has not taken yet.
+    // A verdict that has not been written to disk yet.
     private Verdict? _unsaved;
     private Member[] _peers = [];
     private bool _hasRun;
@@ -47,7 +48,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
             }
             catch (Exception e) when (e is OperationCanceledException or PeerCallException && life.IsCancellationRequested)
             {
-                // A stop ends the loop, and an order begins its next round.
+                // A stop ends the loop, and a recovery order starts its next iteration.
             }
         }
 
@@ -108,8 +109,9 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     }
 
     /// <summary>
-    /// To clients and systemd, a member that has asked its peers for some time has started, as one without a quorum has. Otherwise nobody could
-    /// start the members of a new cluster one after the other.
+    /// Awaits a task that queries the peers, and opens the client ports if it takes long. The member then appears started to
+    /// clients and systemd, like a member without a quorum. Otherwise, the members of a new cluster could not be started one after
+    /// the other.
     /// </summary>
     private async Task<T> StayLiveAsync<T>(Task<T> asking)
     {
@@ -209,7 +211,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         }
     }
 
-    /// <returns>Why it is not saved; null if it is.</returns>
+    /// <returns>The error message; null if the verdict is saved.</returns>
     private string? TrySaveVerdict()
     {
         try
@@ -271,7 +273,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         return isRemoved ? 0 : 1;
     }
 
-    /// <summary>After a failure, the data directory is as before.</summary>
+    /// <summary>Executes a recovery order. A failure leaves the data directory unchanged.</summary>
     private async Task RecoverAsync(RecoveryOrder order, CancellationToken stop)
     {
         await ports.ListenAsync();

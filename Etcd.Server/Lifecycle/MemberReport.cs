@@ -6,8 +6,10 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>What a member tells its peers and <c>recover</c> of itself. IDs and positions are plain numbers, as they are sent.</summary>
-/// <param name="Condition">What it is doing.</param>
+/// <summary>
+/// The status that a member reports to its peers and to <c>recover</c>. IDs and positions are plain numbers, as on the wire.
+/// </summary>
+/// <param name="Condition">The member's lifecycle state.</param>
 internal sealed record MemberReport(MemberState Condition)
 {
     public const int TermsMax = 4096;
@@ -16,7 +18,9 @@ internal sealed record MemberReport(MemberState Condition)
 
     public ulong Cluster { get; init; }
 
-    /// <summary>Whether it has just completed a linearizable read. Its log is not described then.</summary>
+    /// <summary>
+    /// Whether the member has just completed a linearizable read. If so, the report does not describe its stored log.
+    /// </summary>
     public bool HasQuorum { get; init; }
 
     /// <summary>Its term. For a recovery, that of the last entry in its log.</summary>
@@ -40,7 +44,7 @@ internal sealed record MemberReport(MemberState Condition)
 
     public IReadOnlyList<ulong>? Removed { get; init; }
 
-    /// <summary>What is wrong with its data, if <see cref="MemberState.Damaged"/>.</summary>
+    /// <summary>The corruption in the member's data, if its state is <see cref="MemberState.Damaged"/>.</summary>
     public string? Damage { get; init; }
 
     /// <summary>Why its last recovery failed; null if none has.</summary>
@@ -68,21 +72,23 @@ internal sealed record MemberReport(MemberState Condition)
 
     public List<TermSpan> Spans() => TermsFile.Parse(Terms ?? "");
 
-    /// <summary>Its revision if every write in its log has made one.</summary>
+    /// <summary>The upper bound of the member's revision, reached if every unapplied write in its log creates a revision.</summary>
     public long RevisionMax() => Revision + (long)Unapplied;
 
-    /// <summary>Names the exact data of a report for a recovery: the member's incarnation, and the end of its log.</summary>
+    /// <summary>
+    /// Identifies the exact data that this report describes, for a recovery: the member's incarnation, and the end of its log.
+    /// </summary>
     public string DataName() => $"{OwnIncarnation()}:{Term}:{Index}";
 
-    /// <summary>Whether its recovery was shown that member's data directory, and has taken another.</summary>
+    /// <summary>Whether this member's recovery examined the other member's data, and chose another source.</summary>
     public bool HasGivenUp(MemberReport other) => other.OwnIncarnation() is { } name && !name.EndsWith(History.Incarnations.Unnamed, StringComparison.Ordinal)
         && Accepted?.Any(accepted => accepted.StartsWith(name + ':', StringComparison.Ordinal)) == true;
 
-    /// <summary>Until when it knows its own cluster to have been at these URLs, in Unix milliseconds.</summary>
+    /// <summary>The last time at which this member knows that its own cluster was at these URLs, in Unix milliseconds.</summary>
     public long LastContact(IReadOnlyList<string> urls) =>
         (Contacts?.Where(contact => UrlComparison.Overlap([contact.Key], urls)).Select(static contact => contact.Value) ?? []).Append(Since).Max();
 
-    /// <summary>Its side of a choice between two histories, for an operator.</summary>
+    /// <summary>Describes the member's data for an operator who must choose between two histories.</summary>
     public string DescribeData() => $"revision {(Unapplied > 0 ? $"{RevisionMax()} at most" : Revision)}, {DescribeLastWrite(LastWrite)}";
 
     public static string DescribeLastWrite(long second) =>

@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>What a member's process is doing. Peers get these names, and <c>etcd_server_state</c> has them in snake case.</summary>
+/// <summary>
+/// The lifecycle state of a member's process. The names are sent to peers, and appear in snake case in
+/// <c>etcd_server_state</c>.
+/// </summary>
 internal enum MemberState
 {
     /// <summary>It takes part in its cluster, with or without a leader.</summary>
@@ -27,6 +30,6 @@ internal enum MemberState
     /// <summary>It is opening its data. The metric has no label for that.</summary>
     Starting,
 
-    /// <summary>Its data is corrupt, so no cluster is made from it. Only reports have this state.</summary>
+    /// <summary>Its data is corrupt, so no cluster can be recovered from it. Only reports have this state.</summary>
     Damaged,
 }

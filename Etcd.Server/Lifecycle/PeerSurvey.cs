@@ -14,10 +14,10 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     /// <summary>A silent peer delays a start by this much.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
-    // Silence allows a forced start, so a busy peer gets many chances.
+    // A forced start proceeds if the peers are silent, so give a busy peer many chances to respond.
     private const int ForcedRoundsMin = 10;
 
-    // A question needs an ID, and the member has not read its own yet.
+    // A placeholder: the request needs an ID, and the member has not read its own yet.
     private static readonly MemberId Nobody = new(ulong.MaxValue);
     private static readonly TimeSpan ForcedPause = TimeSpan.FromMilliseconds(200);
 
@@ -31,11 +31,17 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
 
     private IReadOnlyList<string> Advertised => InitialCluster.Advertised(parts.Options);
 
-    /// <summary>Data without a cluster ID marks a member that may be forced. Its log is not open, so it cannot answer empty members.</summary>
+    /// <summary>
+    /// Responds for a member that may be starting with --force-new-cluster, which it signals by reporting data but no cluster ID.
+    /// Its log is not open, so it cannot answer empty members.
+    /// </summary>
     public static FirstStartAnswer AnswerAsForced(FirstStartQuestion question) =>
         question.Member == Nobody ? new(IsEmpty: false, HasTakenPart: false) : throw EtcdErrors.TimeoutWaitAppliedIndex.ToException();
 
-    /// <summary>Adds a round of replies. The URLs in the member's own data may be those of a copy's original, so they are not asked.</summary>
+    /// <summary>
+    /// Queries the peers once more before a forced start. It does not ask the URLs in the member's own data, which may belong to
+    /// the original if this member is a copy.
+    /// </summary>
     public async Task<StoredFacts> BeforeForcingAsync(StoredFacts facts)
     {
         if (!parts.Options.AutoBootstrap)
@@ -51,7 +57,7 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
         };
     }
 
-    /// <summary>Asks nobody if the flags fit the data.</summary>
+    /// <summary>Gathers the facts for a member that has opened its data. It contacts no peer if the flags match the data.</summary>
     /// <param name="own">The member.</param>
     /// <param name="listen">Opens the peer port.</param>
     public async Task<OpenFacts> BeforeStartAsync(MemberReport own, Func<Task> listen)
@@ -69,7 +75,10 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
         return new OpenFacts(own, await strangers) { Move = move, IsNew = IsNew(own) };
     }
 
-    /// <summary>Asks nobody while the member serves and is connected to all peers: those compare their histories as they connect.</summary>
+    /// <summary>
+    /// Gathers the facts for a running member. It contacts no peer while the member serves and is connected to all of them, because
+    /// peers compare their histories when they connect.
+    /// </summary>
     public async Task<OpenFacts> WhileRunningAsync(EtcdMember member)
     {
         Member[] dialers = status.Dialers;
@@ -82,7 +91,7 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
         if (peers.Any(static s => s.Report?.Members is not null))
             peers = [.. peers, .. await SightAsync(byConnection[true])];
 
-        // A stranger that counts this URL as a member is asked again, however rarely it dials.
+        // Keep asking an unknown peer that lists this URL as a member, however rarely it dials.
         status.Forget(
             dialers.Where(dialer => !peers.Any(s => UrlComparison.Overlap(s.Urls, dialer.PeerUrls) && s.Report?.HasMemberAt(Advertised) == true)));
         MemberReport own = peers.Length == 0 ? new(MemberState.Running) : member.Describe();
@@ -94,14 +103,18 @@ internal sealed class PeerSurvey(LifecycleParts parts, ProcessStatus status, Can
     }
 
     /// <param name="before">The facts so far.</param>
-    /// <param name="known">The peers in its data. They may be another deployment's, so they only stand in for a list that nobody maintains.</param>
+    /// <param name="known">
+    /// The peers in the member's data. They may belong to another deployment, so they are asked only without --auto-bootstrap, when
+    /// the list in the flags may be outdated.
+    /// </param>
     public async Task<WithdrawnFacts> WhileWithdrawnAsync(WithdrawnFacts before, IEnumerable<Member> known)
     {
         Verdict verdict = before.Verdict;
         Sighting[] peers =
             await SightAsync(parts.Options.AutoBootstrap ? Others : Others.Concat(known).DistinctBy(static m => string.Join(',', m.PeerUrls)));
 
-        // A removed member that went on asking would return when the others are restarted with the shorter list.
+        // Decide retirement only once. A removed member that kept asking would rejoin when the others restart with the shorter
+        // list.
         return before with
         {
             Serving = [.. peers.Select(static s => s.Report).OfType<MemberReport>().Where(static peer => peer.HasQuorum)],

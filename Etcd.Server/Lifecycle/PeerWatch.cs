@@ -3,13 +3,18 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>While a member runs, compares its history with those of its peers, and records whom it serves with. Never throws.</summary>
+/// <summary>
+/// While a member runs, periodically compares its history with its peers' histories, and records its contacts with them. Never
+/// throws.
+/// </summary>
 internal sealed class PeerWatch(LifecycleParts parts, ProcessStatus status, EtcdMember member)
 {
     private const int NotesPerSync = 10;
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    /// <summary>Two loops, because a silent peer delays a comparison by seconds.</summary>
+    /// <summary>
+    /// Runs the comparison and the recording in separate loops, because a silent peer delays a comparison by seconds.
+    /// </summary>
     public Task RunAsync(CancellationToken end)
     {
         var survey = new PeerSurvey(parts, status, end);
@@ -27,7 +32,7 @@ internal sealed class PeerWatch(LifecycleParts parts, ProcessStatus status, Etcd
             }
             catch (Exception e)
             {
-                // A malformed report must stop neither the member, nor the watch, nor the archive's check.
+                // A malformed report must not stop the member, this monitor or the archive check.
                 member.NotePeersServed(0);
                 if (!end.IsCancellationRequested)
                     LifecycleLog.SurveyFailed(parts.Log, e);
@@ -54,7 +59,7 @@ internal sealed class PeerWatch(LifecycleParts parts, ProcessStatus status, Etcd
 
     private async Task NoteContactsAsync(bool syncs)
     {
-        // A note in a copy that has replaced the directory would make its older data look current.
+        // If a copy has replaced the data directory, recording contacts there would make its older data look current.
         if (member.Leader.IsNone || member.AwaitsArchive || !member.IsDirectoryInPlace())
             return;
 

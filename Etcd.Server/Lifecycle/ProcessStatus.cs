@@ -9,8 +9,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Lifecycle;
 
 /// <summary>
-/// The one state of a process, for its probes, metrics and peers and for <c>recover</c>. <see cref="MemberDriver"/> sets it, and learns here
-/// who has dialed and what was ordered. It outlives the members that the process runs. Any thread.
+/// The lifecycle state of a process, as its probes, metrics, peers and <c>recover</c> see it. <see cref="MemberDriver"/> sets
+/// the state, and reads from here which peers have dialed and which recovery was ordered. It outlives the members that the
+/// process runs. Any thread.
 /// </summary>
 #pragma warning disable CA1001 // The source has no timer, and requests may use it at any time.
 internal sealed class ProcessStatus(LifecycleParts parts)
@@ -55,7 +56,7 @@ internal sealed class ProcessStatus(LifecycleParts parts)
     /// <summary>Why the last recovery failed; null if it has not.</summary>
     public string? Failure { get; private set; }
 
-    /// <summary>Whether it is too early to repeat a failed recovery unasked.</summary>
+    /// <summary>Whether it is too early to retry a failed recovery automatically.</summary>
     public bool IsBackingOff => _failures is ( > 0 and var count, var at)
         && parts.Clock.GetElapsedTime(at).TotalSeconds < Math.Min(RetryPauseMax.TotalSeconds, RetryPause.TotalSeconds * Math.Pow(2, count - 1));
 
@@ -73,7 +74,7 @@ internal sealed class ProcessStatus(LifecycleParts parts)
             _dialers[peer.Member] = new Member(peer.Member, peer.Urls, IsLearner: false, peer.Urls[0], ClientUrls: []);
     }
 
-    /// <summary>Those that still run dial again within a second.</summary>
+    /// <summary>Forgets peers that have dialed. Those that are still running dial again within a second.</summary>
     public void Forget(IEnumerable<Member> dialers)
     {
         foreach (Member dialer in dialers)
@@ -116,7 +117,7 @@ internal sealed class ProcessStatus(LifecycleParts parts)
         return null;
     }
 
-    /// <param name="failure">Why it has failed; null if it has not.</param>
+    /// <param name="failure">Why the recovery has failed; null if it has succeeded.</param>
     public void EndRecovery(string? failure)
     {
         lock (_gate)

@@ -4,19 +4,23 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>What came back from one member's address.</summary>
+/// <summary>The result of probing one member's address for its report.</summary>
 /// <param name="Name">The member's name.</param>
 /// <param name="Urls">Its peer URLs. The one that responded is the first.</param>
 /// <param name="Report">Its report; null if there was none.</param>
 internal sealed record Sighting(string Name, IReadOnlyList<string> Urls, MemberReport? Report = null)
 {
-    /// <summary>A member without a quorum first waits for a read to time out, and then reads its log.</summary>
+    /// <summary>
+    /// The timeout of a probe for a recovery. A member without a quorum first waits for a read to time out, and then reads its log.
+    /// </summary>
     public static readonly TimeSpan RecoveryTimeout = TimeSpan.FromSeconds(20);
 
     /// <summary>Why there was no report.</summary>
     public string Error { get; init; } = "";
 
-    /// <summary>Whether a process responded that has no reports: an older release, etcd, or a member without --auto-bootstrap.</summary>
+    /// <summary>
+    /// Whether a process responded that does not support reports: an older release, etcd, or a member without --auto-bootstrap.
+    /// </summary>
     public bool IsUnable { get; init; }
 
     /// <summary>For a recovery, asks the listed members and those that any of them knows. Sorted by name.</summary>

@@ -9,15 +9,16 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Lifecycle;
 
 /// <summary>
-/// What a member must remember besides its log (docs/internals/storage-format.md, STARTS): the first starts of its peers, so that it recognizes
-/// one that returns without its data, and how it may start itself. Any thread.
+/// The records that a member keeps in addition to its log (docs/internals/storage-format.md, STARTS). They hold the first
+/// starts of its peers, so that it recognizes a peer that returns without its data, and the conditions for its own next start.
+/// Any thread.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="folder">The member's folder; created with the first record.</param>
 /// <param name="syncs">Whether records survive a crash of the machine.</param>
 internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 {
-    /// <summary>The <see cref="Origin"/> of a cluster that serves beside other entries in its archive.</summary>
+    /// <summary>The <see cref="Origin"/> of a cluster that serves although its archive has conflicting entries.</summary>
     public const string ArchiveConflict = "archive_conflict";
 
     private const string FileName = "STARTS";
@@ -35,7 +36,8 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     private const string Voter = "voter";
     private const string Learner = "learner";
 
-    // Older releases keep this line when they rewrite the file, but sort it first. So it counts only as the last of several.
+    // Older releases keep this line when they rewrite the file, but sort it first. So it is a valid checksum only if it is the
+    // last of several lines.
     private const string ChecksumPrefix = "#crc32 ";
     private const int ChecksumLength = 16;
 
@@ -43,7 +45,7 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     private readonly Lock _gate = new();
     private Dictionary<string, string>? _records;
 
-    /// <summary>Whether this member has asked to be replaced, and does not yet have the role that it had.</summary>
+    /// <summary>Whether this member has asked to be replaced, and has not yet regained its previous role.</summary>
     public bool IsReplaced => Value(Replaced) is not null;
 
     /// <summary>Whether it was a voter before.</summary>
@@ -55,23 +57,30 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     /// <summary>Why this member's data must not be served; usually null.</summary>
     public Verdict? Verdict => Value(History) is { } text ? Verdict.Parse(text) : null;
 
-    /// <summary>When this data took its place by a first start, a recovery or a forced start, in Unix milliseconds; zero if unknown.</summary>
+    /// <summary>
+    /// When this data began to serve its address through a first start, a recovery or a forced start, in Unix milliseconds; zero if
+    /// unknown.
+    /// </summary>
     public long Since => long.TryParse(Value(SinceKey), CultureInfo.InvariantCulture, out long time) ? time : 0;
 
     /// <summary>The <see cref="MemberReport.DataName"/> of all data whose loss an operator has accepted in a recovery at this member.</summary>
     public string[] Accepted => Value(AcceptedKey)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
-    /// <summary>Whether a start with other peer URLs has found this data's original running.</summary>
+    /// <summary>Whether this data is a copy: a start with different peer URLs has found the original running.</summary>
     public bool IsCopy => Value(Copy) is not null;
 
-    /// <summary>How and when the cluster began, or parted from its archive, if its operator may not have expected that; usually null.</summary>
+    /// <summary>
+    /// How and when the cluster began, or diverged from its archive, if the operator may not have expected that; usually null.
+    /// </summary>
     public (string Kind, long Second)? Origin =>
         Value(OriginKey)?.Split(' ') is [var kind, var time] && long.TryParse(time, CultureInfo.InvariantCulture, out long second) ? (kind, second) : null;
 
     /// <summary>The member whose first start has begun here, and that has not taken part yet; usually none.</summary>
     public MemberId PendingMember => Value(Own)?.Split(' ') is [var id, _] && PeerIdentity.TryParseId(id, out MemberId member) ? member : MemberId.None;
 
-    /// <summary>The first start of this member that has begun and has not taken part yet; null if there is none.</summary>
+    /// <summary>
+    /// The name of this member's first start, if it has begun but the member has not participated yet; otherwise null.
+    /// </summary>
     public string? Pending(MemberId self) => PendingMember == self ? Value(Own)!.Split(' ')[1] : null;
 
     /// <summary>Records that the first start of this member has begun.</summary>
@@ -83,7 +92,7 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
             records.Remove(IncarnationPrefix + member);
     });
 
-    /// <summary>This member takes part from now on: if its log is gone one day, it was lost.</summary>
+    /// <summary>Records that this member participates from now on. If its log is ever missing, the data was lost.</summary>
     public void TakePart()
     {
         if (Value(Own)?.Split(' ') is not [var self, var start])
@@ -96,7 +105,7 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
         });
     }
 
-    /// <summary>The first starts that other members have announced here. Not all of them need have taken part.</summary>
+    /// <summary>The first starts that other members have announced here. Some of those members may never have participated.</summary>
     public Dictionary<MemberId, string> Announced() => ByMember("");
 
     /// <summary>The first starts that have taken part in this member's cluster, including its own.</summary>
@@ -110,7 +119,7 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
             records[IncarnationPrefix + member] = start;
     });
 
-    /// <summary>This member asks to be replaced from now on.</summary>
+    /// <summary>Records that this member has asked to be replaced.</summary>
     public void BeginReplacement(bool wasVoter) => Change(records => records[Replaced] = wasVoter ? Voter : Learner);
 
     public void EndReplacement() => Forget(Replaced);
@@ -133,14 +142,14 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 
     public void NoteCopy(bool isCopy) => UnlessDiskIsFull(isCopy ? () => Change(static records => records[Copy] = "yes") : () => Forget(Copy));
 
-    /// <summary>Protects a file that an older release has written.</summary>
+    /// <summary>Adds a checksum to a file that an older release has written.</summary>
     public void AddChecksum()
     {
         if (Encoding.ASCII.GetString(_files.Read(FileName)) is { Length: > 0 } text && !HasChecksum(text))
             UnlessDiskIsFull(() => Change(static _ => { }));
     }
 
-    /// <summary>Call it after the member's folder was replaced.</summary>
+    /// <summary>Discards the cached records. Call it after the member's directory was replaced.</summary>
     public void Reload()
     {
         lock (_gate)
@@ -149,7 +158,7 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 
     public void Condemn(Verdict verdict) => Change(records => records[History] = verdict.Format());
 
-    /// <summary>An operator has chosen this member's data.</summary>
+    /// <summary>Clears the verdict, because an operator has chosen this member's data.</summary>
     public void Acquit() => Forget(History);
 
     /// <summary>Records that these removed members may join again under new IDs.</summary>
@@ -168,7 +177,7 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 
     public bool IsRetired(MemberId member) => Value(RetiredPrefix + member) is not null;
 
-    /// <summary>Whether a member has started.</summary>
+    /// <summary>Whether a member has announced its first start here.</summary>
     public bool Knows(MemberId member) => Value(member.ToString()) is not null;
 
     /// <summary>Answers another member, and remembers its start if it is about to take part.</summary>

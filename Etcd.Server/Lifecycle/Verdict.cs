@@ -4,9 +4,12 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>Proof against a member's data. It is stored with that data, because whoever gave it may not be there at the next start.</summary>
-/// <param name="Fault">The kind of proof.</param>
-/// <param name="Evidence">The proof, for the operator.</param>
+/// <summary>
+/// Evidence that a member's data must not be served. It is stored with that data, because the source of the evidence may be
+/// unavailable at the next start.
+/// </summary>
+/// <param name="Fault">The kind of fault.</param>
+/// <param name="Evidence">A description for the operator.</param>
 /// <param name="Member">The member's ID; none if release 0.2.0 has stored the verdict.</param>
 /// <param name="Cluster">Its cluster.</param>
 internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0)
@@ -18,7 +21,7 @@ internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Mem
         _ => MemberState.RolledBack,
     };
 
-    /// <summary>A kind that this release does not know counts as diverged.</summary>
+    /// <summary>Parses a stored verdict. A kind that this release does not know counts as diverged.</summary>
     public static Verdict Parse(string text)
     {
         static HistoryFault FaultOf(string name) => Enum.TryParse(name, out HistoryFault fault) ? fault : HistoryFault.Diverged;
@@ -29,7 +32,10 @@ internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Mem
                 : new(FaultOf(text.Split(' ')[0]), text.Split(' ', 2)[^1]);
     }
 
-    /// <summary>The first word is for release 0.2.0, which knows only those two kinds, and would serve despite any other.</summary>
+    /// <summary>
+    /// Formats the verdict for storage. The first word is for release 0.2.0, which knows only those two kinds and would ignore any
+    /// other and serve.
+    /// </summary>
     public string Format() =>
         $"{(Fault == HistoryFault.RolledBack ? Fault : HistoryFault.Diverged)} {Fault}:{Member}:{Cluster:x} {Evidence.ReplaceLineEndings(" ")}";
 }

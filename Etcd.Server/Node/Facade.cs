@@ -10,7 +10,7 @@ using Etcd.Server.Watch;
 
 namespace Etcd.Server.Node;
 
-/// <summary>What a member knows about itself and the cluster. All properties are thread-safe and never block.</summary>
+/// <summary>A member's view of itself and the cluster. All properties are thread-safe and never block.</summary>
 internal interface IMemberStatus
 {
     MemberId MemberId { get; }
@@ -140,7 +140,9 @@ internal interface IDowngrades
     Task<string> CancelAsync(CancellationToken cancellation);
 }
 
-/// <summary>Lease times, which the leader keeps; other members ask it. Thread-safe.</summary>
+/// <summary>
+/// Renews leases and reads their remaining TTL. The leader tracks lease expiry, and other members forward to it. Thread-safe.
+/// </summary>
 internal interface ILeaseTime
 {
     /// <summary>Restarts a lease's TTL.</summary>
@@ -182,7 +184,7 @@ internal interface IAlarms
     Task<ApplyOutcome> RefuseAsync();
 }
 
-/// <summary>The way into the replicated log.</summary>
+/// <summary>Proposes commands to the replicated log.</summary>
 internal interface IProposals
 {
     /// <summary>

@@ -1,25 +1,27 @@
 namespace Etcd.Server.Node;
 
-/// <summary>A request whose answer is known and is delivered later, outside the step that produced it.</summary>
+/// <summary>A request whose result is known and is delivered later, outside the step that produced it.</summary>
 internal interface IAnswer
 {
-    /// <summary>Whether the request was made on a <see cref="Primitives.Trampoline"/>, so that its caller is fit to continue on one.</summary>
+    /// <summary>
+    /// Whether the request was made on a <see cref="Primitives.Trampoline"/>, so that its continuation may run on one too.
+    /// </summary>
     bool IsShort => false;
 
     /// <summary>Completes the request. Runs the caller's continuations.</summary>
     void Give();
 }
 
-/// <summary>Delivers the answers of several requests in one work item.</summary>
+/// <summary>Completes several requests in one work item.</summary>
 internal sealed class AnswerBatch(IAnswer[] answers) : IThreadPoolWorkItem
 {
     /// <summary>
-    /// Requests per work item. Small enough that two cores share the answers of one log batch, large enough to make the
-    /// cost of queuing negligible.
+    /// Requests per work item. Small enough that two cores share the completions of one log batch, large enough to make the cost of
+    /// queuing negligible.
     /// </summary>
     public const int Size = 16;
 
-    /// <summary>Posts answers in batches.</summary>
+    /// <summary>Posts completions in batches.</summary>
     public static void Post<T>(ICompletions completions, List<T> answers)
         where T : class, IAnswer
     {

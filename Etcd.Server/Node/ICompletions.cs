@@ -9,6 +9,8 @@ internal interface ICompletions
     /// <summary>Runs a work item soon, on a thread that only the item itself can block.</summary>
     void Post(IThreadPoolWorkItem work);
 
-    /// <summary>As <see cref="Post"/>, for work that is fit for a <see cref="Primitives.Trampoline"/>: the host may run it at once.</summary>
+    /// <summary>
+    /// As <see cref="Post"/>, for work that may run on a <see cref="Primitives.Trampoline"/>. The host may run it immediately.
+    /// </summary>
     void RunShort(IThreadPoolWorkItem work) => Post(work);
 }

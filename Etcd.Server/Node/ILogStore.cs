@@ -23,7 +23,7 @@ internal interface ILogStore
     /// <summary>Returns when everything appended so far is on stable storage.</summary>
     void Sync();
 
-    /// <summary>Does a small piece of work that makes later appends cheaper; called when there is nothing to append.</summary>
+    /// <summary>Does a small step of work that makes later appends cheaper; called when there is nothing to append.</summary>
     /// <returns>Whether there is more to prepare.</returns>
     bool PrepareAhead();
 }

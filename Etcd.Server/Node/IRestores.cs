@@ -1,15 +1,19 @@
 namespace Etcd.Server.Node;
 
 /// <summary>
-/// Restores into the running cluster, in two steps: all members get a snapshot and load it beside their state, and one entry of the log then replaces the
-/// keys and leases of all of them. Refusals are thrown as <see cref="Primitives.RestoreException"/>. Thread-safe.
+/// Restores a snapshot into the running cluster, in two steps. First, all members receive the snapshot and load it next to
+/// their current state. Then one log entry replaces the keys and leases on all of them. Refusals are thrown as
+/// <see cref="Primitives.RestoreException"/>. Thread-safe.
 /// </summary>
 internal interface IRestores
 {
-    /// <summary>Brings a snapshot to all members. One that was prepared before is deleted. If this fails, or is cancelled, nothing is left of it.</summary>
-    /// <param name="snapshot">The snapshot: etcd's database, then its SHA-256. Each piece is valid until the next one.</param>
+    /// <summary>
+    /// Distributes a snapshot to all members, and deletes any that was prepared before. A failed or cancelled preparation leaves
+    /// nothing behind.
+    /// </summary>
+    /// <param name="snapshot">The snapshot: etcd's database, then its SHA-256. Each chunk is valid until the next one.</param>
     /// <param name="bytes">Its size; zero if unknown.</param>
-    /// <param name="cancellation">Ends the preparation.</param>
+    /// <param name="cancellation">Cancels the preparation.</param>
     Task<PreparedSnapshot> PrepareAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> snapshot, long bytes, CancellationToken cancellation);
 
     /// <summary>Replaces all keys and leases.</summary>
@@ -27,7 +31,7 @@ internal interface IRestores
 }
 
 /// <summary>A snapshot that all members have.</summary>
-/// <param name="Id">Names it.</param>
+/// <param name="Id">The snapshot's ID.</param>
 /// <param name="Revision">Its last revision.</param>
 /// <param name="Keys">Number of keys in it.</param>
 internal readonly record struct PreparedSnapshot(ulong Id, long Revision, long Keys);

@@ -1,6 +1,6 @@
 namespace Etcd.Server.Node;
 
-/// <summary>Counts damage found in the store on disk, and its repairs. Thread-safe.</summary>
+/// <summary>Counts corruption found in the store on disk, and its repairs. Thread-safe.</summary>
 internal sealed class IntegrityMetrics
 {
     private long _damages;
@@ -8,10 +8,10 @@ internal sealed class IntegrityMetrics
     private long _repairsFromMembers;
     private long _repairFailures;
 
-    /// <summary>Damaged places found since the start.</summary>
+    /// <summary>The number of corruptions found since the start.</summary>
     public long Damages => Volatile.Read(ref _damages);
 
-    /// <summary>Damage repaired by rewriting what is in memory.</summary>
+    /// <summary>Corruption repaired by rewriting what is in memory.</summary>
     public long RepairsFromMemory => Volatile.Read(ref _repairsFromMemory);
 
     /// <summary>How often the whole state was fetched from another member.</summary>

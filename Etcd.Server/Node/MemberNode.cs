@@ -99,7 +99,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public long AppliedRevision => _shared.Progress.Revision;
 
     /// <summary>
-    /// Whether the store is damaged so that nothing can be applied: requests and linearizable reads are refused until
+    /// Whether the store is corrupt so that nothing can be applied: requests and linearizable reads are refused until
     /// the state is replaced. The member still appends to its log and votes.
     /// </summary>
     public bool IsDamaged => _shared.Progress.IsDamaged;
@@ -208,19 +208,19 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <summary>Completes when a quorum has confirmed the current leader (ReadIndex). Waits for neither the disk nor apply.</summary>
     public Task ConfirmLeaderAsync(CancellationToken cancellation) => _reads.ConfirmLeaderAsync(cancellation);
 
-    /// <summary>Whether an entry that this leader has not applied yet may end a lease.</summary>
+    /// <summary>Whether an entry that this leader has not applied yet may revoke a lease.</summary>
     public bool MayEndLease(LeaseId lease) => _shared.Revokes.MayEnd(lease);
 
     /// <summary>Completes when an index is applied and visible, however long that takes; fails when the member stops.</summary>
     public Task WhenApplied(LogIndex index) => _reads.WhenApplied(index);
 
-    /// <summary>Confirms by a round of reads that this member leads; calls back via the completions.</summary>
+    /// <summary>Confirms through ReadIndex that this member leads; calls back via the completions.</summary>
     internal void CheckLeadership(Action<EtcdError?> answered) => _reads.CheckLeadership(answered);
 
     /// <summary>The leader's view of all members' logs, for checks before a membership change; empty if this member does not lead.</summary>
     public Task<IReadOnlyList<MemberProgress>> ProgressAsync() => _questions.ProgressAsync();
 
-    /// <summary>The same without waiting, for figures: as of the last call if another thread is at work in raft.</summary>
+    /// <summary>The same without waiting, for metrics. Returns the previous result if another thread is inside raft.</summary>
     public IReadOnlyList<MemberProgress> LastProgress() => _questions.LastProgress();
 
     /// <summary>Transfers leadership to another voter, whichever member leads now; completes when this member sees the new leader.</summary>

@@ -11,7 +11,7 @@ using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Node;
 
-/// <summary>The parts of a <see cref="MemberNode"/>, which then owns them.</summary>
+/// <summary>The dependencies of a <see cref="MemberNode"/>, which takes ownership of them.</summary>
 internal sealed record MemberParts
 {
     /// <summary>The consensus core, recovered.</summary>
@@ -47,7 +47,7 @@ internal sealed record MemberParts
     /// <summary>The members, as the state machine knows them.</summary>
     public required ClusterState Cluster { get; init; }
 
-    /// <summary>The leases; the leader keeps their time.</summary>
+    /// <summary>The leases. The leader tracks their expiry.</summary>
     public required LeaseManager Leases { get; init; }
 
     /// <summary>Users and permissions, for commands that this member proposes itself; null without auth.</summary>
@@ -58,7 +58,7 @@ internal sealed record MemberParts
     /// <summary>The other members as given to a joining member: used until it has the membership itself.</summary>
     public IReadOnlyList<PeerAddress> KnownPeers { get; init; } = [];
 
-    /// <summary>Delivers answers.</summary>
+    /// <summary>Runs the continuations of completed requests.</summary>
     public required ICompletions Completions { get; init; }
 
     public required RequestIds Ids { get; init; }

@@ -32,10 +32,10 @@ internal sealed class NoSpaceAlarm(MemberNode node, RaisedAlarm alarm, ICompleti
     }
 
     /// <summary>
-    /// For the apply step, which may neither propose nor wait: raises the alarm soon, then delivers an answer, so that a client that
+    /// For the apply step, which may neither propose nor wait: raises the alarm soon, then delivers a response, so that a client that
     /// receives the error finds the alarm in the list.
     /// </summary>
-    /// <param name="answer">The answer; null if there is none.</param>
+    /// <param name="answer">The response; null if there is none.</param>
     public void RaiseSoon(IAnswer? answer) => completions.Post(new Raising(this, answer));
 
     private async Task ProposeAsync(TaskCompletionSource raised)

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node;
 
-/// <summary>Whether and why a node has ended. Thread-safe.</summary>
+/// <summary>Whether and why a node has stopped. Thread-safe.</summary>
 internal sealed class NodeEnd
 {
     private readonly TaskCompletionSource _failed = TaskSource.New();

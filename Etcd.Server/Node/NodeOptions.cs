@@ -19,7 +19,7 @@ internal sealed record NodeOptions
     /// </summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(Limits.ElectionTimeoutMilliseconds);
 
-    /// <summary>The unit of time in which a member judges its health: an election timeout, but at least a second.</summary>
+    /// <summary>The unit of time, in ticks, for detecting stalls: an election timeout, but at least a second.</summary>
     public int StallTicks { get; init; } = Limits.ElectionTimeoutMilliseconds / Limits.HeartbeatMilliseconds;
 
     /// <summary>Ticks between checks for timed-out requests.</summary>
@@ -37,10 +37,10 @@ internal sealed record NodeOptions
     /// <summary>How many retryable writes a member remembers, at about <see cref="RememberedWriteBytes"/> each.</summary>
     public int RememberedWrites { get; init; } = Limits.RememberedWritesMax;
 
-    /// <summary>The memory for their responses.</summary>
+    /// <summary>The memory for the responses of remembered writes.</summary>
     public long RememberedResponseBytes { get; init; } = Limits.RememberedResponsesBytesMax;
 
-    /// <summary>How long it remembers them.</summary>
+    /// <summary>How long a member remembers retryable writes.</summary>
     public TimeSpan RememberWritesFor { get; init; } = TimeSpan.FromMinutes(1);
 
     internal long RequestTimeoutTimestamps(TimeProvider clock) => Timestamps(RequestTimeout, clock);

@@ -3,7 +3,7 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node;
 
-/// <summary>What the owner of raft publishes about it. Any thread may read it; only the owner writes.</summary>
+/// <summary>The raft status that the owner of raft publishes. Any thread may read it; only the owner writes.</summary>
 internal sealed class NodeStatus
 {
     private long _term;

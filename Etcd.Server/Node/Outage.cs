@@ -16,7 +16,7 @@ internal sealed record Outage(string Name, string Cause, EtcdError Refusal)
 
     public static IReadOnlyList<Outage> All { get; } = [Disk, Apply, Behind, DataDirectory, NoLeader];
 
-    /// <summary>Whether the member's state stands still although the cluster may move on.</summary>
+    /// <summary>Whether the member's state is stalled, although the rest of the cluster may make progress.</summary>
     public bool IsStall => Refusal == EtcdErrors.MemberStalled;
 
     /// <summary>The text for Status and the health endpoints.</summary>

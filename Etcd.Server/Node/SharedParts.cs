@@ -51,7 +51,7 @@ internal sealed class SharedParts
     /// <summary>Requests that wait for their command to be applied.</summary>
     public PendingRequests Pending { get; }
 
-    /// <summary>Those of them whose way is being traced.</summary>
+    /// <summary>The pending requests that are being traced.</summary>
     public WriteTraces Traces { get; }
 
     /// <summary>The results of retryable writes, and the attempts that wait for one.</summary>

@@ -44,7 +44,7 @@ internal sealed class DurationHistogram
     public IReadOnlyList<long> Counts =>
         [.. Enumerable.Range(0, _bounds.Length + 1).Select(i => CoreCells.Starts(_stride).Sum(start => Volatile.Read(ref _cells[start + i])))];
 
-    /// <summary>Gives each further value to an instrument too, while somebody listens to it. Only the first call has an effect.</summary>
+    /// <summary>Also records each further value in an instrument, while it has a listener. Only the first call has an effect.</summary>
     /// <param name="instrument">The instrument.</param>
     /// <param name="tags">The tags of these values.</param>
     public void CopyTo(Histogram<double> instrument, KeyValuePair<string, object?>[] tags) =>

@@ -1,6 +1,8 @@
 namespace Etcd.Server.Primitives;
 
-/// <summary>Where large arrays come from. The server program replaces it, because it has the heap to itself. Thread-safe.</summary>
+/// <summary>
+/// Allocates large arrays. The server executable replaces the default, because it has the heap to itself. Thread-safe.
+/// </summary>
 internal class Heap
 {
     /// <summary>Smaller arrays are ordinary objects to the runtime.</summary>
@@ -8,7 +10,7 @@ internal class Heap
 
     public static Heap Current { get; set; } = new();
 
-    /// <summary>An array with any content.</summary>
+    /// <summary>Allocates an array whose content is undefined.</summary>
     public static byte[] Bytes(int length) => length < LargeBytes ? new byte[length] : Current.Allocate(length);
 
     public static byte[] Copy(ReadOnlySpan<byte> bytes)
@@ -18,7 +20,7 @@ internal class Heap
         return copy;
     }
 
-    /// <summary>Announces that so much is about to be allocated by other means.</summary>
+    /// <summary>Announces that this many bytes are about to be allocated by other means.</summary>
     public static void Expect(long bytes)
     {
         if (bytes >= LargeBytes)

@@ -40,8 +40,8 @@ internal static partial class Limits
     public const int PeerArrivingBytesMax = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Unknown members that get answers, because this member may be behind or they may belong elsewhere. Beyond: they get no answer until
-    /// this member has caught up.
+    /// The number of unknown members that get responses, because this member may be behind or they may belong to another cluster.
+    /// Beyond: they get no response until this member has caught up.
     /// </summary>
     public const int PeerRemotesMax = 32;
 

@@ -36,7 +36,10 @@ internal static partial class Limits
     /// </summary>
     public const long CatchUpBytesMax = 1024L * 1024 * 1024;
 
-    /// <summary>The same for entries that every member has. They only spare a member that joins a new cluster the snapshot.</summary>
+    /// <summary>
+    /// The same limit for entries that every member already has. They only save a member that joins a new cluster from needing a
+    /// snapshot.
+    /// </summary>
     public const long ReplicatedBytesMax = 1024 * 1024;
 
     /// <summary>
@@ -46,12 +49,14 @@ internal static partial class Limits
     public const long DiskReserveBytes = UnappliedBytesMax;
 
     /// <summary>
-    /// Last revision of a snapshot that the running cluster goes back to. Its revisions go on from there, and members cannot apply what follows the last
-    /// one. Beyond: the snapshot is refused.
+    /// The highest revision that a snapshot for a live restore may have. Revisions continue from there, and members cannot apply
+    /// entries once revisions overflow. Beyond: the snapshot is refused.
     /// </summary>
     public const long PreparedRevisionMax = long.MaxValue / 2;
 
-    /// <summary>How many kept keys, and how many omitted ones, the response to a restore names. The rest is only counted.</summary>
+    /// <summary>
+    /// The number of kept keys, and of omitted keys, that the response to a restore lists. Further keys are only counted.
+    /// </summary>
     public const int RestoreReportKeysMax = 100;
 
     /// <summary>The most bytes in each of those two lists, so that the response fits into any client's receive limit.</summary>
@@ -89,7 +94,7 @@ internal static partial class Limits
 
     /// <summary>
     /// How long a connected client may read nothing of a snapshot or a long response, milliseconds; far more than a link or disk needs for
-    /// one piece. Beyond: the call ends and releases its resources. (etcd waits forever.)
+    /// one chunk. Beyond: the call ends and releases its resources. (etcd waits forever.)
     /// </summary>
     public const int ClientStallMilliseconds = 600_000;
 

@@ -1,9 +1,9 @@
 namespace Etcd.Server.Primitives;
 
 /// <summary>
-/// Runs work that keeps a processor or the disk busy for long, on a thread of its own. The pool has a thread for each processor and takes up to a second to
-/// notice that one is missing; requests and heartbeats would wait for that. In the simulator, which has a synchronization context, the work is an event
-/// (see <see cref="TaskSource"/>).
+/// Runs long CPU-bound or disk-bound work on a dedicated thread. The thread pool has one thread per CPU and takes up to a
+/// second to replace a blocked one, which would delay requests and heartbeats. In the simulator, which has a synchronization
+/// context, the work runs as an event (see <see cref="TaskSource"/>).
 /// </summary>
 internal static class LongWork
 {
@@ -35,7 +35,7 @@ internal static class LongWork
         }
         catch (TaskSchedulerException)
         {
-            // The system allows no further thread. It is done later rather than not at all.
+            // The system cannot create another thread. Run the work on the pool: late is better than never.
             return Task.Factory.StartNew(work, cancellation, Options & ~TaskCreationOptions.LongRunning, Scheduler);
         }
     }

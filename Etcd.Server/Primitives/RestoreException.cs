@@ -3,13 +3,13 @@ namespace Etcd.Server.Primitives;
 /// <summary>Why a restore into the running cluster is refused.</summary>
 internal enum RestoreRefusal
 {
-    /// <summary>The snapshot is damaged or incomplete, or is none.</summary>
+    /// <summary>The file is corrupt, incomplete or not a snapshot.</summary>
     Damaged,
 
     /// <summary>There is no prepared snapshot with this id (any more).</summary>
     NotFound,
 
-    /// <summary>A member cannot take part now.</summary>
+    /// <summary>A member cannot participate at the moment.</summary>
     NotNow,
 
     /// <summary>A member runs etcd or an older version, which cannot take part.</summary>

@@ -1,9 +1,10 @@
 namespace Etcd.Server.Primitives;
 
 /// <summary>
-/// Creates tasks that other code completes. Nothing that waits for one runs inside of the completing call: it continues on the thread pool or, where
-/// there is a synchronization context, on that. Only the simulator has one, a new one per event, which decides when everything runs; its work must
-/// not reach the thread pool, where the order is left to chance. (Kestrel's loop that writes frames has one too, but calls no code of the server.)
+/// Creates task completion sources whose continuations never run inside the completing call. They run on the thread pool, or on
+/// the synchronization context if there is one. Only the simulator has a context, a new one per event, which decides when
+/// everything runs. Its work must not reach the thread pool, where the order is nondeterministic. (Kestrel's frame-writing loop
+/// has a context too, but calls no server code.)
 /// </summary>
 internal static class TaskSource
 {

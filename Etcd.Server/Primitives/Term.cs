@@ -18,7 +18,10 @@ internal readonly record struct Term(ulong Value) : IComparable<Term>
 
     public Term Next => new(Value + 1);
 
-    /// <summary>A recovery or a forced start begins a new epoch. That ranks the history that an operator has chosen above those given up.</summary>
+    /// <summary>
+    /// The term's epoch. A recovery or a forced start begins a new epoch, which ranks the history that the operator chose above the
+    /// abandoned ones.
+    /// </summary>
     public ulong Epoch => Value / EpochLength;
 
     public Term EpochsLater(int count) => new((Epoch + (ulong)count) * EpochLength);

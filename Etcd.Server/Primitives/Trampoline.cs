@@ -3,14 +3,19 @@ using System.Runtime.CompilerServices;
 namespace Etcd.Server.Primitives;
 
 /// <summary>
-/// Lets one thread do the steps of a call, one after the other. Handing a step to the pool wakes a thread, and with little to do that costs more
-/// than the step. A step never runs inside the one that queued it, so the locks of that one are free by then, as they are for the pool.
-/// <para>The threads that do this are needed elsewhere: they poll the sockets, or write the log. So code on a trampoline must call
-/// <see cref="LeaveAsync"/> before it blocks, waits for the disk, or does work that grows with the store.</para>
+/// Runs the steps of a call one after the other on the current thread. Handing a step to the pool wakes a thread, which under
+/// light load costs more than the step. A step never runs inside the step that queued it, so that step's locks are released by
+/// then, as they would be for the pool.
+/// <para>The threads that run trampolines are needed elsewhere: they poll the sockets, or write the log. So code on a
+/// trampoline must call <see cref="LeaveAsync"/> before it blocks, waits for the disk, or does work that grows with the
+/// store.</para>
 /// </summary>
 internal static class Trampoline
 {
-    /// <summary>The pool takes the steps after these: so many are worth a second thread, and a busy connection must not keep this one.</summary>
+    /// <summary>
+    /// After this many steps, the pool takes the rest: they are worth a second thread, and a busy connection must not monopolize
+    /// this one.
+    /// </summary>
     public const int StepsMax = 32;
 
     [ThreadStatic]
@@ -57,14 +62,14 @@ internal static class Trampoline
         return true;
     }
 
-    /// <summary>Continues on the pool if this thread is running a step, and else at once.</summary>
+    /// <summary>Continues on the pool if this thread is running a step, and otherwise synchronously.</summary>
     public static Hop LeaveAsync() => new(IsCompleted: !IsRunning, Stays: false);
 
-    /// <summary>Lets the caller's callers go on first.</summary>
+    /// <summary>Yields, so that the callers up the stack continue first.</summary>
     /// <param name="stays">Whether to continue as a later step of this thread, if that is running one. Otherwise the pool continues.</param>
     public static Hop YieldAsync(bool stays) => new(IsCompleted: false, stays);
 
-    /// <summary>Can be awaited.</summary>
+    /// <summary>The awaitable that moves a continuation to a later step or to the pool.</summary>
     internal readonly record struct Hop(bool IsCompleted, bool Stays) : ICriticalNotifyCompletion
     {
         private static readonly Action<object?> Continue = static continuation => ((Action)continuation!)();
@@ -80,7 +85,8 @@ internal static class Trampoline
 
         public void UnsafeOnCompleted(Action continuation)
         {
-            // The pool gets it after this step. If it finished before the step's callers await it, they would go on with its result here.
+            // Hand the continuation to the pool only after this step. If it finished before the step's callers awaited it, they would
+            // continue with its result on this thread.
             if (!TryQueue(Stays ? Continue : ContinueOnPool, continuation))
                 ContinueOnPool(continuation);
         }

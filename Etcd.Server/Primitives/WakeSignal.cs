@@ -5,10 +5,11 @@ internal sealed class WakeSignal
 {
     private TaskCompletionSource _set = TaskSource.New();
 
-    /// <summary>Any thread. Queue the work first.</summary>
+    /// <summary>Wakes the loop. Queue the work before calling this. Any thread.</summary>
     public void Set()
     {
-        // With the fence in Reset: either the loop's look finds the work, or this call finds the source that the loop waits for next.
+        // Pairs with the fence in Reset: either the loop finds the work, or this call finds the source that the loop waits for
+        // next.
         Interlocked.MemoryBarrier();
         Volatile.Read(ref _set).TrySetResult();
     }

@@ -17,13 +17,13 @@ internal enum MessageType
     /// <summary>Entries from the leader to a follower.</summary>
     App = 3,
 
-    /// <summary>The answer to <see cref="App"/>.</summary>
+    /// <summary>The response to <see cref="App"/>.</summary>
     AppResp = 4,
 
     /// <summary>A candidate's request for a vote.</summary>
     Vote = 5,
 
-    /// <summary>The answer to <see cref="Vote"/>.</summary>
+    /// <summary>The response to <see cref="Vote"/>.</summary>
     VoteResp = 6,
 
     /// <summary>A snapshot from the leader.</summary>
@@ -32,7 +32,7 @@ internal enum MessageType
     /// <summary>The leader's heartbeat.</summary>
     Heartbeat = 8,
 
-    /// <summary>The answer to <see cref="Heartbeat"/>.</summary>
+    /// <summary>The response to <see cref="Heartbeat"/>.</summary>
     HeartbeatResp = 9,
 
     /// <summary>Local: a member could not be reached; with <see cref="Message.Reject"/>, it refuses connections.</summary>
@@ -53,13 +53,13 @@ internal enum MessageType
     /// <summary>Request for an index at which a read is linearizable (raft thesis 6.4).</summary>
     ReadIndex = 15,
 
-    /// <summary>The answer to <see cref="ReadIndex"/>.</summary>
+    /// <summary>The response to <see cref="ReadIndex"/>.</summary>
     ReadIndexResp = 16,
 
     /// <summary>Question whether the receiver would vote for the sender (raft thesis 9.6).</summary>
     PreVote = 17,
 
-    /// <summary>The answer to <see cref="PreVote"/>.</summary>
+    /// <summary>The response to <see cref="PreVote"/>.</summary>
     PreVoteResp = 18,
 
     /// <summary>
@@ -126,7 +126,7 @@ internal readonly record struct Message()
     public Snapshot? Snapshot { get; init; }
 
     /// <summary>
-    /// Opaque bytes that the answer returns: a read's id or a transfer's mark. For <see cref="MessageType.ReadIndex"/> and its answer, raftpb
+    /// Opaque bytes that the response returns: a read's id or a transfer's mark. For <see cref="MessageType.ReadIndex"/> and its response, raftpb
     /// carries them as the data of an entry instead; the codec converts them.
     /// </summary>
     public ReadOnlyMemory<byte> Context { get; init; }

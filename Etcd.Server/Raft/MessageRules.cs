@@ -19,7 +19,7 @@ internal static class MessageRules
     internal static bool IsFromLeader(this MessageType type) =>
         type is MessageType.App or MessageType.Heartbeat or MessageType.Snap;
 
-    /// <summary>Whether the type is an answer to a message from this member.</summary>
+    /// <summary>Whether the type is a response to a message from this member.</summary>
     internal static bool IsAnswer(this MessageType type) =>
         type is MessageType.AppResp or MessageType.HeartbeatResp or MessageType.VoteResp or MessageType.PreVoteResp;
 

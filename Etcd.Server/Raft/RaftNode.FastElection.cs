@@ -4,7 +4,7 @@ using Etcd.Server.Raft.Tracker;
 namespace Etcd.Server.Raft;
 
 /// <content>
-/// Fast election (docs/internals/raft.md): a follower whose leader refuses connections starts a pre-vote at once. The other followers do so at the
+/// Fast election (docs/internals/raft.md): a follower whose leader refuses connections starts a pre-vote immediately. The other followers do so at the
 /// same moment, so rank breaks the tie that random timeouts otherwise avoid. The rules for real votes are unchanged.
 /// </content>
 internal sealed partial class RaftNode
@@ -36,7 +36,9 @@ internal sealed partial class RaftNode
             RepeatPreVote(_members[i]);
     }
 
-    /// <summary>Of two pre-candidates only one continues: the one with the better log, or else with the lower id.</summary>
+    /// <summary>
+    /// Breaks the tie between two pre-candidates: the one with the better log continues, or else the one with the lower ID.
+    /// </summary>
     /// <returns>Whether this member continues, and so must reject the pre-vote.</returns>
     private bool PrevailOver(in Message preVote)
     {

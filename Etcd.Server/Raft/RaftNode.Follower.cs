@@ -65,7 +65,7 @@ internal sealed partial class RaftNode
 
         if (!message.Entries.IsEmpty && HoldsTooMuch)
         {
-            // Treat the message as lost. After a refusal, the leader would resend at once; this way it retries with the next heartbeat.
+            // Treat the message as lost. After a refusal, the leader would resend immediately; this way it retries with the next heartbeat.
             return StepResult.Dropped;
         }
 
@@ -73,9 +73,10 @@ internal sealed partial class RaftNode
         {
             LogIndex last = message.Index + (ulong)message.Entries.Length;
             LogIndex committed = _log.Committed;
-            // Behind the message's last entry, this log may still differ from the leader's.
+            // After the message's last entry, this log may still differ from the leader's.
             _log.CommitTo(message.Commit < last ? message.Commit : last);
-            // The mere news of a commit needs no answer. A leader that wanted one asks again after a heartbeat, and then the commit is no news.
+            // A message that only advances the commit index needs no response. A leader that wanted one sends it again after a
+            // heartbeat, and that message no longer advances the index.
             if (!message.Entries.IsEmpty || _log.Committed == committed)
                 Send(new Message { Type = MessageType.AppResp, To = message.From, Index = last });
 

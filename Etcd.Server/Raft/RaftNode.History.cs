@@ -2,7 +2,10 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Raft;
 
-/// <content>Notices what Raft assumes to be impossible: that a log has gone back to an older state (docs/internals/raft.md, A rolled-back volume).</content>
+/// <content>
+/// Detects what Raft assumes to be impossible: a log that has gone back to an older state (docs/internals/raft.md, A
+/// rolled-back volume).
+/// </content>
 internal sealed partial class RaftNode
 {
     // The peer with the longer log may die, or be unable to win.
@@ -42,8 +45,9 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// Rolled-back members may elect a second leader for a term. Raft would take its entries for the first one's, and commit them. Terms whose
-    /// first two entries are committed here were compared when the leader connected.
+    /// Finds a term that has had two leaders. Rolled-back members may elect a second leader for a term; Raft would mistake its
+    /// entries for the first leader's, and commit them. Terms whose first two entries are committed here were already compared when
+    /// the leader connected.
     /// </summary>
     private TermSpan? FindTwinTerm(MemberId leader)
     {
@@ -72,8 +76,8 @@ internal sealed partial class RaftNode
     }
 
     /// <summary>
-    /// The first entry of an append that contradicts a committed one; else its last that is committed here. If a term has had two leaders,
-    /// a matching entry does not vouch for those before it.
+    /// The first entry of an append that contradicts a committed entry, or else its last entry that is committed here. If a term
+    /// has had two leaders, a matching entry does not prove that the earlier ones match.
     /// </summary>
     private (LogIndex Index, Term Term) EntryToCompare(in Message append)
     {

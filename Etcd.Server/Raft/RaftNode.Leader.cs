@@ -104,7 +104,7 @@ internal sealed partial class RaftNode
             ReadOnlyMemory<Entry> entries = default;
             long payload = 0;
             long bytes = 0;
-            // With a full window, still send an empty message: the answer shows whether those in flight were lost.
+            // With a full window, still send an empty message: the response shows whether those in flight were lost.
             if (to.State == ProgressState.Probe ? !to.AwaitsLargeProbe : !to.Inflights.IsFull)
                 entries = _log.Slice(to.Next, budget, out payload, out bytes);
 
@@ -201,7 +201,7 @@ internal sealed partial class RaftNode
             return StepResult.Ignored;
 
         from.RecentActive = true;
-        // An answer without progress still shows that a probed member's log agrees.
+        // A response without progress still shows that a probed member's log agrees.
         if (!from.MaybeUpdate(index) && !(index == from.Match && from.State == ProgressState.Probe))
             return StepResult.Accepted;
 

@@ -14,7 +14,7 @@ internal sealed partial class RaftNode
         // A snapshot that arrived in the meantime already contains this change, and perhaps its reversal.
         if (index > _log.Restored)
         {
-            // Probe a new member with the newest entry, so that it gets a message at once.
+            // Probe a new member with the newest entry, so that it gets a message immediately.
             _members.Apply(change, _log.Last);
             OnConfigurationChanged();
         }

@@ -3,7 +3,7 @@ using Etcd.Server.Raft.Tracker;
 
 namespace Etcd.Server.Raft;
 
-/// <content>Linearizable reads (raft thesis 6.4). If the leader is deposed, its reads get no answer: retry with another context.</content>
+/// <content>Linearizable reads (raft thesis 6.4). If the leader is deposed, its reads get no response: retry with another context.</content>
 internal sealed partial class RaftNode
 {
     private StepResult ReadIndex(in Message message, bool mine)

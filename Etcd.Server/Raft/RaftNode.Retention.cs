@@ -3,8 +3,9 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Raft;
 
 /// <content>
-/// Which applied entries stay in memory. Besides the newest ones, a leader retains all that follow a snapshot, until its receiver has
-/// caught up. Otherwise a transfer under load would end behind the log, and another one would follow. Few are kept of those that every member has.
+/// Decides which applied entries stay in memory. Besides the newest ones, a leader retains all entries after a snapshot until
+/// its receiver has caught up. Otherwise, under load, the receiver would be too far behind when the transfer ends, and need
+/// another snapshot. Few of the entries that every member already has are kept.
 /// </content>
 internal sealed partial class RaftNode
 {

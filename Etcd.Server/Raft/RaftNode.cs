@@ -250,7 +250,9 @@ internal sealed partial class RaftNode : IRaft
         from.Clear();
     }
 
-    /// <summary>Whether this is an answer from outside the configuration. Only members are asked, so it does not count.</summary>
+    /// <summary>
+    /// Whether this is a response from outside the configuration. Requests go only to members, so such a response does not count.
+    /// </summary>
     private bool IsOfUnknown(in Message message) =>
         message.Type.IsAnswer() && message.From != Id && _members.Find(message.From) is null;
 
@@ -306,7 +308,7 @@ internal sealed partial class RaftNode : IRaft
     {
         if (message.Type is MessageType.Heartbeat or MessageType.App && (_options.CheckQuorum || _options.PreVote))
         {
-            // With leases, this member cannot spread its term by asking for votes. The term in this answer does it, so that a member that was
+            // With leases, this member cannot spread its term by asking for votes. The term in this response does it, so that a member that was
             // cut off and is ahead can rejoin.
             Send(new Message { Type = MessageType.AppResp, To = message.From });
         }
@@ -319,8 +321,8 @@ internal sealed partial class RaftNode : IRaft
     }
 
     /// <summary>
-    /// The only place that decides when a message may be sent. Answers to votes and appends state that something is durable here, so they
-    /// wait until it is (raft thesis 3.8). All others may go at once, above all a leader's appends (10.2.1).
+    /// The only place that decides when a message may be sent. Responses to votes and appends state that something is durable here, so they
+    /// wait until it is (raft thesis 3.8). All others may go immediately, above all a leader's appends (10.2.1).
     /// </summary>
     private void Send(in Message message)
     {

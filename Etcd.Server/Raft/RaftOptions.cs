@@ -83,7 +83,7 @@ internal enum ProgressState
     /// <summary>Sends one append at a time, until it is known where the logs agree.</summary>
     Probe,
 
-    /// <summary>Sends appends without waiting for answers.</summary>
+    /// <summary>Sends appends without waiting for responses.</summary>
     Replicate,
 
     /// <summary>Sends no appends until a snapshot has arrived or failed.</summary>

@@ -7,8 +7,8 @@ namespace Etcd.Server.Raft;
 /// majority has returned a mark, this member was still the leader after all reads up to that number had begun.
 /// </summary>
 /// <remarks>
-/// Numbers start at one in each term, so marks are unique within a term, whatever contexts the requests have: an answer to an earlier
-/// heartbeat never confirms a later read (etcd #20418, raft #397). Answers from earlier terms do not get here.
+/// Numbers start at one in each term, so marks are unique within a term, whatever contexts the requests have: a response to an earlier
+/// heartbeat never confirms a later read (etcd #20418, raft #397). Responses from earlier terms do not get here.
 /// </remarks>
 internal sealed class ReadConfirmation
 {

@@ -40,10 +40,10 @@ internal readonly record struct ReadState(LogIndex Index, ReadOnlyMemory<byte> C
 /// the next call. It passes a message to this member itself (a candidate's own vote) back to <see cref="IRaft.Step"/> as soon as that message
 /// may be sent. Required order:
 /// <list type="number">
-/// <item><see cref="Messages"/> may be sent at once: they state nothing that is not yet durable here.</item>
+/// <item><see cref="Messages"/> may be sent immediately: they state nothing that is not yet durable here.</item>
 /// <item><see cref="HardState"/> and <see cref="Entries"/> go to the WAL. When they are durable, the owner calls
 /// <see cref="IRaft.OnAppended"/> and sends <see cref="MessagesAfterAppend"/> (raft thesis 10.2.1: a leader may send entries while it is
-/// still writing them, but answers to votes and appends must wait).</item>
+/// still writing them, but responses to votes and appends must wait).</item>
 /// <item>A <see cref="Snapshot"/> comes before the entries of the same Ready. Save it, and record it in the WAL, before sending
 /// <see cref="MessagesAfterAppend"/>; install it before applying <see cref="CommittedEntries"/> of this or a later Ready. Report that with
 /// <see cref="IRaft.OnApplied"/> and its index.</item>
@@ -103,7 +103,7 @@ internal sealed class Ready
 
     private static void Clear<T>(List<T> list)
     {
-        // Most are empty, and their arrays are not in the processor's cache.
+        // Most are empty, and their arrays are not in the CPU cache.
         if (list.Count == 0)
             return;
 

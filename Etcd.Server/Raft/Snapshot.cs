@@ -12,6 +12,8 @@ namespace Etcd.Server.Raft;
 /// <param name="Data">Opaque bytes that are part of the message itself.</param>
 internal sealed record Snapshot(LogIndex Index, Term Term, ConfState Configuration, ReadOnlyMemory<byte> Data)
 {
-    /// <summary>What its sender had committed when it sent it, oldest first; empty if unknown. Not part of the encoding.</summary>
+    /// <summary>
+    /// The terms that the sender had committed when it sent the snapshot, oldest first; empty if unknown. Not part of the encoding.
+    /// </summary>
     public IReadOnlyList<TermSpan> SenderTerms { get; init; } = [];
 }

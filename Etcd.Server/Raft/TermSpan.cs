@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Raft;
 
-/// <summary>Committed entries of one term. The term may have more of them before and after.</summary>
+/// <summary>A range of committed entries of one term. The term may have more entries before and after the range.</summary>
 /// <param name="Term">The term.</param>
 /// <param name="First">The first entry.</param>
 /// <param name="Last">The last entry.</param>

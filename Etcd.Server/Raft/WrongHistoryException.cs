@@ -16,9 +16,12 @@ internal enum HistoryFault
     BehindArchive,
 }
 
-/// <summary>A member has proof that its data does not fit its cluster. It must stop, and keep that data.</summary>
-/// <param name="fault">The kind of proof.</param>
-/// <param name="evidence">The proof, for the operator.</param>
+/// <summary>
+/// Thrown when a member has evidence that its data conflicts with its cluster's history. The member must stop, and keep that
+/// data.
+/// </summary>
+/// <param name="fault">The kind of conflict.</param>
+/// <param name="evidence">A description for the operator.</param>
 internal sealed class WrongHistoryException(HistoryFault fault, string evidence) : Exception(evidence)
 {
     public HistoryFault Fault { get; } = fault;

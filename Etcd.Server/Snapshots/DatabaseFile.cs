@@ -4,12 +4,13 @@ using Etcd.Server.Io;
 namespace Etcd.Server.Snapshots;
 
 /// <summary>
-/// A database that is being written. It has its name only when it is complete and durable; until then its part is locked, so that two processes that write
-/// to one file do not mix. If it is not completed, nothing of it remains, and an existing file stays as it was.
+/// Writes a database file atomically. The data goes to a temporary file, which is renamed once it is complete and durable. That
+/// file is locked, so that two processes cannot write to the same path. If the write is not completed, nothing remains of it,
+/// and an existing file is unchanged.
 /// </summary>
 internal sealed class DatabaseFile : IDisposable
 {
-    // What is left of it in a data folder is deleted by the next start, of this server and of etcd (db.tmp).
+    // This server and etcd (db.tmp) both delete such a leftover from a data directory at the next start.
     private const string PartExtension = ".tmp";
 
     // Every page size is a multiple of this.
@@ -30,14 +31,15 @@ internal sealed class DatabaseFile : IDisposable
     /// <summary>Begins a file.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="path">The file to create or replace.</param>
-    /// <param name="replaces">Whether it may exist.</param>
-    /// <exception cref="IOException">It exists and may not, or another process is writing it.</exception>
+    /// <param name="replaces">Whether an existing file may be replaced.</param>
+    /// <exception cref="IOException">The file exists and must not be replaced, or another process is writing it.</exception>
     public static DatabaseFile Begin(IFileSystem files, string path, bool replaces)
     {
         string part = path + PartExtension;
-        // A process that was killed may have left its part. It is not truncated before it is certain that nobody else writes it.
+        // A killed process may have left its temporary file. Lock it before truncating, in case another process is still writing
+        // it.
         IDataFile? opened = files.TryLockOrCreate(part);
-        // Whoever had it locked until now may have given it its name.
+        // The previous holder of the lock may have renamed the file.
         if (opened is null || !files.FileExists(part))
         {
             opened?.Dispose();
@@ -70,17 +72,17 @@ internal sealed class DatabaseFile : IDisposable
     /// <param name="path">The file.</param>
     /// <param name="pieces">The database from front to back.</param>
     /// <param name="withHash">Whether to append the SHA-256 that snapshots have.</param>
-    /// <param name="written">Is told the size so far; may be null.</param>
+    /// <param name="written">Called with the size so far; may be null.</param>
     public static void Write(IFileSystem files, string path, IEnumerable<ReadOnlyMemory<byte>> pieces, bool withHash, Action<long>? written = null)
     {
         using DatabaseFile file = Begin(files, path, replaces: true);
         file.Write(pieces, withHash, written);
     }
 
-    /// <summary>Writes the content, and gives the file its name.</summary>
+    /// <summary>Writes the content, and renames the file to its final name.</summary>
     /// <param name="pieces">The database from front to back.</param>
     /// <param name="withHash">Whether to append the SHA-256 that snapshots have.</param>
-    /// <param name="written">Is told the size so far; may be null.</param>
+    /// <param name="written">Called with the size so far; may be null.</param>
     public void Write(IEnumerable<ReadOnlyMemory<byte>> pieces, bool withHash, Action<long>? written = null)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

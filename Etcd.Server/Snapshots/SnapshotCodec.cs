@@ -24,7 +24,7 @@ internal static class SnapshotCodec
         return new snapshot { Crc = Crc32C.Append(0, data), Data = UnsafeByteOperations.UnsafeWrap(data) }.ToByteArray();
     }
 
-    /// <summary>Null if the bytes are malformed or damaged.</summary>
+    /// <summary>Null if the bytes are malformed or corrupt.</summary>
     public static Snapshot? Decode(ReadOnlySpan<byte> bytes)
     {
         try

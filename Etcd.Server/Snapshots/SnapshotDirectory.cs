@@ -125,7 +125,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string directory)
             : null;
     }
 
-    /// <summary>Reads the .snap file of a snapshot; null if it is missing or damaged.</summary>
+    /// <summary>Reads the .snap file of a snapshot; null if it is missing or corrupt.</summary>
     /// <param name="index">The snapshot's index.</param>
     /// <param name="term">The term of the snapshot's last entry.</param>
     public Snapshot? Find(LogIndex index, Term term) => files.FileExists(PathOf(NameOf(index, term))) ? Load(NameOf(index, term)) : null;

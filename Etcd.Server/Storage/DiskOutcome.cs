@@ -9,7 +9,7 @@ internal enum DiskOutcome
     /// <summary>The job was given up because the disk is full. Nothing has changed, and it can be retried.</summary>
     OutOfSpace,
 
-    /// <summary>The job was given up because it read damaged data. Nothing has changed.</summary>
+    /// <summary>The job was given up because it read corrupt data. Nothing has changed.</summary>
     Damaged,
 
     /// <summary>Any other job has finished.</summary>

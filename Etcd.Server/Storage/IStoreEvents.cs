@@ -32,7 +32,7 @@ internal interface IStoreEvents
     {
     }
 
-    /// <summary>A place on disk is damaged; reported once each. Any thread: a reader is waiting.</summary>
+    /// <summary>Reports corruption on disk, once per location. Any thread; a reader is waiting.</summary>
     /// <param name="damage">What and where.</param>
     void OnDamage(StoreDamage damage)
     {

@@ -9,9 +9,9 @@ internal interface IStoreReads
     /// <summary>The revision of the last compaction; -1 if there was none.</summary>
     long CompactRevision { get; }
 
-    /// <summary>Answers a query.</summary>
+    /// <summary>Executes a query.</summary>
     /// <param name="query">The query.</param>
-    /// <param name="result">Receives the answer.</param>
-    /// <returns>Ok, or why there is no answer.</returns>
+    /// <param name="result">Receives the result.</param>
+    /// <returns>Ok, or why there is no result.</returns>
     ReadStatus Range(in RangeQuery query, RangeResult result);
 }

@@ -6,12 +6,13 @@ using Etcd.Server.Storage.Log;
 namespace Etcd.Server.Storage;
 
 /// <summary>
-/// Carries keys of a store over, unchanged, into the state that is about to replace it, and erases others from that state. Writer thread only.
-/// <para>The index, and etcd, require that a record is stored under its mod revision. If the imported history has that revision too, as one of
-/// another cluster does, the record gets the lowest free sub revision, which clients never see. The result depends only on the two histories,
-/// not on how a member has cut them into segments.</para>
-/// <para>Only the segments that receive a record are rebuilt. With an earlier state of the same history there are none: each key is either
-/// identical there, or newer than all of it.</para>
+/// Copies keys of a store, unchanged, into the state that is about to replace it, and erases other keys from that state. Writer
+/// thread only.
+/// <para>The index, and etcd, require that a record is stored under its mod revision. If the imported history has that revision
+/// too, as another cluster's history does, the record gets the lowest free sub revision, which clients never see. The result
+/// depends only on the two histories, not on how a member has split them into segments.</para>
+/// <para>Only the segments that receive a record are rebuilt. If the import is an earlier state of the same history, no segment
+/// is: each key is either identical there, or newer than all of it.</para>
 /// </summary>
 internal sealed class ImportMerge(MvccStore store, StoreImport import)
 {
@@ -37,7 +38,9 @@ internal sealed class ImportMerge(MvccStore store, StoreImport import)
         import.Index.CollectWhileLoading();
     }
 
-    /// <summary>Replaces whatever the imported state has of these keys with their current versions. Call once, last.</summary>
+    /// <summary>
+    /// Replaces these keys in the imported state with their current versions from the store. Call it once, as the last step.
+    /// </summary>
     /// <param name="keys">Keys that exist in the store.</param>
     /// <exception cref="IOException">A record cannot be read. The imported state is unusable then.</exception>
     public void Carry(IEnumerable<ReadOnlyMemory<byte>> keys)

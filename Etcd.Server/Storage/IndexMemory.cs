@@ -11,8 +11,8 @@ internal static class IndexMemory
     public const int RecordBytes = 16;
 
     /// <summary>
-    /// What deleting a key adds until it is compacted: a table entry, a chunk for two versions, and a share of the nodes. A key with more
-    /// versions needs no chunk, so this errs high.
+    /// The memory that deleting a key adds until it is compacted: a table entry, a chunk for two versions, and a share of the
+    /// nodes. A key with more versions needs no chunk, so this is an overestimate.
     /// </summary>
     public const int TombstoneBytes = RecordBytes + (8 * Slabs.TombstoneChunkWords) + 4;
 
@@ -26,16 +26,18 @@ internal static class IndexMemory
     // The checksum and the cache slot of a page, and its share of its segment's objects.
     private const int BytesPerPage = 16;
 
-    /// <summary>Any thread; approximate while the store is written.</summary>
+    /// <summary>The memory of an index and its log. Any thread; approximate while the store is being written.</summary>
     public static long Of(KeyIndex index, RevisionLog log) => Of(index.Slabs.UsedBytes, log.Records, log.UsedBytes);
 
-    /// <summary>A key in its lease's set.</summary>
+    /// <summary>The memory of a key in its lease's set.</summary>
     public static long OfLeasedKey(int length) => 96 + length;
 
-    /// <summary>What a put adds if its key is new. Long keys are rounded up to a power of two.</summary>
+    /// <summary>The memory that a put adds if its key is new. Long keys are rounded up to a power of two.</summary>
     public static long OfKey(int length) => Of(KeyBytes + (length > 8 * Slabs.ExactWordsMax ? 2L * length : length), records: 1, dataBytes: 0);
 
-    /// <summary>Estimates it for a checkpoint, reading one run at a time. Errs high: a key counts once per run.</summary>
+    /// <summary>
+    /// Estimates the index memory of a checkpoint, reading one run at a time. It overestimates, because a key counts once per run.
+    /// </summary>
     public static long Estimate(StoreFolder folder, PageCache cache)
     {
         long bytes = 0;

@@ -86,7 +86,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <summary>Free blocks of the index, which only it can reuse. Any thread; equally approximate.</summary>
     public long FreeIndexBytes => _state.Index.Slabs.ReservedBytes - _state.Index.Slabs.UsedBytes;
 
-    /// <summary>The part of them that tombstones cannot reuse. Any thread; equally approximate.</summary>
+    /// <summary>The part of the free index memory that tombstones cannot reuse. Any thread; equally approximate.</summary>
     public long SmallFreeIndexBytes => _state.Index.Slabs.SmallFreeBytes;
 
     /// <summary>
@@ -157,16 +157,16 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
 
     private StoreDisk Disk => _disk ?? throw new InvalidOperationException("this store has no folder");
 
-    /// <summary>Answers a query from the published state. Any thread; <paramref name="result"/> belongs to the caller.</summary>
+    /// <summary>Executes a query from the published state. Any thread; <paramref name="result"/> belongs to the caller.</summary>
     /// <param name="query">The query.</param>
-    /// <param name="result">Receives the answer. Its revision is always set.</param>
-    /// <returns>Ok, or why there is no answer.</returns>
+    /// <param name="result">Receives the result. Its revision is always set.</param>
+    /// <returns>Ok, or why there is no result.</returns>
     public ReadStatus Range(in RangeQuery query, RangeResult result) => _keys.Range(query, result);
 
     /// <summary>As <see cref="Range"/>, but <see cref="RangeResult.Count"/> is the number of keys that the read has examined.</summary>
     internal ReadStatus RangeWithoutCount(in RangeQuery query, RangeResult result) => _keys.RangeWithoutCount(query, result);
 
-    /// <summary>What a query would find, without reading a record. Any thread; visits the keys that the query would.</summary>
+    /// <summary>Measures the result of a query without reading any record. Any thread; visits the same keys as the query.</summary>
     public RangeSize Measure(in RangeQuery query) => _keys.Measure(query);
 
     /// <inheritdoc cref="RangeMeasure.VisitsAtLeast"/>
@@ -238,11 +238,11 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
         return Times.Find(second, now.Revision, now.CompactRevision);
     }
 
-    /// <summary>Reports damage that was found before this store was created.</summary>
-    /// <param name="damage">The damage.</param>
+    /// <summary>Reports corruption that was found before this store was created.</summary>
+    /// <param name="damage">The corruption.</param>
     public void ReportDamage(StoreException damage) => Disk.Damages.Report(damage, isLost: true);
 
-    /// <summary>Makes the next <see cref="ScrubOnce"/> check a place that an earlier run of the member found damaged. Any thread.</summary>
+    /// <summary>Makes the next <see cref="ScrubOnce"/> check a place that an earlier run of the member found corrupt. Any thread.</summary>
     /// <param name="known">The place.</param>
     public void CheckFirst(StoreDamage known) => Disk.Scrubber.CheckFirst(known);
 
@@ -321,7 +321,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     }
 
     /// <summary>Reads the folder's checkpoint, to be passed to <see cref="Replace"/>. Null if there is none.</summary>
-    /// <exception cref="StoreException">Its files are damaged or missing.</exception>
+    /// <exception cref="StoreException">Its files are corrupt or missing.</exception>
     public StoreImport? LoadCheckpoint() => _disk?.LoadCheckpoint();
 
     /// <summary>Begins a state that will replace this one. A large one is written to the folder while it is built.</summary>
@@ -340,7 +340,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     public StoreImport NewImport() => NewImport(staysInMemory: false);
 
     /// <summary>
-    /// Replaces this state with another one, visible at once. Reads in progress finish on the old state. <see cref="RunOnce"/> finishes any
+    /// Replaces this state with another one, visible immediately. Reads in progress finish on the old state. <see cref="RunOnce"/> finishes any
     /// incomplete compaction of the new state. Writer thread only, with nothing unpublished.
     /// </summary>
     /// <param name="import">The new state. The caller must not use it again.</param>
@@ -383,7 +383,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     public void Defragment() => Disk.Jobs.Defragment();
 
     /// <summary>
-    /// Rewrites everything in a damaged file, from memory and from its readable parts, as a defragmentation does; done when
+    /// Rewrites everything in a corrupt file, from memory and from its readable parts, as a defragmentation does; done when
     /// <see cref="IsDefragmenting"/> is false. For a file that holds no records, only requests a checkpoint. Writer thread only.
     /// </summary>
     /// <param name="file">The path.</param>
@@ -396,7 +396,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     public bool RunDiskOnce() => Disk.Worker.RunOnce();
 
     /// <summary>
-    /// Reads and checks the next piece on disk, and reports damage. Runs on the thread of <see cref="RunDiskOnce"/> and blocks on the disk.
+    /// Reads and checks the next chunk on disk, and reports corruption. Runs on the thread of <see cref="RunDiskOnce"/> and blocks on the disk.
     /// </summary>
     /// <returns>Number of bytes read, at most 256 KiB or one index; zero after a complete pass, when the next one begins.</returns>
     public int ScrubOnce() => Disk.Scrubber.RunOnce();

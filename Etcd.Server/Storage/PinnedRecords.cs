@@ -7,8 +7,8 @@ using Etcd.Server.Storage.Reads;
 namespace Etcd.Server.Storage;
 
 /// <summary>
-/// The records of a long answer, which stay in the log and are read piece by piece, in order. Takes eight bytes per record. Holds the
-/// segments that contain them and their files, so that no compaction changes the answer; files deleted in the meantime take up space until
+/// The records of a long result, which stay in the log and are read chunk by chunk, in order. Takes eight bytes per record. Holds the
+/// segments that contain them and their files, so that no compaction changes the result; files deleted in the meantime take up space until
 /// this is disposed. Blocks neither writers nor compaction. One thread at a time.
 /// </summary>
 internal sealed class PinnedRecords : IDisposable
@@ -16,10 +16,10 @@ internal sealed class PinnedRecords : IDisposable
     /// <summary>Number of found keys to collect before converting them to places.</summary>
     internal const int ItemsMax = 16 * 1024;
 
-    /// <summary>The most bytes in one piece, unless one record is larger. Records that are not in key order on disk need large pieces.</summary>
+    /// <summary>The most bytes in one chunk, unless one record is larger. Records that are not in key order on disk need large chunks.</summary>
     public const int PieceBytes = 8 * 1024 * 1024;
 
-    // In a piece, besides its bytes: an item, and entries in the lists of records and of reads.
+    // In a chunk, besides its bytes: an item, and entries in the lists of records and of reads.
     private const int RecordOverheadBytes = 128;
 
     private readonly List<long> _places = [];
@@ -34,22 +34,22 @@ internal sealed class PinnedRecords : IDisposable
     /// <summary>How many records there are.</summary>
     public int Count => _places.Count;
 
-    /// <summary>Its own memory, between two pieces.</summary>
+    /// <summary>The memory that this object holds between two chunks.</summary>
     public long MemoryBytes => (long)_places.Capacity * sizeof(long) * 3 / 2;
 
-    /// <summary>The memory of all records, if they were read in one piece.</summary>
+    /// <summary>The memory of all records, if they were read in one chunk.</summary>
     public long WholeBytes => Bytes + ((long)Count * RecordOverheadBytes);
 
     /// <summary>Total size of the records.</summary>
     public long Bytes { get; private set; }
 
-    /// <summary>No record is larger.</summary>
+    /// <summary>An upper bound for the size of one record.</summary>
     public int LargestBytes { get; private set; }
 
     /// <summary>Size of the records as elements of a protobuf message, each with a one-byte tag and a length.</summary>
     public long EncodedBytes { get; private set; }
 
-    /// <summary>Reads the next piece.</summary>
+    /// <summary>Reads the next chunk.</summary>
     /// <param name="into">The records are added to it.</param>
     /// <param name="bytesMax">The most memory to use, unless one record is larger.</param>
     /// <returns>False if there were none left.</returns>

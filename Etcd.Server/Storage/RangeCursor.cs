@@ -1,8 +1,8 @@
 namespace Etcd.Server.Storage;
 
 /// <summary>
-/// Reads a range piece by piece at one revision: the requested one or, if none was requested, the current one at the first piece. Between
-/// pieces it blocks neither compaction nor writers, so a compaction beyond its revision ends it with <see cref="ReadStatus.Compacted"/>, as
+/// Reads a range chunk by chunk at one revision: the requested one or, if none was requested, the current one at the first chunk. Between
+/// chunks it blocks neither compaction nor writers, so a compaction beyond its revision ends it with <see cref="ReadStatus.Compacted"/>, as
 /// in etcd. One thread at a time.
 /// </summary>
 internal sealed class RangeCursor
@@ -16,7 +16,7 @@ internal sealed class RangeCursor
     /// <summary>Creates a cursor before the first key.</summary>
     /// <param name="store">The store.</param>
     /// <param name="query">
-    /// Only key, range end, revision, keys-only and sort target are used; the caller handles order, filters and limit. Each piece is sorted
+    /// Only key, range end, revision, keys-only and sort target are used; the caller handles order, filters and limit. Each chunk is sorted
     /// separately.
     /// </param>
     public RangeCursor(MvccStore store, in RangeQuery query)
@@ -29,10 +29,10 @@ internal sealed class RangeCursor
         Revision = query.Revision;
     }
 
-    /// <summary>The revision being read. If it was not given, it is known after the first piece.</summary>
+    /// <summary>The revision being read. If it was not given, it is known after the first chunk.</summary>
     public long Revision { get; private set; }
 
-    /// <summary>The store's revision at the first piece, for the response header.</summary>
+    /// <summary>The store's revision at the first chunk, for the response header.</summary>
     public long HeaderRevision { get; private set; }
 
     /// <summary>Reads the next keys.</summary>
@@ -67,7 +67,7 @@ internal sealed class RangeCursor
         return ReadStatus.Ok;
     }
 
-    /// <summary>Counts the keys behind the last piece.</summary>
+    /// <summary>Counts the keys after the last chunk.</summary>
     /// <param name="count">The number of keys.</param>
     /// <returns>Ok, or why the keys cannot be counted.</returns>
     public ReadStatus CountRest(out long count)

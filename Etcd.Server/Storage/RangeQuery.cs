@@ -35,7 +35,7 @@ internal ref struct RangeQuery
     /// <summary>The key, or the first key of a range.</summary>
     public ReadOnlySpan<byte> Key { get; set; }
 
-    /// <summary>Empty for a single key; one zero byte for all keys from <see cref="Key"/> on; otherwise the first key behind the range.</summary>
+    /// <summary>Empty for a single key; one zero byte for all keys from <see cref="Key"/> on; otherwise the first key after the range.</summary>
     public ReadOnlySpan<byte> RangeEnd { get; set; }
 
     /// <summary>The most keys to return; 0 or less for all.</summary>
@@ -70,12 +70,12 @@ internal ref struct RangeQuery
     public long MaxCreateRevision { get; set; }
 
     /// <summary>
-    /// Whether the answer is a piece of a longer one: the limit applies in key order, and only the remaining keys are sorted. Not part of
+    /// Whether the result is a chunk of a longer one: the limit applies in key order, and only the remaining keys are sorted. Not part of
     /// etcd's request.
     /// </summary>
     public bool IsPiece { get; set; }
 
-    /// <summary>Whether the answer is in index order, so that the search can stop at the limit.</summary>
+    /// <summary>Whether the result is in index order, so that the search can stop at the limit.</summary>
     public readonly bool IsDefaultOrdering =>
         SortOrder == RangeSortOrder.None || (SortTarget == RangeSortTarget.Key && SortOrder == RangeSortOrder.Ascend);
 

@@ -5,9 +5,9 @@ using Etcd.Server.Storage.Index;
 namespace Etcd.Server.Storage;
 
 /// <summary>
-/// The answer to a <see cref="RangeQuery"/>. One caller at a time may reuse an instance; small answers then allocate nothing. Records stay
-/// valid and unchanged while anything holds them, whatever happens to this instance or the store. The exception are records of keys-only
-/// answers, whose memory the next read reuses. Clearing releases the memory of a large answer, so many instances can be kept.
+/// The result of a <see cref="RangeQuery"/>. One caller at a time may reuse an instance; small results then allocate nothing. Records stay
+/// valid and unchanged while anything holds them, whatever happens to this instance or the store. The exception is records of keys-only
+/// results, whose memory the next read reuses. Clearing releases the memory of a large result, so many instances can be kept.
 /// </summary>
 internal sealed class RangeResult
 {
@@ -26,19 +26,19 @@ internal sealed class RangeResult
     /// <summary>Number of keys in the range at the read revision, regardless of limit and filters.</summary>
     public long Count { get; internal set; }
 
-    /// <summary>Whether the limit cut the answer off.</summary>
+    /// <summary>Whether the limit cut the result off.</summary>
     public bool More { get; internal set; }
 
-    /// <summary>The last key, in key order, of a piece that is not the last one (<see cref="RangeQuery.IsPiece"/>).</summary>
+    /// <summary>The last key, in key order, of a chunk that is not the last one (<see cref="RangeQuery.IsPiece"/>).</summary>
     public ReadOnlyMemory<byte> LastKey { get; internal set; }
 
     /// <summary>
-    /// The most bytes of records to keep in memory. Records of longer answers stay where they are, see <see cref="Pinned"/>, except for
-    /// keys-only answers and those sorted by value.
+    /// The most bytes of records to keep in memory. Records of longer results stay where they are, see <see cref="Pinned"/>, except for
+    /// keys-only results and those sorted by value.
     /// </summary>
     public long BytesMax { get; set; } = long.MaxValue;
 
-    /// <summary>The records of a long answer, instead of <see cref="Kvs"/>; otherwise null. <see cref="Clear"/> releases them.</summary>
+    /// <summary>The records of a long result, instead of <see cref="Kvs"/>; otherwise null. <see cref="Clear"/> releases them.</summary>
     public PinnedRecords? Pinned { get; internal set; }
 
     /// <summary>The encoded mvccpb.KeyValue records, in the requested order.</summary>
@@ -58,7 +58,7 @@ internal sealed class RangeResult
     /// <summary>Approximate memory that the instance would keep if cleared now.</summary>
     internal long RetainedBytes => (_kvs.Length * 16L) + _scratch.Sum(chunk => (long)chunk.Length) + (Items.Capacity * 80L);
 
-    /// <summary>Releases the answer's contents.</summary>
+    /// <summary>Releases the result's contents.</summary>
     public void Clear()
     {
         Pinned?.Dispose();
@@ -82,7 +82,7 @@ internal sealed class RangeResult
         ReleaseItems();
     }
 
-    /// <summary>Releases the found keys once the answer is complete.</summary>
+    /// <summary>Releases the found keys once the result is complete.</summary>
     internal void ReleaseItems()
     {
         Items.Clear();
@@ -113,7 +113,7 @@ internal sealed class RangeResult
 
     internal Span<RangeItem> ItemSpan() => CollectionsMarshal.AsSpan(Items);
 
-    // Chunks never move, so returned records stay valid while the answer grows.
+    // Chunks never move, so returned records stay valid while the result grows.
     private Memory<byte> Scratch(int size)
     {
         while (_scratchAt < _scratch.Count && _scratchUsed + size > _scratch[_scratchAt].Length)

@@ -1,17 +1,19 @@
 namespace Etcd.Server.Storage;
 
-/// <summary>What a read would find, according to the index alone. The methods give upper bounds for the query that was measured.</summary>
-/// <param name="Visited">Keys of the index that it looks at, including deleted and filtered ones.</param>
+/// <summary>
+/// The size of a read, measured from the index alone. The methods give upper bounds for the query that was measured.
+/// </summary>
+/// <param name="Visited">The keys of the index that the read visits, including deleted and filtered ones.</param>
 /// <param name="Keys">Keys that match.</param>
 /// <param name="KeyBytes">Their total length.</param>
 /// <param name="RecordBytes">The total size of their records.</param>
-/// <param name="LargestBytes">No record is larger.</param>
+/// <param name="LargestBytes">An upper bound for the size of one record.</param>
 internal readonly record struct RangeSize(long Visited, long Keys, long KeyBytes, long RecordBytes, long LargestBytes)
 {
-    /// <summary>A found key in the lists of items and of records, which grow by doubling.</summary>
+    /// <summary>The memory of a found key in the lists of items and of records, which grow by doubling.</summary>
     public const int ItemBytes = 192;
 
-    /// <summary>The revisions and the version in a record without a value.</summary>
+    /// <summary>The size of the revisions and the version in a record without a value.</summary>
     public const int KeyOnlyBytes = 32;
 
     public static RangeSize operator +(RangeSize a, RangeSize b) =>
@@ -29,9 +31,9 @@ internal readonly record struct RangeSize(long Visited, long Keys, long KeyBytes
     public long ResponseBytes(in RangeQuery query) =>
         Math.Min(query.KeysOnly ? KeyBytes + (Keys * KeyOnlyBytes) : RecordBytes, ReturnedKeys(query) * LargestBytes);
 
-    /// <summary>The bytes that it loads. Sorting by value loads all records.</summary>
+    /// <summary>The bytes that the read loads. Sorting by value loads all records.</summary>
     public long ReadBytes(in RangeQuery query) => !query.CountOnly && query.SortTarget == RangeSortTarget.Value ? RecordBytes : ResponseBytes(query);
 
-    /// <summary>Its memory while it runs.</summary>
+    /// <summary>The memory that the read uses while it runs.</summary>
     public long WorkBytes(in RangeQuery query) => query.CountOnly ? 0 : (Math.Min(Keys, ItemsMax(query)) * ItemBytes) + ReadBytes(query);
 }

@@ -3,12 +3,12 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Wal;
 
-/// <summary>What is on disk of a log, read from its first segment to its end.</summary>
+/// <summary>The result of verifying a WAL from its first segment to its end.</summary>
 /// <param name="Files">Number of segments.</param>
 /// <param name="Last">The last entry that could be read; zero if there is none.</param>
 /// <param name="LastTerm">The term of that entry.</param>
 /// <param name="IsTorn">Whether the last write was cut off, as by a crash. Nothing of it was acknowledged.</param>
-/// <param name="Damage">The first damage. What follows it cannot be checked, because each checksum depends on all before it.</param>
+/// <param name="Damage">The first corruption. What follows it cannot be checked, because each checksum depends on all before it.</param>
 internal sealed record LogCheck(int Files, LogIndex Last, Term LastTerm, bool IsTorn, WalException? Damage)
 {
     /// <summary>Reads all records and checks their checksums. Writes nothing.</summary>

@@ -7,11 +7,11 @@ using Etcd.Server.RaftWire;
 namespace Etcd.Server.Wal;
 
 /// <summary>
-/// Follows the log of a running member by reading its files, and returns the entries that are committed. The member does nothing for it and does not
-/// know of it: segments may be deleted before they are read. One thread at a time.
-/// <para>The last write may be under way, so the first record that is not whole is where the log ends for now. A later record may still replace an
-/// entry that was read. An entry is final once a hard state after it in the log commits it, or once everything is read that was in the log when the
-/// caller knew the entry to be committed.</para>
+/// Tails the WAL of a running member by reading its files, and returns the committed entries. The member is unaware of the
+/// reader, so segments may be deleted before they are read. One thread at a time.
+/// <para>The last write may be in progress, so the first incomplete record is the current end of the log. A later record may
+/// still replace an entry that was read. An entry is final once a later hard state in the log commits it, or once the reader
+/// has read everything that was in the log when the caller knew the entry to be committed.</para>
 /// </summary>
 internal sealed class LogTail : IDisposable
 {
@@ -42,17 +42,20 @@ internal sealed class LogTail : IDisposable
         Entries.Restart(from);
     }
 
-    /// <summary>What was read and not taken (<see cref="EntryRun.DropThrough"/>). Only those up to <see cref="Final"/> are certain.</summary>
+    /// <summary>
+    /// The entries that were read and not yet dropped (<see cref="EntryRun.DropThrough"/>). Only those up to <see cref="Final"/>
+    /// are final.
+    /// </summary>
     public EntryRun Entries { get; } = new();
 
     /// <summary>The last entry that cannot be replaced any more.</summary>
     public LogIndex Final => new(Math.Min(_commit, Entries.Last.Value));
 
-    /// <summary>Reads on, up to the end of the log or until there are enough final entries.</summary>
+    /// <summary>Continues reading, up to the end of the log or until there are enough final entries.</summary>
     /// <param name="committed">An entry that is known to be committed, and durable in this log.</param>
     /// <param name="bytes">How many bytes of entries are enough.</param>
     /// <returns>Whether there may be more to read.</returns>
-    /// <exception cref="WalException">The log is damaged, or its files were deleted before they were read.</exception>
+    /// <exception cref="WalException">The log is corrupt, or its files were deleted before they were read.</exception>
     public bool Read(LogIndex committed, int bytes)
     {
         // The file has grown since the last call, so what is in the buffer may end before the committed entry.
@@ -126,7 +129,7 @@ internal sealed class LogTail : IDisposable
 
     private Term TermAt(LogIndex index) => EntryCodec.TryRead(Entries[index], out Entry entry) ? entry.Term : default;
 
-    /// <summary>Reads the next record, if it is whole. A damaged one looks the same as one that is being written.</summary>
+    /// <summary>Reads the next record, if it is complete. A corrupt record looks the same as one that is being written.</summary>
     private bool TryReadRecord(out RecordHead head, out ReadOnlyMemory<byte> data)
     {
         head = default;
@@ -155,7 +158,7 @@ internal sealed class LogTail : IDisposable
         return true;
     }
 
-    /// <summary>The bytes after the last record may have changed when they are read the next time.</summary>
+    /// <summary>Discards the buffered bytes after the last record, because they may have changed by the next read.</summary>
     private bool Forget()
     {
         _bufferStart = _offset;
@@ -163,10 +166,10 @@ internal sealed class LogTail : IDisposable
         return false;
     }
 
-    /// <summary>Goes on to the next segment if this one is finished and read to its end.</summary>
+    /// <summary>Moves to the next segment if this one is finished and read to its end.</summary>
     private bool TryOpenNext()
     {
-        // The open file may have the last copy of its entries. No other follows it while it has room.
+        // The open file may hold the last copy of its entries. No other segment follows it while it still has space.
         if (!_files.DirectoryExists(_directory) && _offset < _segment.File.Length)
             return false;
 
@@ -197,7 +200,7 @@ internal sealed class LogTail : IDisposable
 
     private WalException Refuse(WalError error, string message) => new(error, message, _segment.Path, _offset);
 
-    /// <summary>Has so many bytes from the current position on in the buffer.</summary>
+    /// <summary>Fills the buffer with at least this many bytes from the current position.</summary>
     /// <returns>False if the file ends before.</returns>
     private bool Fill(long count)
     {

@@ -19,12 +19,13 @@ internal enum ReadOutcome
 
 /// <summary>
 /// Reads the records of a sequence of segments and checks the CRC chain across them.
-/// <para>Damage is either a torn write or corruption. A torn write is the remainder of the last write before a crash, which was never
-/// acknowledged. It can only be at the end of the last segment, and either the file ends too early or at least one whole sector is still
-/// zero. Everything else is corruption and throws <see cref="WalException"/> with file and position.</para>
-/// <para>This is stricter than etcd, which would cut the log at some corrupt places and so drop acknowledged entries. Here it is corruption,
-/// not the end of the log, if a frame's length contradicts the intact head of its record, if a frame is zero but other bytes follow in its
-/// sector, or if no writer produces such a frame.</para>
+/// <para>An invalid record is either a torn write or corruption. A torn write is the remainder of the last write before a
+/// crash, which was never acknowledged. It can only be at the end of the last segment, and either the file ends too early or at
+/// least one whole sector is still zero. Everything else is corruption and throws <see cref="WalException"/> with file and
+/// position.</para>
+/// <para>This is stricter than etcd, which would cut the log at some corrupt locations and so drop acknowledged entries. Here it
+/// is corruption, not the end of the log, if a frame's length contradicts the intact head of its record, if a frame is zero but
+/// other bytes follow in its sector, or if no writer produces such a frame.</para>
 /// </summary>
 internal sealed class RecordReader
 {

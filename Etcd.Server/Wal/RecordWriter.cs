@@ -10,7 +10,7 @@ namespace Etcd.Server.Wal;
 /// Encodes records into a buffer and continues the CRC chain. <see cref="Flush"/> writes the buffer to the file at once. Allocates nothing
 /// after construction.
 /// <para>If the buffer is too small, there are several writes, each ending at a page. A record that a crash cuts off therefore ends at a
-/// sector, and is recognised as torn (<see cref="TornWrite"/>). If a write ended within a sector, it would look like damage.</para>
+/// sector, and is recognized as torn (<see cref="TornWrite"/>). If a write ended within a sector, it would look like corruption.</para>
 /// <para>walpb.Record: 1 type, 2 crc, 3 data. The CRC covers the data of all records so far, so a lost, repeated or moved record breaks the
 /// chain.</para>
 /// </summary>

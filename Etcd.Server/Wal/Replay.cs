@@ -6,9 +6,9 @@ namespace Etcd.Server.Wal;
 
 /// <summary>
 /// Rebuilds raft's state from a log's records, starting at a snapshot. Skips entries up to the snapshot. An entry with an existing index
-/// replaces that entry and all after it, as it did in the log. A snapshot that came from the leader, recognised by a last entry that the log
+/// replaces that entry and all after it, as it did in the log. A snapshot that came from the leader, recognized by a last entry that the log
 /// lacks, replaces everything.
-/// <para>The CRC covers a record's data but not its type, so a damaged type could turn an entry into a hard state or the reverse. Raft's
+/// <para>The CRC covers a record's data but not its type, so a corrupt type could turn an entry into a hard state or the reverse. Raft's
 /// guarantees tell them apart: terms never fall and do not jump, a member votes once per term, the commit index neither falls nor exceeds the
 /// log, and committed entries are never replaced. A log that breaks them is refused.</para>
 /// </summary>

@@ -13,7 +13,8 @@ internal sealed class SegmentPipeline : IDisposable
 {
     internal const int StepBytes = 1024 * 1024;
 
-    // Linux caches a file in pieces as large as the writes that made them, and each later write and sync goes through its whole piece.
+    // Linux caches a file in units as large as the writes that created them, and each later write and sync processes a whole
+    // unit.
     private static readonly byte[] Zeros = new byte[64 * 1024];
     private readonly Lock _lock = new();
     private readonly IFileSystem _files;

@@ -1,9 +1,9 @@
 namespace Etcd.Server.Wal;
 
 /// <summary>
-/// Distinguishes a torn write from damage by etcd's rule: disks write whole sectors of 512 bytes, and the space was zero before, so either
+/// Distinguishes a torn write from corruption by etcd's rule: disks write whole sectors of 512 bytes, and the space was zero before, so either
 /// the part of a torn record in some sector is all zero, or the file ends inside the record. In addition, if the record's head is present, it
-/// must state the same length as the frame. Otherwise the frame was damaged, and the records after it may have been acknowledged.
+/// must state the same length as the frame. Otherwise the frame was corrupted, and the records after it may have been acknowledged.
 /// </summary>
 internal static class TornWrite
 {

@@ -9,7 +9,7 @@ internal sealed partial class WriteAheadLog
     /// <summary>
     /// Opens a log for appending: reads the entries after a snapshot, cuts off a torn last write, and syncs what it returns, because a
     /// killed process may have left it only in the page cache.
-    /// <para>Throws <see cref="WalException"/>, with nothing written, if the log is damaged, locked, or has no record of the snapshot.</para>
+    /// <para>Throws <see cref="WalException"/>, with nothing written, if the log is corrupt, locked, or has no record of the snapshot.</para>
     /// </summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The directory of the segments.</param>
@@ -67,11 +67,11 @@ internal sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>As <see cref="Read"/>, but only up to the first damage. For a log that is otherwise refused.</summary>
+    /// <summary>As <see cref="Read"/>, but only up to the first corruption. For a log that is otherwise refused.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The directory of the segments.</param>
     /// <param name="from">The entry to start after.</param>
-    /// <param name="damage">The damage that ended the read; null if the whole log was read.</param>
+    /// <param name="damage">The corruption that ended the read; null if the whole log was read.</param>
     /// <param name="origin">The newest state that the log continues from, according to its own records; zero if it starts empty.</param>
     /// <returns>The entries after the given one; none if the log does not connect to it.</returns>
     public static WalContent ReadSound(
@@ -177,7 +177,7 @@ internal sealed partial class WriteAheadLog
 
     /// <summary>
     /// Clears the space after the last record, which may hold sectors of a write that was never acknowledged: half overwritten, they would
-    /// look like damage. Truncating and preallocating again is as fast for a large segment as for a small one.
+    /// look like corruption. Truncating and preallocating again is as fast for a large segment as for a small one.
     /// </summary>
     private static void MakeTailReady(IDataFile tail, long offset, WalOptions options)
     {

@@ -22,7 +22,7 @@ internal sealed partial class WriteAheadLog : IDisposable
     private readonly List<Segment> _segments;
     private readonly RecordWriter _writer;
 
-    // The tail, except while a cut has not given that its name yet.
+    // The newest segment that has its final name: the tail, except during a cut.
     private volatile Segment _named;
     private HardState _state;
     private LogIndex _lastIndex;
@@ -152,9 +152,9 @@ internal sealed partial class WriteAheadLog : IDisposable
     }
 
     /// <summary>
-    /// Does one small step of preparation: fills the rest of this segment, then the next one, with zeros (<see cref="SegmentPipeline"/>
-    /// explains why). Returns whether there is more to do. The zeros lead by as much as the log has written since it was opened, so a member that
-    /// has little to do does not fill two segments at each start.
+    /// Does one small step of preparation: fills the rest of this segment, then the next one, with zeros
+    /// (<see cref="SegmentPipeline"/> explains why). Returns whether there is more to do. It zeroes only as far ahead as the log
+    /// has written since it was opened, so a mostly idle member does not fill two segments at each start.
     /// </summary>
     public bool RunOnce()
     {

@@ -14,7 +14,7 @@ internal sealed class StopSignals : IDisposable
     private readonly PosixSignalRegistration[] _registrations;
 
     /// <summary>Registers the handlers.</summary>
-    /// <param name="stop">Gets Go's name for the signal. Returns false to let the signal end the process at once.</param>
+    /// <param name="stop">Gets Go's name for the signal. Returns false to let the signal end the process immediately.</param>
     public StopSignals(Func<string, bool> stop)
     {
         _stop = stop;

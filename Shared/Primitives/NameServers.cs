@@ -10,10 +10,10 @@ internal static class NameServers
     private const string Keyword = "nameserver";
 
     /// <summary>
-    /// Reads the servers from resolv.conf if it exists. The DNS library looks for them on network interfaces, and finds none if only the loopback
-    /// interface is up, as in some containers.
+    /// Reads the servers from resolv.conf if it exists. The DNS library looks for them on network interfaces, and finds none if
+    /// only the loopback interface is up, as in some containers.
     /// </summary>
-    /// <returns>What asks them; null if none is configured.</returns>
+    /// <returns>A client for those servers; null if no server is configured.</returns>
     public static IDnsQuery? OfSystem()
     {
         IPAddress[] configured = Parse(ReadConfiguration());

@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Etcd.Server.Primitives;
 
-/// <summary>Finds secrets where none is declared: in URLs, and in arguments that could not be parsed. The tools compile this file too.</summary>
+/// <summary>
+/// Redacts secrets that appear outside declared secret settings: in URLs, and in arguments that could not be parsed. The tools
+/// compile this file too.
+/// </summary>
 internal static partial class Redaction
 {
     public const string Mask = "***";
@@ -30,7 +33,10 @@ internal static partial class Redaction
     /// <summary>Whether a URL, or a list of them, has user information or a query.</summary>
     public static bool HasUrlCredentials(string value) => value.AsSpan().ContainsAny('@', '?') && UrlCredentials.IsMatch(value);
 
-    /// <summary>Drops user information whose end is certain. Releases up to 0.2.0 ignored it in some URLs, which must keep working.</summary>
+    /// <summary>
+    /// Removes the user information from a URL if its end is unambiguous. Releases up to 0.2.0 ignored it in some URLs, which must
+    /// keep working.
+    /// </summary>
     public static string WithoutUserInfo(string value) =>
         HasUrlCredentials(value) && UserInfo.Replace(value, "") is var rest && !rest.Contains('@', StringComparison.Ordinal) ? rest : value;
 

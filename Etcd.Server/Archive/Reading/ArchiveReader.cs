@@ -4,18 +4,19 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Archive.Reading;
 
 /// <summary>
-/// Makes a snapshot of any revision and second that an archive has. Members may write to the archive meanwhile. One thread at a time.
+/// Lists and verifies an archive, and restores a snapshot of any revision or second in it (point-in-time recovery). Members may
+/// write to the archive meanwhile. One thread at a time.
 /// </summary>
 /// <param name="target">The archive; see <see cref="ArchivePlace.Open"/>.</param>
 /// <param name="files">The disk for snapshots.</param>
 /// <param name="clock">The clock.</param>
-/// <param name="run">Runs work in the background, which makes it faster.</param>
+/// <param name="run">Runs work in the background, to speed up reading.</param>
 internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, TimeProvider clock, Action<Action> run)
 {
     /// <summary>For polling the ends of timelines.</summary>
     public TimelineTails Tails => field ??= new(target);
 
-    /// <summary>Later times in the archive are in the future, so a wrong clock gave them.</summary>
+    /// <summary>The latest plausible time. A later time in the archive is in the future, so it came from a wrong clock.</summary>
     public long Horizon => clock.GetUtcNow().ToUnixTimeSeconds() + MarkName.SkewSecondsMax;
 
     /// <summary>All timelines that have a state, newest first.</summary>
@@ -41,10 +42,12 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
 
     /// <summary>Builds the state at a point.</summary>
     /// <param name="point">The point.</param>
-    /// <param name="file">The file that a snapshot would create or replace. Beside it there must be room for the state, twice.</param>
+    /// <param name="file">
+    /// The file that a snapshot would create or replace. Its directory needs free space for twice the size of the state.
+    /// </param>
     /// <param name="cancellation">Takes effect between two objects of the archive.</param>
     /// <exception cref="IOException">The archive does not have this point, or cannot be read; or the disk is full.</exception>
-    /// <exception cref="InvalidDataException">What the point needs is damaged.</exception>
+    /// <exception cref="InvalidDataException">An object that is needed to reach the point is corrupt.</exception>
     public ArchivedState Restore(ArchivePoint point, string file, CancellationToken cancellation = default)
     {
         if (point.Second > Horizon)
@@ -57,9 +60,9 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
         return state;
     }
 
-    /// <summary>Checks that everything in the archive can be restored, and is what the members had.</summary>
+    /// <summary>Verifies that everything in the archive can be restored, and matches the hashes that the members reported.</summary>
     /// <param name="name">The only timeline to check; null for all.</param>
-    /// <param name="folder">A folder with room for two states.</param>
+    /// <param name="folder">A directory with free space for two states.</param>
     /// <param name="tell">Receives the lines of the report.</param>
     /// <param name="cancellation">Takes effect between two objects of the archive.</param>
     /// <returns>The problems.</returns>
@@ -80,7 +83,7 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
 
                 isFound = true;
                 tell(timeline.Name.ToString());
-                // Retention deletes the oldest first.
+                // Retention deletes the oldest timelines first, so only the first timeline may lack its predecessor.
                 if (i > 0 && TagNames.PredecessorIn(timeline.Tags) is { } before && timelines.All(t => t.Name != before))
                     Report($"timeline {before} is missing in the archive");
                 else if (i > 0 && timeline.States is [var first, ..] && first.Index > timelines[i - 1].LastIndex)
@@ -101,8 +104,10 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
         }
     }
 
-    /// <summary>Checks the objects that a restore of a timeline's end needs, by their checksums. Much quicker than the restore.</summary>
-    /// <returns>What is damaged or missing; null if some state and the log after it are intact.</returns>
+    /// <summary>
+    /// Verifies the checksums of the objects that are needed to restore a timeline's end. Much faster than the restore.
+    /// </summary>
+    /// <returns>A description of the corrupt or missing object; null if some state and the log after it are intact.</returns>
     public string? FindDamageAtEnd(Timeline timeline, CancellationToken cancellation)
     {
         var parts = new ReadingParts(target, files, clock, run, static _ => { }, cancellation);
@@ -134,7 +139,7 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
     private IEnumerable<Timeline> All() => Timeline.NamesIn(target).Select(name => Timeline.Read(target, name));
 }
 
-/// <summary>What was taken from an archive.</summary>
+/// <summary>The point that was actually restored from an archive.</summary>
 /// <param name="Timeline">The timeline.</param>
 /// <param name="Revision">The store's revision.</param>
 /// <param name="Index">The last log entry in it.</param>
@@ -143,6 +148,6 @@ internal sealed record RestoredPoint(TimelineName Timeline, long Revision, LogIn
 {
     public string TimeReached => Second == 0 ? "unknown" : ArchivePoint.TimeText(Second);
 
-    /// <summary>Damaged objects that the restore met and did not need.</summary>
+    /// <summary>The corrupt objects that the restore encountered but did not need.</summary>
     public IReadOnlyList<string> Damage { get; init; } = [];
 }

@@ -3,19 +3,22 @@ using Etcd.Server.Snapshots.State;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>A state that was built from an archive. It is on the disk, beside the snapshot that it can become; disposing deletes it. One thread at a time.</summary>
-/// <param name="replay">What built it.</param>
+/// <summary>
+/// A state that was rebuilt from an archive and can be saved as a snapshot. It is kept in temporary files next to the
+/// snapshot's path, which disposing deletes. One thread at a time.
+/// </summary>
+/// <param name="replay">The replay that built the state.</param>
 /// <param name="state">The state.</param>
-/// <param name="point">What it is.</param>
+/// <param name="point">The point that the state represents.</param>
 internal sealed class ArchivedState(TimelineReplay replay, StateExport state, RestoredPoint point) : IDisposable
 {
-    /// <summary>What was taken from the archive.</summary>
+    /// <summary>The point that the state represents.</summary>
     public RestoredPoint Point { get; set; } = point;
 
     /// <summary>Saves it as a snapshot.</summary>
     public void Save() => replay.Save(state);
 
-    /// <summary>Reads it as a snapshot that is not saved. Dispose the result first.</summary>
+    /// <summary>Streams the state as a snapshot, without saving it. Dispose the stream before this object.</summary>
     public Stream OpenSnapshot() => new SnapshotStream(state);
 
     /// <inheritdoc/>

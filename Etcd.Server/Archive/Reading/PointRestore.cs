@@ -3,10 +3,12 @@ using Etcd.Server.Snapshots.State;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>Builds the state at one point: exactly that state, or none.</summary>
+/// <summary>
+/// Rebuilds the state at one point in an archive. It returns exactly that state or fails; it never substitutes a nearby one.
+/// </summary>
 /// <param name="parts">The archive and the disk.</param>
 /// <param name="point">The point.</param>
-/// <param name="horizon">Later times are in the future, so a wrong clock gave them.</param>
+/// <param name="horizon">The latest plausible time. Later times came from a wrong clock.</param>
 /// <param name="path">The full path that a snapshot would get.</param>
 internal sealed class PointRestore(ReadingParts parts, ArchivePoint point, long horizon, string path)
 {
@@ -17,7 +19,7 @@ internal sealed class PointRestore(ReadingParts parts, ArchivePoint point, long 
 
     /// <summary>Tries each timeline that has the point, from its newest state that can be loaded.</summary>
     /// <exception cref="IOException">The archive does not have the point, or cannot be read; or the disk is full.</exception>
-    /// <exception cref="InvalidDataException">What the point needs is damaged.</exception>
+    /// <exception cref="InvalidDataException">An object that is needed to reach the point is corrupt.</exception>
     public ArchivedState Run(IReadOnlyList<Lineage> lineages)
     {
         (Lineage lineage, Timeline[] timelines) = _search.Find(lineages);
@@ -31,7 +33,7 @@ internal sealed class PointRestore(ReadingParts parts, ArchivePoint point, long 
                 if (TryReach(new Start(lineage, timeline, state), replay) is { } found)
                     return found;
 
-                // An older state needs the same log.
+                // Starting from an older state would not help, because it needs the same log.
                 break;
             }
         }
@@ -80,7 +82,10 @@ internal sealed class PointRestore(ReadingParts parts, ArchivePoint point, long 
         return null;
     }
 
-    /// <summary>Returns the state, or else the entry at which a second replay must stop, or neither.</summary>
+    /// <summary>
+    /// Returns the state at the requested time. If the replay has passed that state, returns null and the index at which a second
+    /// replay must stop. On failure, both are null.
+    /// </summary>
     private StateExport? ReachSecond(Start start, TimelineReplay replay, out LogIndex? last)
     {
         using var search = new TimeSearch(replay, start.State, point.Second, horizon);

@@ -2,9 +2,12 @@ using System.Globalization;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>Finds the timelines that have a point, by the names of their objects. It never guesses between clusters.</summary>
+/// <summary>
+/// Finds the timelines that contain a point, using only object names. If several clusters could be meant, it fails rather than
+/// guesses.
+/// </summary>
 /// <param name="point">The point.</param>
-/// <param name="horizon">Later times are in the future, so a wrong clock gave them.</param>
+/// <param name="horizon">The latest plausible time. Later times came from a wrong clock.</param>
 internal sealed class PointSearch(ArchivePoint point, long horizon)
 {
     private const string OfAsker = " of the running cluster";
@@ -36,11 +39,12 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
         timeline.States.Reverse().Where(s => point.IsAfter(s.Revision, point.Second == 0 ? s.Second : TimeOf(s, lineage)));
 
     /// <summary>
-    /// Whether a timeline is taken to hold for any time after its end. Older versions did not record for how long a cluster was quiet.
+    /// Whether a timeline's last state is assumed to be valid at any later time. Older releases did not record how long a cluster
+    /// was idle.
     /// </summary>
     public static bool IsOpenEnded(Lineage lineage, Timeline timeline) => timeline.IsUnmarked && timeline.Name == lineage.Newest.Name;
 
-    /// <summary>The refusal of the point, with what can be restored instead.</summary>
+    /// <summary>Creates the error for a point that the archive lacks. The message lists what can be restored instead.</summary>
     public IOException Lacks(IEnumerable<Timeline> timelines, string scope = "") => new(
         $"the archive does not have {point}{scope}; it has "
         + string.Join(",\n  and ", timelines.Where(static t => t.LastIndex != default).Select(Describe)));
@@ -55,7 +59,7 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
         if (among.LastOrDefault(Spans) is not { } found)
             throw Lacks(all.SelectMany(static l => l.Timelines), scope);
 
-        // An open end is only an assumption, which any cluster that ran later puts in doubt.
+        // An open end is only an assumption. Any cluster that ran later makes the point ambiguous.
         long end = found.LastSecondUpTo(horizon);
         Lineage[] rivals =
         [
@@ -106,7 +110,7 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
     private bool MayBeCopyOfAsker(Lineage lineage) =>
         point.Lineage is { } asker && lineage.Id.ClusterId == asker.ClusterId && lineage.Id.Began > asker.Began;
 
-    /// <summary>The last sign of life; null if it had a wrong clock.</summary>
+    /// <summary>The time of the lineage's last activity; null if that time came from a wrong clock.</summary>
     private long? Ended(Lineage lineage)
     {
         long latest = lineage.LastSecondUpTo(horizon);
@@ -133,7 +137,7 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
         if (point.Second != 0)
             return point.Second <= timeline.LastSecondUpTo(horizon) || IsOpenEnded(lineage, timeline);
 
-        // Names may understate the last revision before a restore, so only a replay can tell.
+        // Object names may understate the last revision before a live restore, so only a replay can tell.
         return point.Revision <= timeline.LastRevision
             || lineage.Timelines.SkipWhile(t => t.Name != timeline.Name).Skip(1).Take(1).Any(next => point.Revision < FirstRevision(next));
     }

@@ -2,12 +2,12 @@ using Etcd.Server.Io;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>What one restore or verification works with.</summary>
+/// <summary>The dependencies of one restore or verification.</summary>
 /// <param name="Target">The archive.</param>
 /// <param name="Files">The disk for the states that it builds.</param>
 /// <param name="Clock">The clock.</param>
 /// <param name="Run">Runs work in the background.</param>
-/// <param name="Damaged">Is told of each damaged object, even if the work can do without it.</param>
+/// <param name="Damaged">Called for each corrupt object, even if the operation can succeed without it.</param>
 /// <param name="Cancellation">Takes effect between two objects of the archive.</param>
 internal sealed record ReadingParts(
     IArchiveTarget Target, IFileSystem Files, TimeProvider Clock, Action<Action> Run, Action<string> Damaged, CancellationToken Cancellation);

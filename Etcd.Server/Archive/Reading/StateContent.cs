@@ -5,7 +5,7 @@ internal static class StateContent
 {
     /// <summary>Decompresses the parts, and checks them.</summary>
     /// <exception cref="IOException">The archive cannot be read, or the disk is full.</exception>
-    /// <exception cref="InvalidDataException">The state is damaged.</exception>
+    /// <exception cref="InvalidDataException">The state is corrupt.</exception>
     public static void CopyTo(Stream database, ReadingParts parts, Timeline timeline, StateName name)
     {
         Timeline.RequireKnown(parts.Target, timeline.Name);

@@ -6,20 +6,21 @@ using Etcd.Server.Storage.Times;
 namespace Etcd.Server.Archive.Reading;
 
 /// <summary>
-/// Finds the last log entry before the beginning of a second, by the rules of <see cref="RevisionTimes"/>, so that a restore and a rollback to
-/// the same time give the same keys. Only the store knows which requests changed any, so it applies the log.
+/// Replays a timeline to find the last log entry before a given second. It follows the rules of <see cref="RevisionTimes"/>, so
+/// that a restore and a rollback to the same time give the same keys. The log must be applied because only the store knows
+/// which requests changed keys.
 /// </summary>
 /// <param name="replay">A state from before the second, with the log after it.</param>
-/// <param name="start">That state.</param>
+/// <param name="start">The name of that state.</param>
 /// <param name="second">The second.</param>
-/// <param name="horizon">Later times are in the future, so a wrong clock gave them.</param>
+/// <param name="horizon">The latest plausible time. Later times came from a wrong clock.</param>
 internal sealed class TimeSearch(TimelineReplay replay, StateName start, long second, long horizon) : IDisposable
 {
     private const long MarginSeconds = MarkName.SkewSecondsMax;
 
     private StateExport? _kept;
 
-    // The latest time before the second, and the last entry up to Last that has a time.
+    // The latest timestamp before the target second. The next field is the last entry up to Last that has a timestamp.
     private long _clock = start.Second;
     private LogIndex _lastTimed;
 
@@ -54,7 +55,7 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
             long before = replay.Store.WorkingRevision;
             replay.Step();
             long revision = replay.Store.WorkingRevision;
-            // Times never go back from one write to the next, until the store decides that a clock was ahead.
+            // Timestamps never decrease from one write to the next, unless the store decides that a clock was ahead.
             bool followsLaterWrite = _later is not null && _nextWrite is not null;
             if (isBefore ? !followsLaterWrite || replay.Store.Times.Find(second, revision, compactRevision: 0).Revision == revision
                 : time == 0 && isNext && revision == before)
@@ -82,7 +83,7 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
         if (_later?.Index <= next && !_isContradicted)
             return true;
 
-        // A mark that is much later than the restore that follows it had a wrong clock.
+        // A mark that is much later than the live restore that follows it came from a wrong clock.
         return !(replay.RestoredAt is { } restoredAt && IsCredible(restoredAt) && restoredAt < second - MarginSeconds)
             && (timeline.Marks.Any(m => m.Index < next && Covers(m.Second))
                 || (timeline.IsUnmarked && replay.Damage is null && timeline.Pieces.Any(p => p.Last < next && Covers(p.Second))));
@@ -103,7 +104,9 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
             && marks.FirstOrDefault(m => m.Index >= index).Second is > 0 and var notAfter && notAfter < Math.Min(second, time - MarginSeconds);
     }
 
-    /// <summary>Hands over the state at <see cref="Last"/>; null if the log must be applied again to get it.</summary>
+    /// <summary>
+    /// Returns the state at <see cref="Last"/>, which the caller then owns; null if the log must be replayed again to get it.
+    /// </summary>
     public StateExport? TakeState()
     {
         if (_kept?.Index != Last)

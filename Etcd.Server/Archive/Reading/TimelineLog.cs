@@ -3,14 +3,18 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>Reads the log of a timeline, whose pieces may be damaged or missing, and which its writer may join meanwhile.</summary>
+/// <summary>
+/// Reads the log entries of a timeline. Chunks may be corrupt or missing, and the writer may merge them during the read.
+/// </summary>
 internal sealed class TimelineLog(ReadingParts parts, Timeline timeline)
 {
     private readonly Dictionary<PieceName, string> _unusable = [];
 
-    /// <summary>The entries after an index, up to the end. Damage is thrown only when the caller asks for an entry that no piece has.</summary>
+    /// <summary>
+    /// The entries after an index, up to the end. Corruption throws only when the caller reaches an entry that no intact chunk has.
+    /// </summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    /// <exception cref="InvalidDataException">The next entry is damaged or missing.</exception>
+    /// <exception cref="InvalidDataException">The next entry is corrupt or missing.</exception>
     public IEnumerable<Entry> After(LogIndex index)
     {
         (LogIndex last, LogIndex? conflict) = (timeline.LastIndex, timeline.Conflict);
@@ -21,7 +25,7 @@ internal sealed class TimelineLog(ReadingParts parts, Timeline timeline)
             PieceName[] pieces = [.. new Timeline(listed.Name, [], [.. listed.Pieces.Where(p => !_unusable.ContainsKey(p))]).After(index)];
             if (pieces.Length == 0)
             {
-                // The missing piece may now be part of a larger one.
+                // The missing chunk may have been merged into a larger one, so list the timeline again.
                 listed = listedAt != index ? Timeline.Read(parts.Target, timeline.Name) : throw Missing(listed, index.Next, last);
                 listedAt = index;
             }
@@ -37,11 +41,11 @@ internal sealed class TimelineLog(ReadingParts parts, Timeline timeline)
         }
     }
 
-    /// <summary>The error for anything from <see cref="Timeline.Conflict"/> on.</summary>
+    /// <summary>Creates the error for reading entries or states at or after <see cref="Timeline.Conflict"/>.</summary>
     public static InvalidDataException ConflictIn(Timeline timeline) =>
         new($"two clusters wrote to timeline {timeline.Name} from entry {timeline.Conflict} on");
 
-    /// <summary>Reads pieces up to the first damage. While the caller works on one, the next is decoded in the background.</summary>
+    /// <summary>Reads chunks up to the first corruption. While the caller works on one, the next is decoded in the background.</summary>
     private IEnumerable<Entry> EntriesOf(PieceName[] pieces)
     {
         Task<(List<Entry>, string?)?>? next = null;
@@ -49,7 +53,7 @@ internal sealed class TimelineLog(ReadingParts parts, Timeline timeline)
         {
             Task<(List<Entry>, string?)?> current = next ?? DecodeAsync(pieces[i]);
             next = i + 1 < pieces.Length ? DecodeAsync(pieces[i + 1]) : null;
-            // Only commands read archives, on a thread that nobody waits for.
+            // Blocking is safe: only commands read archives, on a thread that nothing else waits for.
             if (current.GetAwaiter().GetResult() is not var (entries, damage))
             {
                 _unusable.Add(pieces[i], $"{timeline.Name.Log}{pieces[i]} was deleted while it was read");
@@ -78,7 +82,7 @@ internal sealed class TimelineLog(ReadingParts parts, Timeline timeline)
         });
         return done.Task;
 
-        // The caller may need only what comes before this piece, so errors wait in the task.
+        // The caller may need only the entries before this chunk, so an error is stored in the task instead of being thrown.
         void Guarded(Action work)
         {
             try

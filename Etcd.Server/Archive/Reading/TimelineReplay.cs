@@ -9,7 +9,10 @@ using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Archive.Reading;
 
-/// <summary>A state of a timeline to which the log after it is applied, beside a snapshot's file. Disposing deletes it.</summary>
+/// <summary>
+/// Loads a full state of a timeline and applies the subsequent log to it. It works in temporary files next to the snapshot's
+/// path, which disposing deletes.
+/// </summary>
 internal sealed class TimelineReplay : IDisposable
 {
     private const int EntriesAtOnce = 1024;
@@ -28,7 +31,7 @@ internal sealed class TimelineReplay : IDisposable
     /// <param name="state">The state.</param>
     /// <param name="path">The full path of the snapshot, which need not exist.</param>
     /// <exception cref="IOException">The archive cannot be read, or the disk is full.</exception>
-    /// <exception cref="InvalidDataException">The archive is damaged.</exception>
+    /// <exception cref="InvalidDataException">The archive is corrupt.</exception>
     public TimelineReplay(ReadingParts parts, Timeline timeline, StateName state, string path)
     {
         _files = parts.Files;
@@ -56,16 +59,16 @@ internal sealed class TimelineReplay : IDisposable
     public Entry? Next => _next ??= Read();
 
     /// <summary>
-    /// When a restore into the running cluster followed what is applied; null if none is known to. It ends the timeline, because the restored state is not
-    /// in the log.
+    /// The time of the live restore that follows the applied entries; null if the replay has not reached one. A live restore ends
+    /// the timeline, because the restored state is not in the log.
     /// </summary>
     public long? RestoredAt { get; private set; }
 
-    /// <summary>Why the log cannot be read beyond <see cref="Index"/>; null unless <see cref="Next"/> has met damage.</summary>
+    /// <summary>Why the log cannot be read beyond <see cref="Index"/>; null unless <see cref="Next"/> has met corruption.</summary>
     public string? Damage { get; private set; }
 
     /// <summary>Applies the next entry.</summary>
-    /// <returns>Whether there was one.</returns>
+    /// <returns>False if there is no next entry.</returns>
     public bool Step()
     {
         if (Next is not { } entry)
@@ -80,8 +83,8 @@ internal sealed class TimelineReplay : IDisposable
         return true;
     }
 
-    /// <summary>Applies the log until something is reached, or to its end.</summary>
-    /// <param name="isReached">Tells whether it is, before each entry.</param>
+    /// <summary>Applies the log until a condition holds or the log ends.</summary>
+    /// <param name="isReached">The condition, which is evaluated before each entry.</param>
     public void RunUntil(Func<bool> isReached)
     {
         while (!isReached() && Step())
@@ -91,7 +94,7 @@ internal sealed class TimelineReplay : IDisposable
         _scratch.Publish(_mark.Index);
     }
 
-    /// <summary>Keeps the state as it is now, to save it later.</summary>
+    /// <summary>Captures the current state, so that it can be saved later.</summary>
     public StateExport Keep()
     {
         _scratch.Publish(_mark.Index);

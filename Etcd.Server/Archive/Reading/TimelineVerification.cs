@@ -5,11 +5,11 @@ namespace Etcd.Server.Archive.Reading;
 
 /// <summary>
 /// Loads each state of a timeline, applies the log to it, and compares the results with the hashes that the running members gave. It continues
-/// after damage, to show what is still intact.
+/// after corruption, to show what is still intact.
 /// </summary>
 /// <param name="parts">The archive and the disk. Each problem goes to <see cref="ReadingParts.Damaged"/>.</param>
 /// <param name="timeline">The timeline.</param>
-/// <param name="path">The start of the full paths of the states that it builds, two at a time.</param>
+/// <param name="path">The path prefix for temporary states. At most two exist at a time.</param>
 /// <param name="tell">Receives a line for each revision that was checked.</param>
 internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline, string path, Action<string> tell) : IDisposable
 {
@@ -23,7 +23,8 @@ internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline
     /// <exception cref="IOException">The archive cannot be read, or the disk is full.</exception>
     public void Run(bool isLast)
     {
-        // Marks follow the first state, and retention deletes them first.
+        // Marks are written after the first state, and retention deletes them before the state. So earlier marks mean that a state
+        // is missing.
         if (timeline.States is not [var first, ..]
             || (timeline.Marks.Any(m => m.Index < first.Index) && timeline.Pieces.Any(p => p.Last < first.Index)))
         {
@@ -88,7 +89,7 @@ internal sealed class TimelineVerification(ReadingParts parts, Timeline timeline
         }
     }
 
-    /// <summary>Applies the log up to an entry or its end. Damage ends the replay; the next state begins a new one.</summary>
+    /// <summary>Applies the log up to an entry or its end. Corruption ends the replay; the next state begins a new one.</summary>
     private bool ReplayUntil(LogIndex index)
     {
         _replay?.RunUntil(() => _replay.Index >= index);

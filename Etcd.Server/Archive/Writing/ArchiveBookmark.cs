@@ -4,14 +4,15 @@ using Etcd.Server.Io;
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// What a member remembers of its archive, in the file <c>member/archive</c>: its lineage, and the place whose root it has seen. The first
-/// links timelines across a gap, which the log cannot prove. The second tells a root that has vanished from one that never existed.
+/// The file <c>member/archive</c>, in which a member records its lineage and the archive location whose root it has seen. The
+/// lineage links timelines across a gap, where the log cannot prove the link. The location distinguishes a root that has
+/// vanished from one that never existed.
 /// </summary>
 internal sealed class ArchiveBookmark
 {
     private const string FileName = "archive";
 
-    // With this before it, older releases find no lineage.
+    // This prefix makes the lineage unparsable for older releases, so they ignore it.
     private const char OverruledMark = '!';
 
     private readonly Func<FolderTarget> _openFolder;
@@ -25,7 +26,7 @@ internal sealed class ArchiveBookmark
     /// <param name="folder">The member's folder.</param>
     /// <param name="place">The value of --archive.</param>
     /// <param name="isNewLog">Whether the member's log has just been created, so that a lineage in the file is not its own.</param>
-    /// <param name="closed">Cancelled before the member gives up its folder.</param>
+    /// <param name="closed">Cancelled before the member releases its directory.</param>
     /// <exception cref="IOException">The file is corrupt.</exception>
     public ArchiveBookmark(IFileSystem files, string folder, string place, bool isNewLog, CancellationToken closed)
     {
@@ -52,7 +53,7 @@ internal sealed class ArchiveBookmark
     /// <summary>The lineage of this member's log; null until it has seen a state of it in the archive. Any thread.</summary>
     public TimelineName? Lineage => TimelineName.TryParse(_lineage, out TimelineName id) ? id : null;
 
-    /// <summary>What the member last saw at the archive's place.</summary>
+    /// <summary>The state of the archive's root when the member last saw it.</summary>
     public ArchiveRoot Root { get; private set; }
 
     /// <summary>See <see cref="Overrule"/>.</summary>
@@ -70,14 +71,20 @@ internal sealed class ArchiveBookmark
         Save();
     }
 
-    /// <summary>An operator has chosen the member's data. Until that is in a lineage, the old one is no proof against it.</summary>
+    /// <summary>
+    /// Records that an operator has chosen this member's data. Until that data is archived in a lineage, the old lineage does not
+    /// count as evidence against it.
+    /// </summary>
     public void Overrule()
     {
         IsOverruled = true;
         Save();
     }
 
-    /// <summary>Releases up to 0.3.0 ignore blanks only after the root. They write none there.</summary>
+    /// <summary>
+    /// Formats the file. The checksum, written as white space, follows the root: that is the only place where releases up to 0.3.0
+    /// ignore white space, and they write none there.
+    /// </summary>
     private static string Format(string lineage, string root, string place) =>
         $"{lineage}\n{root}{BlankChecksum.Of($"{lineage}\n{root}\n{place}")}\n{place}";
 

@@ -4,8 +4,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// Looks in the archive for entries that the member's cluster lacks, once per start and before the member writes there. The archive has only
-/// committed entries, so they are a lost past or a copy's. A running member cannot be rolled back: what differs later was written by a copy.
+/// Checks whether the archive has entries that the member's cluster lacks. It runs once per start, before the member writes to
+/// the archive. The archive has only committed entries, so such entries were either lost by this cluster or written by a copy
+/// of it. One check is enough: a running member cannot be rolled back, so any later difference was written by a copy.
 /// </summary>
 internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
 {
@@ -16,10 +17,13 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
     private volatile Suspicion? _suspicion;
     private long _listedAt;
 
-    /// <summary>Whether it has found such entries, and watches for their writer. Any thread.</summary>
+    /// <summary>Whether the check has found such entries, and is watching for a cluster that writes more. Any thread.</summary>
     public bool IsWatching => _suspicion is not null;
 
-    /// <summary>Finds the timeline that a recovery or a forced start has begun without this member; null if the lineage ends with none.</summary>
+    /// <summary>
+    /// Finds the timeline that a recovery or a forced start has begun without this member; null if the lineage does not end with
+    /// such a timeline.
+    /// </summary>
     /// <param name="parts">The member.</param>
     /// <param name="lineage">Its lineage.</param>
     /// <param name="all">All lineages with the cluster's ID.</param>
@@ -42,7 +46,10 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         };
     }
 
-    /// <summary>Returns true once the archive is known to have no proof. With proof, it stops the member.</summary>
+    /// <summary>
+    /// Returns true once the archive is known to hold no evidence against this member's data. If it does hold such evidence, this
+    /// stops the member.
+    /// </summary>
     public bool TryPass()
     {
         if (parts.Bookmark.IsOverruled || parts.Bookmark.Lineage is not { } id)
@@ -53,7 +60,7 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
 
         _listed ??= [.. view.Lineages(createsRoot: false).Where(static l => l.WasRestorable)];
 
-        // After a conflict, the entries may be a copy's.
+        // After a conflict, the entries may have been written by a copy, so they prove nothing.
         if (_listed.FirstOrDefault(l => l.Id == id) is not { Current.Conflict: null } own)
             return true;
 
@@ -63,7 +70,8 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         if (_compared is null && FindLaterEpoch(parts, own, _listed) is { } later)
             return parts.MayServeDespite(later);
 
-        // What was listed was committed before this read. A member that merely lags has applied it afterwards.
+        // The listed entries were committed before this linearizable read. A member that merely lags has applied them once the
+        // read completes.
         if (_confirmed is null or { IsFaulted: true } && !parts.Node.Leader.IsNone)
             (_confirmed = parts.Node.LinearizeAsync(parts.Stopping).AsTask()).MayFailLate();
 
@@ -74,7 +82,8 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         if (_compared == (newest.Term, newest.Fingerprint, isConfirmed))
             return false;
 
-        // The cluster may have begun another lineage, after a gap or to leave this one to a copy. This member need not have noticed that.
+        // The cluster may have begun another lineage, after a gap or because a copy writes this one. This member may not have
+        // noticed that.
         Lineage last = _listed.LastOrDefault(l => l.Follows(own) && l.Current.Conflict is null && BeginsWithin(l.Timelines[0], terms)) ?? own;
         Timeline end = last.Current;
         bool IsCandidate(Lineage lineage) => lineage.Id == last.Id || (lineage.IsFork && lineage.Id.Began > id.Began);
@@ -101,7 +110,7 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The entries were there, and an outage shows no writer.
+            // Keep the previous listing: the entries were there, and an unreachable archive is no sign of a writer.
         }
 
         _listedAt = parts.Clock.GetTimestamp();
@@ -114,7 +123,7 @@ internal sealed class ArchiveCheck(ArchiveParts parts, ArchiveView view)
         timeline.Pieces is [var piece, ..] && timeline.EntryAt(piece.First, parts.Target) is { } first
         && terms.Any(span => span.Term == first.Term && span.First <= first.Index && first.Index <= span.Last);
 
-    /// <returns>Whether the timeline has nothing against the member; null if it is longer than the member's log.</returns>
+    /// <returns>Whether the timeline is consistent with the member's log; null if it is longer than that log.</returns>
     private bool? Fits(Timeline timeline, TermSpan[] terms, LogIndex applied) =>
         timeline.Contradicts(terms, timeline.LastIndex, parts.Target) ? false : timeline.LastIndex <= applied ? true : null;
 

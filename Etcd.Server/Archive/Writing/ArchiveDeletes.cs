@@ -3,8 +3,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// Deletes from the archive for its writer. No restore depends on a delete, so a failure, such as a missing permission, does not interrupt the
-/// backup. It is logged once, and further deletes pause. What stays behind expires with the rest.
+/// Deletes objects for the archive writer, on a best-effort basis. No restore depends on a delete, so a failure, such as a
+/// missing permission, does not interrupt the backup. The failure is logged once, and further deletes back off. Retention
+/// removes leftover objects later.
 /// </summary>
 internal sealed class ArchiveDeletes(IArchiveTarget target, ArchiveOptions options, TimeProvider clock, ILogger log)
 {
@@ -44,7 +45,7 @@ internal sealed class ArchiveDeletes(IArchiveTarget target, ArchiveOptions optio
         return true;
     }
 
-    /// <summary>This member has become the leader or a follower.</summary>
+    /// <summary>Clears the last failure. Called when this member becomes the leader or a follower.</summary>
     public void Reset() => _failure = null;
 
     private sealed record Failure(long At, TimeSpan Pause);

@@ -1,8 +1,8 @@
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// A follower's work: finds the timeline that its leader writes, remembers the lineage, and leaves a tag that shows the leader that the archive
-/// is shared.
+/// A follower's archive work: it finds the timeline that its leader writes, records the lineage, and writes a tag that shows
+/// the leader that the archive is shared.
 /// </summary>
 internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
 {
@@ -11,20 +11,23 @@ internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
     private TimeSpan _wait;
 
     /// <summary>Checks the archive if that is due.</summary>
-    /// <returns>Whether it did.</returns>
+    /// <returns>Whether a check ran.</returns>
     public bool RunOnce()
     {
         if (_wait != TimeSpan.Zero && parts.Clock.GetElapsedTime(_checkedAt) < _wait)
             return false;
 
-        // Sooner at first: a new cluster's first timeline is about to appear.
+        // Check more often at first, because a new cluster's first timeline is about to appear.
         TimeSpan sooner = _wait + parts.Options.Interval;
         _wait = IsStillWritten() || Find() || sooner > parts.Options.AuditInterval ? parts.Options.AuditInterval : sooner;
         _checkedAt = parts.Clock.GetTimestamp();
         return true;
     }
 
-    /// <summary>The usual case, for one request. A full look each hour keeps the view's listings short for a stop or a takeover.</summary>
+    /// <summary>
+    /// The fast path, which costs one request. It returns false once an hour to force a full check, which keeps the view's
+    /// incremental listings short for a shutdown or a leader change.
+    /// </summary>
     private bool IsStillWritten()
     {
         if (_seen is not var (timeline, mark) || parts.Switched.Oldest is not null

@@ -5,7 +5,10 @@ using Etcd.Server.Wal;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>The leader's work in one term, up to the first error: continues its timeline or begins one, and exports the states for it.</summary>
+/// <summary>
+/// The leader's archive work: it continues the cluster's timeline or begins a new one, and exports full states for it. An
+/// instance lasts for one term, or until the first error.
+/// </summary>
 internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, RetentionSweep sweep, Term term) : IDisposable
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
@@ -18,13 +21,14 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
     private Task<StateExport>? _export;
     private TimelineWriter? _timeline;
 
-    // The member's log has this timeline's end, but a received snapshot has replaced entries after it.
+    // A timeline that cannot be continued: the member's log has its end, but a received snapshot has replaced the entries
+    // after it.
     private TimelineName? _deadEnd;
 
     /// <summary>Whether the last step left a restorable timeline with the whole log.</summary>
     public bool IsUpToDate { get; private set; }
 
-    /// <summary>Does the next piece of work.</summary>
+    /// <summary>Does the next step of work.</summary>
     /// <returns>When to call again: zero if there is more to do.</returns>
     public TimeSpan RunOnce()
     {
@@ -42,11 +46,11 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         }
     }
 
-    /// <summary>Writes what is left, after the node has stopped.</summary>
+    /// <summary>Archives the remaining entries, after the node has stopped.</summary>
     /// <param name="export">Exports the state; null if this member must not begin a timeline.</param>
     public void Finish(Func<StateExport>? export)
     {
-        // Each round but the last ends at a restore, and the next one begins after it.
+        // Each iteration except the last ends at a live restore, and the next one begins a timeline after it.
         while (_timeline is not null || OpenAtStop(export))
         {
             _timeline!.Close();
@@ -60,7 +64,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         }
     }
 
-    /// <summary>Forgets the timeline, and everything that is under way.</summary>
+    /// <summary>Drops the current timeline and abandons all work in progress.</summary>
     public void Dispose()
     {
         _timeline?.Dispose();
@@ -94,7 +98,8 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         if (_confirmed is null)
         {
             _listed = view.Lineages(createsRoot: true);
-            // What was listed was committed before this. So this member has then applied it, if it is of this cluster's log.
+            // The listed entries were committed before this read. Once it completes, this member has applied them, if they belong to
+            // this cluster's log.
             _confirmed = parts.Node.LinearizeAsync(parts.Stopping).AsTask();
         }
 
@@ -117,12 +122,15 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         return TimeSpan.Zero;
     }
 
-    /// <summary>A cluster that has left its lineage, or may be a copy, writes nothing while another one writes that lineage.</summary>
-    /// <returns>False to ask again.</returns>
-    /// <exception cref="IOException">Another one does.</exception>
+    /// <summary>
+    /// Whether this cluster may write to the archive. A cluster that has diverged from its lineage, or may be a copy, writes
+    /// nothing while another cluster is writing that lineage.
+    /// </summary>
+    /// <returns>False if the caller must ask again later.</returns>
+    /// <exception cref="IOException">Another cluster is writing the lineage.</exception>
     private bool MayWrite(OwnLineage own)
     {
-        // Members that were given up may have run all along, and now be a quorum again.
+        // Members that a recovery abandoned may have kept running, and may now form a quorum again.
         ArchiveSurplus? later = ArchiveCheck.FindLaterEpoch(parts, own.Lineage, _listed);
         if (later is not null && !parts.MayServeDespite(later))
             return false;
@@ -203,7 +211,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
 
         try
         {
-            // Earlier seconds belong to the timeline before, whatever the clock of the restore's entry said.
+            // Earlier seconds belong to the previous timeline, regardless of the timestamp in the restore's entry.
             long marked = _lineage?.Marks.LastOrDefault(static m => m.Second != 0).Second ?? 0;
             Begin(NameOf(state) with { Second = Math.Max(restore.Second, marked) }, state);
             return true;
@@ -235,7 +243,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
             Tag(name, TagNames.Founder(founder));
 
         Timeline.Begin(parts.Target, name);
-        // Before the state, so that a log that is gone fails early.
+        // Copy the log before writing the state, to fail early if the log has been purged.
         _timeline.CopyLog();
         ArchiveLog.Began(parts.Logger, name.ToString(), first.Index.Value, first.Revision);
         _timeline.WriteState(first, state, Leads);
@@ -270,7 +278,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
             return parts.Options.Interval / 10;
 
         sweep.RunOnce(timeline.LineageId, timeline.Name);
-        // At the start of a second, so that its mark makes it restorable at once.
+        // Run again at the start of the next second, so that a mark makes that second restorable immediately.
         var toNextSecond = TimeSpan.FromMilliseconds(1001 - parts.Clock.GetUtcNow().Millisecond);
         return toNextSecond < parts.Options.Interval ? toNextSecond : parts.Options.Interval;
     }
@@ -279,7 +287,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
 
     private bool Leads() => parts.Node.LeadsIn == term;
 
-    // Its time is not before anything in the state, even if this member's clock is behind.
+    // The state's time must not precede any write in it, even if this member's clock is behind.
     private StateName NameOf(StateExport state) =>
         new(state.Index, state.Revision, Math.Max(parts.Now, parts.Store.Times.LastSecond), parts.Owner.Member);
 

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>An archive, and the member that writes it.</summary>
+/// <summary>The dependencies of the archive writer: the archive, and the member that writes it.</summary>
 internal sealed record ArchiveParts
 {
     public required ArchivePlace Place { get; init; }
@@ -31,19 +31,25 @@ internal sealed record ArchiveParts
     /// <summary>The IDs that founders would have at the cluster's peer URLs: the listed ones with --auto-bootstrap, otherwise the members'.</summary>
     public required Func<MemberId[]> Founders { get; init; }
 
-    /// <summary>Those that the flags vouch for. The members in the data of a copy have the original's URLs.</summary>
+    /// <summary>
+    /// The founder IDs that follow from this member's flags. The stored membership cannot be trusted for this, because a copy's
+    /// data has the original's URLs.
+    /// </summary>
     public required IReadOnlyList<MemberId> Here { get; init; }
 
     /// <summary>Whether the flags are kept up to date, as with --auto-bootstrap. Otherwise <see cref="Here"/> counts only after a forced start.</summary>
     public required bool ListsAllMembers { get; init; }
 
-    /// <summary>How long a lineage must stay unchanged before nobody counts as writing it.</summary>
+    /// <summary>How long a lineage must stay unchanged before it is considered to have no writer.</summary>
     public required TimeSpan QuietTime { get; init; }
 
-    /// <summary>Whether the member resumes. If not, it has been stopped, or must ask again.</summary>
+    /// <summary>
+    /// Decides whether the member may serve despite unknown entries in the archive. False if the member has been stopped, or the
+    /// caller must ask again.
+    /// </summary>
     public required Func<ArchiveSurplus, bool> MayServeDespite { get; init; }
 
-    /// <summary>Alerts the operator that the cluster serves beside other entries in its lineage.</summary>
+    /// <summary>Alerts the operator that the cluster is serving although its lineage has conflicting entries.</summary>
     public required Action OnConflict { get; init; }
 
     /// <summary>Whether an ID is or was that of a member of this cluster.</summary>
@@ -52,7 +58,10 @@ internal sealed record ArchiveParts
     /// <summary>Whether the member has applied all that it had committed before its start.</summary>
     public required Func<bool> HasReplayed { get; init; }
 
-    /// <summary>The member's newest committed terms, oldest first. A recovery has settled those of earlier epochs, so they are left out.</summary>
+    /// <summary>
+    /// The member's newest committed terms, oldest first. Terms of earlier epochs are omitted, because a recovery has superseded
+    /// them.
+    /// </summary>
     public required Func<TermSpan[]> Terms { get; init; }
 
     /// <summary>The other members, and for how long each has been connected.</summary>

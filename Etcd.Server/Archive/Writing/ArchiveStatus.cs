@@ -1,6 +1,6 @@
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>What the leader knows about its archive. The archive's thread sets it; any thread reads it.</summary>
+/// <summary>The archive's lag and restorability on the leader. The archive thread updates it; any thread reads it.</summary>
 /// <param name="clock">The clock.</param>
 internal sealed class ArchiveStatus(TimeProvider clock)
 {
@@ -9,7 +9,7 @@ internal sealed class ArchiveStatus(TimeProvider clock)
     private long _archivedAt = Never;
     private long _restorableAt = Never;
 
-    /// <summary>The time since the archive had everything; zero on a member that does not write it.</summary>
+    /// <summary>The time since the archive last had all committed entries; zero on a member that does not write the archive.</summary>
     public TimeSpan Lag => Since(ref _archivedAt) ?? TimeSpan.Zero;
 
     /// <summary>
@@ -17,20 +17,20 @@ internal sealed class ArchiveStatus(TimeProvider clock)
     /// </summary>
     public double? RestorableAge => Since(ref _archivedAt) is null ? null : Since(ref _restorableAt)?.TotalSeconds ?? double.PositiveInfinity;
 
-    /// <summary>This member has become the leader or a follower.</summary>
+    /// <summary>Resets the status when this member becomes the leader or a follower.</summary>
     public void Reset(bool leads)
     {
         Lost();
         Volatile.Write(ref _archivedAt, leads ? clock.GetTimestamp() : Never);
     }
 
-    /// <summary>The archive was given everything that was committed at this timestamp.</summary>
+    /// <summary>Records that all entries committed by this timestamp have been archived.</summary>
     public void Archived(long timestamp) => Volatile.Write(ref _archivedAt, timestamp);
 
-    /// <summary>The archive still has what it was given.</summary>
+    /// <summary>Records that an audit found all objects that a restore needs.</summary>
     public void Audited() => Volatile.Write(ref _restorableAt, _archivedAt);
 
-    /// <summary>The archive has lost objects, so no point is known to be restorable.</summary>
+    /// <summary>Records that the archive has lost objects, so no point is known to be restorable.</summary>
     public void Lost() => Volatile.Write(ref _restorableAt, Never);
 
     private TimeSpan? Since(ref long timestamp) => Volatile.Read(ref timestamp) is not Never and var at ? clock.GetElapsedTime(at) : null;

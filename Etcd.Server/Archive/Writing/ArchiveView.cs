@@ -1,6 +1,9 @@
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>A member's view of its cluster's timelines. It refuses a root that has vanished, so that no backup goes to the wrong disk.</summary>
+/// <summary>
+/// Lists the timelines of a member's cluster. It throws if the archive's root has vanished, so that no backup goes to the wrong
+/// disk.
+/// </summary>
 internal sealed class ArchiveView(ArchiveParts parts)
 {
     private readonly TimelineTails _tails = new(parts.Target);

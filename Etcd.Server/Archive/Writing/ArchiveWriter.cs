@@ -5,12 +5,13 @@ using Etcd.Server.Snapshots.State;
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// A member's part in keeping the archive up to date: runs the work of its role, and retries after errors. A step machine with its own thread,
-/// because it blocks on the archive. It reads the member's files and its published state, so requests never wait for it.
+/// Keeps the archive up to date on one member: it runs the leader's or the follower's work, and retries after errors. A
+/// dedicated thread calls <see cref="RunOnce"/>, because archive I/O blocks. It reads only the member's files and published
+/// state, so requests never wait for it.
 /// </summary>
 internal sealed class ArchiveWriter
 {
-    // Finish runs on another thread, so that a stop can give up on a thread that a dead mount blocks.
+    // Finish runs on another thread, so that a shutdown need not wait for a thread that is blocked on a dead mount.
     private readonly Lock _gate = new();
     private readonly ArchiveParts _parts;
     private readonly ArchiveView _view;
@@ -45,13 +46,14 @@ internal sealed class ArchiveWriter
     /// <inheritdoc cref="ArchiveBookmark.Lineage"/>
     public TimelineName? Lineage => _parts.Bookmark.Lineage;
 
-    /// <summary>Does the next piece of work.</summary>
+    /// <summary>Does the next step of work.</summary>
     /// <returns>When to call again: zero if there is more to do.</returns>
     public TimeSpan RunOnce()
     {
         lock (_gate)
         {
-            // Read first: a leader that has handed over because it stops still finishes its timeline.
+            // Read the term before the stop flag: a leader that has transferred leadership in order to stop must still finish its
+            // timeline.
             Term term = _parts.Node.LeadsIn;
             if (_parts.Stopping.IsCancellationRequested)
                 return _parts.Options.Interval;
@@ -70,11 +72,11 @@ internal sealed class ArchiveWriter
     }
 
     /// <summary>
-    /// Archives what is left after the node has stopped, and closes the archive. Followers do so too: when all members stop at once, any of
-    /// them may have acknowledged the last write.
+    /// Archives the remaining entries after the node has stopped, and closes the archive. Followers do so too: when all members
+    /// stop together, any of them may have acknowledged the last write.
     /// </summary>
     /// <param name="export">Exports the state; null if the member has failed.</param>
-    /// <returns>What prevented it; null if nothing did.</returns>
+    /// <returns>The error message; null on success.</returns>
     public string? Finish(Func<StateExport>? export)
     {
         lock (_gate)
@@ -82,7 +84,7 @@ internal sealed class ArchiveWriter
             try
             {
                 _parts.Abandoned.ThrowIfCancellationRequested();
-                // The archive belongs to the history that has continued.
+                // This member's history was rejected. The archive belongs to the history that has continued.
                 if (_parts.Node.Failed.Exception?.GetBaseException() is WrongHistoryException)
                     return null;
 
@@ -111,7 +113,7 @@ internal sealed class ArchiveWriter
         }
         catch (Exception e)
         {
-            // Whatever it is, the member continues without its archive.
+            // Whatever the error, the member keeps serving without its archive.
             _checked.TrySetResult();
             Rest();
             if (_parts.Node.LeadsIn == _term && !_parts.Stopping.IsCancellationRequested)
@@ -133,7 +135,7 @@ internal sealed class ArchiveWriter
             if (_follower.RunOnce())
                 EndTrouble();
 
-            // Often, to notice soon that this member leads.
+            // Poll often during an election, to notice quickly if this member becomes the leader.
             MemberId leader = _parts.Node.Leader;
             return leader.IsNone || leader == _parts.Owner.Member ? _parts.Options.Interval / 20 : _parts.Options.Interval;
         }
@@ -171,6 +173,6 @@ internal sealed class ArchiveWriter
         _trouble = null;
     }
 
-    /// <summary>A run of errors. Each new kind of error is logged once.</summary>
+    /// <summary>A streak of consecutive errors, with its backoff. Each new kind of error is logged once.</summary>
     private sealed record Trouble(long Since, long LastAt, TimeSpan Pause, Type Kind);
 }

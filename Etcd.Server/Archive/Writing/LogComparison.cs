@@ -9,19 +9,25 @@ namespace Etcd.Server.Archive.Writing;
 /// <summary>How archived entries relate to a member's log.</summary>
 internal enum LogRelation
 {
-    /// <summary>Nothing can be compared: the member's log begins later, or the pieces are damaged.</summary>
+    /// <summary>Nothing can be compared: the member's log begins later, or the chunks are corrupt.</summary>
     Unknown,
     Same,
     Different,
 
-    /// <summary>They end after the member's applied index. They are of another log if the member has applied all that is committed.</summary>
+    /// <summary>
+    /// The archived entries end after the member's applied index. If the member has applied everything committed, they belong to
+    /// another log.
+    /// </summary>
     Ahead,
 }
 
-/// <summary>Compares the last request in pieces of the archive with a member's log. Its id is unique, so only the same log has it.</summary>
+/// <summary>
+/// Compares the last request in some archived chunks with a member's log. Request IDs are unique, so only the same log has that
+/// request.
+/// </summary>
 /// <param name="Relation">The result.</param>
 /// <param name="LastRequest">The request that was compared.</param>
-/// <param name="Damage">What is wrong with a piece that was read; null if nothing is.</param>
+/// <param name="Damage">The corruption in a chunk that was read; null if there was none.</param>
 internal readonly record struct LogComparison(LogRelation Relation, Entry LastRequest = default, string? Damage = null)
 {
     public static LogComparison Of(ArchiveParts parts, TimelineName timeline, IEnumerable<PieceName> pieces)
@@ -52,7 +58,7 @@ internal readonly record struct LogComparison(LogRelation Relation, Entry LastRe
             return new LogComparison(relation, request, damage);
         }
 
-        // Without a request, an equal term proves nothing, but another one does.
+        // Without a request to compare, an equal term proves nothing, but a different term proves that the logs differ.
         bool differs = end is { } only && Find(parts, only, applied) == LogRelation.Different;
         return new LogComparison(differs ? LogRelation.Different : LogRelation.Unknown, Damage: damage);
     }

@@ -7,10 +7,11 @@ using Etcd.Server.Wal;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Copies the committed part of a member's log to a timeline, piece by piece. One thread at a time.</summary>
+/// <summary>Copies the committed entries of a member's WAL to a timeline, one chunk at a time. One thread at a time.</summary>
 internal sealed class LogCopy : IDisposable
 {
-    // Each delete is a request, for which the next piece waits. A piece causes one at most, so two catch up.
+    // Each delete is a request that delays the next chunk. A chunk makes at most one object obsolete, so two deletes per chunk
+    // catch up.
     private const int DeletesPerPiece = 2;
 
     private readonly ArchiveParts _parts;
@@ -28,8 +29,11 @@ internal sealed class LogCopy : IDisposable
     private long _second;
     private bool _endsRedacted;
 
-    /// <summary>Begins a timeline with the last entry of its first state, which proves to the next leader that its log continues this one.</summary>
-    /// <exception cref="WalException">The log's files with this entry are deleted.</exception>
+    /// <summary>
+    /// Begins a timeline's log with the last entry of its first state. That entry lets the next leader prove that its log continues
+    /// this one.
+    /// </summary>
+    /// <exception cref="WalException">The WAL segment with this entry has been purged.</exception>
     public LogCopy(ArchiveParts parts, TimelineName timeline, StateName first)
     {
         (_parts, Timeline, _begins, _revision, _second) = (parts, timeline, first.Index, first.Revision, first.Second);
@@ -52,20 +56,20 @@ internal sealed class LogCopy : IDisposable
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// Whether the last entry has restored a state that is not in the log (<see cref="CommandFields.SwitchState"/>). It ends the timeline, so that a reader
-    /// knows up to when it holds. A new one must begin.
+    /// Whether the last copied entry is a live restore (<see cref="CommandFields.SwitchState"/>), whose state is not in the log.
+    /// That entry ends the timeline and tells readers until when the timeline is valid. A new timeline must begin.
     /// </summary>
     public bool IsOver { get; private set; }
 
     /// <summary>The last entry that was copied.</summary>
     public LogIndex Last => new(_tail.Entries.First.Value - 1);
 
-    /// <summary>The pieces written since the audit last cleared this.</summary>
+    /// <summary>The chunks written since the audit last cleared this.</summary>
     public List<PieceName> Written { get; } = [];
 
-    /// <summary>Copies what is committed and not copied yet, up to one piece.</summary>
+    /// <summary>Copies at most one chunk of committed entries that are not archived yet.</summary>
     /// <returns>Whether there is more.</returns>
-    /// <exception cref="WalException">The log's files were deleted before they were copied, or are damaged.</exception>
+    /// <exception cref="WalException">WAL segments were purged before they were copied, or are corrupt.</exception>
     /// <exception cref="IOException">The archive cannot be written.</exception>
     public bool RunOnce()
     {
@@ -73,7 +77,7 @@ internal sealed class LogCopy : IDisposable
             return false;
 
         _parts.Abandoned.ThrowIfCancellationRequested();
-        // In this order: the entries up to the applied one reach the revision.
+        // Read the revision first, so that the entries up to the applied index are certain to reach it.
         long revision = _parts.Node.AppliedRevision;
         LogIndex applied = _parts.Node.Applied;
         bool hasMore = _tail.Read(applied, _parts.Options.PieceBytes);
@@ -140,8 +144,9 @@ internal sealed class LogCopy : IDisposable
     }
 
     /// <summary>
-    /// Gives <see cref="LogComparison"/> a recent request, which changes nothing. If clients only sign in and read, the last one would leave the WAL,
-    /// and no leader could continue the timeline.
+    /// Proposes a request that changes nothing, so that <see cref="LogComparison"/> has a recent one to compare. If clients only
+    /// sign in and read, the last unredacted request would eventually be purged from the WAL, and no leader could continue the
+    /// timeline.
     /// </summary>
     private void ProposeAnchor() => _parts.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.List())).MayFailLate();
 
@@ -151,7 +156,7 @@ internal sealed class LogCopy : IDisposable
         _parts.Target.Write(Timeline.Log + name, content);
     }
 
-    /// <summary>The time of the last request. The time of writing would claim too much while the copy is behind.</summary>
+    /// <summary>The time of the last request. The current time would overstate what the chunk covers while archiving lags.</summary>
     private long? LastSecond(LogIndex last)
     {
         for (ulong index = last.Value; index >= _tail.Entries.First.Value; index--)
@@ -167,8 +172,9 @@ internal sealed class LogCopy : IDisposable
     }
 
     /// <summary>
-    /// A piece a second would be millions in a month. So small ones are replaced by one that has their contents one after the other, which gzip allows.
-    /// They become obsolete only when the next ones are joined: somebody who lists the archive now may see neither the new object nor deleted ones.
+    /// Merges small chunks into one by concatenating them, which gzip allows. Otherwise, one chunk per second would add up to
+    /// millions in a month. The originals are deleted only after the next merge, because a concurrent listing could miss both the
+    /// new object and the deleted ones.
     /// </summary>
     private void Join(PieceName name, int bytes)
     {

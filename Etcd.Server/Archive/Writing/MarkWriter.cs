@@ -2,14 +2,14 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Writes a timeline's marks, and counts its lineage's age.</summary>
+/// <summary>Writes a timeline's marks, and tracks the age of its lineage.</summary>
 /// <param name="parts">The member.</param>
 /// <param name="timeline">The timeline.</param>
 /// <param name="age">The lineage's age so far, in seconds.</param>
 /// <param name="last">The timeline's newest mark; null if it has none.</param>
 internal sealed class MarkWriter(ArchiveParts parts, TimelineName timeline, long age, MarkName? last)
 {
-    // S3 charges for each request, so a cluster that has been quiet for a minute marks less often there.
+    // S3 charges for each request, so a cluster that has been idle for a minute writes marks less often there.
     private const long QuietSecondsOnS3 = 10;
     private static readonly TimeSpan QuietAfter = TimeSpan.FromMinutes(1);
 
@@ -20,10 +20,10 @@ internal sealed class MarkWriter(ArchiveParts parts, TimelineName timeline, long
     private long _agedAt = parts.Clock.GetTimestamp();
     private long _grewAt = parts.Clock.GetTimestamp();
 
-    // Whether the last mark is not the first with a time for its index.
+    // Whether an earlier mark with a time exists for the last mark's index.
     private bool _isRepeat;
 
-    /// <summary>Whether a new mark would say more than the last one.</summary>
+    /// <summary>Whether a new mark would add information to the last one.</summary>
     public bool IsDue => last is not { } mark || mark.Index != parts.Node.Applied
         || Math.Abs(parts.Now - mark.Second) >= (parts.Place.IsS3 && parts.Clock.GetElapsedTime(_grewAt) > QuietAfter ? QuietSecondsOnS3 : 1);
 
@@ -40,7 +40,8 @@ internal sealed class MarkWriter(ArchiveParts parts, TimelineName timeline, long
         (_age, _agedAt) = (_age + (step < StepMax ? step : StepMax), now);
         var mark = new MarkName(index, second, (long)_age.TotalSeconds);
         parts.Target.Write(timeline.Marks + mark, default);
-        // The first and the last time of each index stay. They bound when the entries around them were committed, even if those are lost.
+        // Keep the first and the last timed mark of each index. They bound the commit times of the surrounding entries, even if
+        // those are lost.
         if (last is not { } before || before.Index != index)
             _grewAt = now;
         else if (before.Second == 0 || (_isRepeat && !before.IsFarFrom(mark)))

@@ -10,19 +10,21 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
 {
     public Timeline Last => Lineage.Current;
 
-    /// <summary>Whether a recovery or a forced start lies between its end and the member's log. The member may then be a copy.</summary>
+    /// <summary>
+    /// Whether a recovery or a forced start lies between the lineage's end and the member's log. The member may then be a copy.
+    /// </summary>
     public bool IsOfEarlierEpoch { get; init; }
 
     /// <summary>Whether the member runs at other addresses than the lineage's cluster.</summary>
     public bool HasMoved { get; init; }
 
-    /// <summary>Whether the member descends from a recovery that has made sure that nobody else writes the lineage.</summary>
+    /// <summary>Whether the member descends from a recovery that verified that no other cluster writes the lineage.</summary>
     public bool IsRecovered { get; init; }
 
-    /// <summary>Whether the member's log has left it, or has not caught up with it yet.</summary>
+    /// <summary>Whether the member's log has diverged from the lineage, or has not caught up with it yet.</summary>
     public bool IsApart => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null || HasMoved;
 
-    /// <summary>The entry of the newest state in the archive.</summary>
+    /// <summary>The log index of the newest full state in the archive.</summary>
     public LogIndex NewestState => Last.States is [.., var state] ? state.Index : default;
 
     /// <summary>Finds the lineage whose end is in the member's log, or else the one that the member remembers.</summary>
@@ -52,7 +54,7 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
 
     /// <summary>Whether the log can be appended to the last timeline.</summary>
     /// <param name="target">The archive.</param>
-    /// <param name="obstacle">Why it cannot; null if a restore has ended the timeline, which is normal.</param>
+    /// <param name="obstacle">Why the timeline cannot be continued; null if a live restore has ended it, which is normal.</param>
     public bool CanContinue(IArchiveTarget target, out string? obstacle)
     {
         obstacle = IsApart ? "it has entries of another cluster"

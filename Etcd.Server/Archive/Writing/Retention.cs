@@ -3,18 +3,18 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// Finds what a cluster's archive need not keep. Something expires only if it is old by the wall clock and by the lineage's
-/// <see cref="MarkName.Age"/>. So a wrong clock expires nothing, and a new lineage keeps the one that it replaced for the whole period.
-/// Timelines with another cluster id are never touched.
+/// The retention policy: finds the archive objects that a cluster no longer needs. An object expires only if it is old both by
+/// the wall clock and by the lineage's <see cref="MarkName.Age"/>. So a wrong clock expires nothing, and a lineage that was
+/// replaced is kept for the whole period. Timelines with another cluster ID are never touched.
 /// </summary>
 internal static class Retention
 {
     private const string Unfinished = "an upload was never finished";
 
-    // What is incomplete for this long is no longer being written.
+    // An upload that is still incomplete after this time has been abandoned.
     private static readonly TimeSpan UploadMax = TimeSpan.FromDays(1);
 
-    /// <summary>What to delete, in an order that leaves a readable archive at each moment.</summary>
+    /// <summary>Lists the objects to delete, in an order that keeps the archive readable after each deletion.</summary>
     /// <param name="target">The archive.</param>
     /// <param name="lineage">The lineage being written.</param>
     /// <param name="current">The timeline being written.</param>
@@ -29,7 +29,7 @@ internal static class Retention
 
         MarkName horizon = period == TimeSpan.Zero ? default : MarkBefore(own, period, now);
         MarkName stale = MarkBefore(own, UploadMax, now);
-        // Another lineage may be that of a running cluster, so it only goes as a whole.
+        // Another lineage may belong to a running cluster, so it is only deleted as a whole.
         foreach (Lineage other in all.Where(l => l.Id != lineage))
         {
             if (Math.Max(other.LastSecondUpTo(long.MaxValue), other.Id.Began.ToUnixTimeSeconds()) >= horizon.Second)
@@ -67,7 +67,7 @@ internal static class Retention
         }
     }
 
-    /// <summary>What a member has left unfinished in a timeline. It must not be writing now.</summary>
+    /// <summary>Lists a member's unfinished uploads in a timeline. The member must not be writing meanwhile.</summary>
     public static Deletion LeftBy(IArchiveTarget target, Timeline timeline, MemberId member) =>
         !timeline.WasRestorable && timeline.Name.Member == member
             ? Whole(target, timeline, Unfinished)
@@ -81,7 +81,7 @@ internal static class Retention
         return lineage.Marks.LastOrDefault(m => m.Age <= age && m.Second != 0 && m.Second <= now - seconds);
     }
 
-    /// <summary>The marks before the horizon, and those inside joined pieces that add little to their neighbours.</summary>
+    /// <summary>The marks before the horizon, and those inside merged chunks that add little to their neighbors.</summary>
     private static IEnumerable<string> SpareMarks(Timeline timeline, MarkName horizon)
     {
         HashSet<LogIndex> ends = [.. timeline.Pieces.Select(static p => p.Last), .. timeline.Pieces.Select(static p => new LogIndex(p.First.Value - 1))];
@@ -101,7 +101,7 @@ internal static class Retention
             timeline.Name.Description,
         ]);
 
-    // Marks go first and the log last: each promises what follows it here.
+    // Delete marks first and the log last: each kind of object implies that the kinds listed after it exist.
     private static Deletion Before(IArchiveTarget target, Timeline timeline, LogIndex index, string reason) => new(
         timeline.Name,
         reason,
@@ -112,7 +112,8 @@ internal static class Retention
             .. timeline.Pieces.Where(p => p.Last < index).Select(p => timeline.Name.Log + p),
         ]);
 
-    // Parts before the first description may be a state that has only lost its own, and can be restored by hand.
+    // Keep the parts before the first complete state. They may be a state that has only lost its manifest, and can be restored
+    // by hand.
     private static Deletion UnfinishedStates(IArchiveTarget target, Timeline timeline, Func<StateName, bool> isLeft) => new(
         timeline.Name,
         Unfinished,

@@ -1,13 +1,15 @@
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Deletes what <see cref="Retention"/> finds, a little at a time, and logs each deletion before it begins.</summary>
+/// <summary>
+/// Deletes the objects that <see cref="Retention"/> selects, a few at a time, and logs each deletion before it begins.
+/// </summary>
 internal sealed class RetentionSweep(ArchiveParts parts)
 {
     private readonly HashSet<TimelineName> _attempts = [];
     private IEnumerator<string>? _expired;
     private long? _beganAt;
 
-    /// <summary>Deletes for half an interval at most, so that the log does not wait.</summary>
+    /// <summary>Deletes for at most half an interval, so that archiving the log is not delayed.</summary>
     /// <param name="lineage">The lineage being written.</param>
     /// <param name="current">The timeline being written. It is restorable.</param>
     public void RunOnce(TimelineName lineage, TimelineName current)
@@ -33,18 +35,18 @@ internal sealed class RetentionSweep(ArchiveParts parts)
         _expired = null;
     }
 
-    /// <summary>Gives up the sweep under way: the archive may look different after an error.</summary>
+    /// <summary>Abandons the sweep in progress, because the archive may look different after an error.</summary>
     public void Interrupt() => _expired = null;
 
     /// <summary>Notes a timeline that this process has begun.</summary>
     public void NoteAttempt(TimelineName timeline) => _attempts.Add(timeline);
 
     /// <summary>
-    /// Deletes what this member left unfinished, so that failing attempts do not fill the archive. A member of another lineage may have the
-    /// same id.
+    /// Deletes this member's unfinished uploads, so that failed attempts do not fill the archive. It skips timelines of other
+    /// lineages unless this process began them, because a member there may have the same ID.
     /// </summary>
     /// <param name="lineages">The archive's lineages.</param>
-    /// <param name="own">This member's.</param>
+    /// <param name="own">This member's lineage.</param>
     /// <param name="meanwhile">Called after each delete: a large state has thousands of parts.</param>
     public void DeleteOwnAttempts(IReadOnlyList<Lineage> lineages, OwnLineage? own, Action meanwhile)
     {

@@ -4,7 +4,9 @@ using Etcd.Server.Snapshots.State;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Writes the parts of a full state to a timeline. The state counts once its description is written, too.</summary>
+/// <summary>
+/// Uploads the parts of a full state to a timeline. The state becomes valid only when its manifest is written too.
+/// </summary>
 internal static class StateCopy
 {
     private const int RecordsBetweenCalls = 4096;
@@ -15,11 +17,11 @@ internal static class StateCopy
     /// <param name="name">The state's name.</param>
     /// <param name="state">The state.</param>
     /// <param name="partBytes">Size of a part before compression.</param>
-    /// <param name="meanwhile">Called often. May do other work, and throw to give up.</param>
-    /// <returns>The description.</returns>
+    /// <param name="meanwhile">Called often. It may do other work, or throw to abort the upload.</param>
+    /// <returns>The state's manifest.</returns>
     public static StateDescription Write(IArchiveTarget target, TimelineName timeline, StateName name, StateExport state, int partBytes, Action meanwhile)
     {
-        // All records are visited before the first piece: the layout follows from their lengths.
+        // The writer visits all records before it yields the first chunk, because the layout depends on their lengths.
         var writer = new BoltWriter(state.Buckets.Select(b => new BoltBucket(b.Name, () => new InterruptedCursor(b.Open(), meanwhile))));
         int parts = 0;
         var part = new MemoryStream(partBytes / 2);
@@ -54,7 +56,7 @@ internal static class StateCopy
         }
     }
 
-    /// <summary>Reads a bucket, and lets other work go on meanwhile.</summary>
+    /// <summary>Reads a bucket, and periodically runs a callback so that other work can continue.</summary>
     private sealed class InterruptedCursor(BoltCursor cursor, Action meanwhile) : BoltCursor
     {
         private int _read;

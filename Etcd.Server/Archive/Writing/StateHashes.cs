@@ -7,7 +7,7 @@ using Etcd.Server.Storage.Hashes;
 
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Asks the running members for hashes by which a state can be checked after a restore.</summary>
+/// <summary>Collects the running members' hashes (HashKV), with which a restored state can be verified.</summary>
 internal static class StateHashes
 {
     /// <summary>The members' hashes of the history up to a revision.</summary>
@@ -34,7 +34,7 @@ internal static class StateHashes
                     hashes.Add(answer.Member, hash.Hash);
             }
 
-            // Afterwards this member has applied every compaction that another one had when it answered.
+            // After this read, this member has applied every compaction that a peer had applied when it responded.
             await members.LinearizeAsync(cancellation);
         }
         catch (Exception e) when (e is EtcdErrorException or StoreException or OperationCanceledException)

@@ -18,7 +18,7 @@ internal sealed class SwitchedStates(TimeProvider clock)
 
     public PinnedSwitch? Oldest => _states.TryPeek(out PinnedSwitch? oldest) ? oldest : null;
 
-    /// <summary>Takes over a state.</summary>
+    /// <summary>Takes ownership of a state.</summary>
     /// <param name="state">The state after the restore's entry.</param>
     /// <param name="replaced">The last revision before it.</param>
     /// <param name="second">The time of the entry.</param>
@@ -46,5 +46,7 @@ internal sealed class SwitchedStates(TimeProvider clock)
     }
 }
 
-/// <summary>The arguments of <see cref="SwitchedStates.Add"/>, and its timestamp.</summary>
+/// <summary>
+/// A state that is pinned after a live restore: the arguments of <see cref="SwitchedStates.Add"/>, and the time of that call.
+/// </summary>
 internal sealed record PinnedSwitch(StateExport State, long Replaced, long Second, long PinnedAt);

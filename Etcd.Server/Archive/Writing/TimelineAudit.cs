@@ -3,14 +3,14 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// Checks that the timeline being written still has a full state and the log after it, that the other members reach it, and that no other
-/// cluster writes to it. It lists objects; reading their content is left to <c>etcdutl archive verify</c>.
+/// Checks that the timeline being written still has a full state and the log after it, that the other members can reach it, and
+/// that no other cluster writes to it. It lists objects; <c>etcdutl archive verify</c> checks their content.
 /// </summary>
 /// <param name="parts">The member.</param>
 /// <param name="view">The archive.</param>
-/// <param name="copy">The copy of the log.</param>
+/// <param name="copy">The archiver of the log.</param>
 /// <param name="lineage">The timeline's lineage.</param>
-/// <param name="inherited">The pieces that the timeline had when this member took it over.</param>
+/// <param name="inherited">The chunks that the timeline had when this member took it over.</param>
 internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCopy copy, TimelineName lineage, IEnumerable<PieceName> inherited)
 {
     // A follower needs up to two audit intervals to notice a new timeline.
@@ -29,7 +29,7 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
 
     /// <summary>Looks for everything that a restore of the newest point needs.</summary>
     /// <param name="state">The newest state.</param>
-    /// <returns>Whether it is all there.</returns>
+    /// <returns>Whether all objects exist.</returns>
     public bool Run(StateName state)
     {
         Timeline timeline = view.Read(copy.Timeline);
@@ -50,7 +50,7 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
         foreach (string tag in parts.Founders().Select(TagNames.Founder).Except(timeline.Tags))
             parts.Target.Write($"{timeline.Name}/{tag}", default);
 
-        // A deposed leader may have finished a newer one.
+        // A deposed leader may have completed a newer state.
         if (timeline.States is [.., var newest] && newest.Index > state.Index)
             state = newest;
 
@@ -76,10 +76,10 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
     }
 
     /// <summary>
-    /// Compares the pieces that others wrote with this member's log. A deposed or stopping member writes the same entries. A cluster that
+    /// Compares the chunks that others wrote with this member's log. A deposed or stopping member writes the same entries. A cluster that
     /// was started on a copy of a data directory does not.
     /// </summary>
-    /// <param name="confirmedAt">This member has applied all that was committed at this timestamp.</param>
+    /// <param name="confirmedAt">A timestamp at which this member had applied all committed entries.</param>
     public void CheckForeignPieces(long confirmedAt)
     {
         if (_foreign.Length == 0 || confirmedAt <= _listedAt)

@@ -22,9 +22,9 @@ internal sealed class TimelineWriter : IDisposable
     /// <summary>Begins or continues a timeline.</summary>
     /// <param name="parts">The member.</param>
     /// <param name="view">The archive.</param>
-    /// <param name="copy">The copy of the log, which this disposes.</param>
+    /// <param name="copy">The archiver of the log. This object disposes it.</param>
     /// <param name="lineage">The timeline's lineage.</param>
-    /// <param name="existing">What the timeline has; null if it is new.</param>
+    /// <param name="existing">The timeline's current contents; null if it is new.</param>
     public TimelineWriter(ArchiveParts parts, ArchiveView view, LogCopy copy, Lineage lineage, Timeline? existing)
     {
         (_parts, _copy, LineageId, _state) = (parts, copy, lineage.Id, existing?.States[^1]);
@@ -53,8 +53,10 @@ internal sealed class TimelineWriter : IDisposable
         }
     }
 
-    /// <summary>Asks the cluster what is committed, if a mark is due. A deposed leader must not claim that the cluster was quiet.</summary>
-    /// <returns>Whether the answer is worth waiting for before <see cref="CopyLog"/>.</returns>
+    /// <summary>
+    /// Starts a linearizable read if a mark is due. The read keeps a deposed leader from claiming that the cluster was idle.
+    /// </summary>
+    /// <returns>Whether to wait for the read before calling <see cref="CopyLog"/>.</returns>
     public bool AwaitsConfirmation()
     {
         if (_confirmation is null && IsRestorable && _marks.IsDue)
@@ -66,7 +68,9 @@ internal sealed class TimelineWriter : IDisposable
         return _confirmation is { Applied.IsCompleted: false } asked && _parts.Clock.GetElapsedTime(asked.At) < _parts.Options.Interval / 4;
     }
 
-    /// <summary>Copies a piece of the log. At its end, completes the written state, marks the time and audits the timeline.</summary>
+    /// <summary>
+    /// Copies one chunk of the log. Once caught up, it completes the uploaded state, writes a mark and audits the timeline.
+    /// </summary>
     /// <returns>Whether there is more to copy.</returns>
     public bool CopyLog()
     {
@@ -107,7 +111,7 @@ internal sealed class TimelineWriter : IDisposable
         return false;
     }
 
-    /// <summary>Writes the parts of a state, and the log meanwhile.</summary>
+    /// <summary>Uploads the parts of a state, and keeps archiving the log meanwhile.</summary>
     /// <param name="name">Its name.</param>
     /// <param name="state">The state.</param>
     /// <param name="leads">Whether this member still leads.</param>
@@ -130,7 +134,7 @@ internal sealed class TimelineWriter : IDisposable
         }
     }
 
-    /// <summary>Copies the log if that is due. For the pauses of other work that takes long.</summary>
+    /// <summary>Copies the log if that is due. Long-running work calls this periodically.</summary>
     public void KeepUp()
     {
         if (_parts.Clock.GetElapsedTime(_copiedAt) < _parts.Options.Interval || AwaitsConfirmation())
@@ -144,7 +148,7 @@ internal sealed class TimelineWriter : IDisposable
         _copiedAt = _parts.Clock.GetTimestamp();
     }
 
-    /// <summary>Writes what is left without waiting for other members.</summary>
+    /// <summary>Archives the remaining entries without waiting for other members.</summary>
     public void Close()
     {
         _copy.CatchUp();
@@ -156,13 +160,14 @@ internal sealed class TimelineWriter : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _copy.Dispose();
 
-    // Only an inherited state is judged by its name, whose clock may have been wrong in either direction.
+    // Only the age of an inherited state is taken from its name, whose time may be wrong in either direction.
     private TimeSpan AgeOf(StateName state) =>
         _stateAt is { } at ? _parts.Clock.GetElapsedTime(at) : TimeSpan.FromSeconds(Math.Abs(_parts.Now - state.Second));
 
     private bool CompleteState()
     {
-        // The log must reach a state. That also keeps out one that was exported after the restore that ends this timeline.
+        // A state is complete only once the archived log reaches it. This also excludes a state that was exported after the live
+        // restore that ends this timeline.
         if (_written is not { } state || _copy.Last < state.Name.Index || (_copy.IsOver && _copy.Last == state.Name.Index))
             return false;
 
@@ -178,9 +183,9 @@ internal sealed class TimelineWriter : IDisposable
         return true;
     }
 
-    /// <summary>A full state that is written, except for its description.</summary>
+    /// <summary>A full state whose parts are uploaded, but not yet its manifest.</summary>
     private sealed record WrittenState(StateName Name, StateDescription Description, long Began, Task<IReadOnlyDictionary<MemberId, uint>> Hashes);
 
-    /// <summary>A linearizable read, with the wall clock and the timestamp before it.</summary>
+    /// <summary>A linearizable read, with the wall-clock time and the monotonic timestamp from before it began.</summary>
     private sealed record Confirmation(long Second, long At, Task Applied);
 }

@@ -1,11 +1,14 @@
 namespace Etcd.Server.Archive.Writing;
 
-/// <summary>Finds out whether another cluster is writing some lineages, from successive listings.</summary>
+/// <summary>Detects whether another cluster is writing to some lineages, by comparing successive listings.</summary>
 internal sealed class WriterWatch(ArchiveParts parts)
 {
     private (string Activity, long At)? _first;
 
-    /// <summary>Null until they have changed, or have stayed as they are for <see cref="ArchiveParts.QuietTime"/>.</summary>
+    /// <summary>
+    /// True if the lineages have changed; false if they have stayed unchanged for <see cref="ArchiveParts.QuietTime"/>; otherwise
+    /// null.
+    /// </summary>
     public bool? IsWritten(IEnumerable<Lineage> lineages)
     {
         string activity = string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(static t => t.Activity));

@@ -3,8 +3,8 @@ using Etcd.Protocol.Wire;
 namespace Etcd.Server.Commands.Requests;
 
 /// <summary>
-/// An etcdserverpb.TxnRequest, read in place. It holds no object for a condition or an operation: four bytes make a nested transaction, and any
-/// member must be able to apply the longest request. Immutable; any thread.
+/// An etcdserverpb.TxnRequest, read in place. It allocates no object per condition or operation, because a nested transaction
+/// takes only four bytes, and every member must be able to apply the longest request. Immutable; any thread.
 /// </summary>
 internal readonly struct TxnRequestTree
 {

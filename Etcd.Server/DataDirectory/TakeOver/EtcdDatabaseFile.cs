@@ -8,8 +8,9 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.DataDirectory.TakeOver;
 
 /// <summary>
-/// <c>member/snap/db</c>, where etcd keeps a member's state. This server keeps its state elsewhere, and puts a file there that neither etcd
-/// nor etcdutl can open. Otherwise etcd, started on this folder by mistake, would serve an old state or none.
+/// <c>member/snap/db</c>, where etcd keeps a member's state. This server keeps its state elsewhere, and puts a guard file there
+/// that neither etcd nor etcdutl can open. Otherwise etcd, started on this directory by mistake, would serve an outdated or
+/// empty state.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="folder">The snapshots' folder.</param>
@@ -38,7 +39,7 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
 
     public string FilePath { get; } = Path.Combine(folder, "db");
 
-    /// <summary>Whether there is a database of etcd's.</summary>
+    /// <summary>Whether the file exists and is etcd's database, rather than this server's guard file.</summary>
     public bool IsEtcds => files.FileExists(FilePath) && !IsOurs();
 
     /// <summary>Whether a restore wrote the database, and it no longer matches its SHA-256. An empty commit of bbolt leaves that in place.</summary>
@@ -52,7 +53,7 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
         }
         catch (InvalidDataException)
         {
-            // The hash tells whether that is corruption.
+            // The hash decides whether the database is corrupt.
         }
 
         return DatabaseFile.HasWrongHash(files, FilePath);
@@ -107,7 +108,7 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
         using IDataFile file = files.Open(FilePath, FileOpenMode.Read);
         byte[] found = new byte[GuardBytes];
         string text = Encoding.ASCII.GetString(found, 0, file.ReadAt(found, 0));
-        // A flipped bit spoils only one of the two.
+        // Accept either of the two signatures, because a flipped bit can spoil only one.
         return text.StartsWith(FirstLine, StringComparison.Ordinal)
             || (file.Length == GuardBytes && text.Contains("Its state is in ../store", StringComparison.Ordinal));
     }

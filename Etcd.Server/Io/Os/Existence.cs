@@ -1,12 +1,12 @@
 namespace Etcd.Server.Io.Os;
 
 /// <summary>
-/// Tells whether a path exists. <see cref="File.Exists"/> and <see cref="Directory.Exists"/> also return false if they cannot look, and data
-/// that another user owns must not pass for none.
+/// Checks whether a path exists. <see cref="File.Exists"/> and <see cref="Directory.Exists"/> also return false if access is
+/// denied, and data that another user owns must not be mistaken for missing data.
 /// </summary>
 internal static class Existence
 {
-    /// <exception cref="FileSystemException">It cannot be told.</exception>
+    /// <exception cref="FileSystemException">The path cannot be examined.</exception>
     public static bool IsFile(string path) => File.Exists(path) || RequireVisible(path);
 
     /// <inheritdoc cref="IsFile"/>

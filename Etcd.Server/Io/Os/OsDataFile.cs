@@ -11,7 +11,7 @@ internal sealed class OsDataFile : IDataFile
     private SyncGuard _guard;
     private LockKind? _unixLock;
 
-    // Null unless the file's handle and its path gave the same ID when it was locked. Some file systems make IDs up.
+    // Null unless the file's handle and its path gave the same ID when it was locked. Some file systems report synthetic IDs.
     private FileId? _id;
 
     private OsDataFile(SafeFileHandle handle, string path, FileStream? stream = null)

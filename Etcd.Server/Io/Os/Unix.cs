@@ -109,8 +109,8 @@ internal static partial class Unix
     public static void Unlock(SafeFileHandle file, LockKind kind) => _ = LockCall(file, kind, NoLock, FlockUnlock);
 
     /// <summary>
-    /// Gives the calling thread a tenth of the processor time of other threads when there is not enough for all. The runtime's own priorities have no
-    /// effect on Linux, where this call is about one thread; elsewhere it would be about the whole process.
+    /// Gives the calling thread a tenth of the CPU time of other threads when the CPU is contended. The runtime's own priorities
+    /// have no effect on Linux, where this call affects one thread. On other systems it would affect the whole process.
     /// </summary>
     public static void LowerThreadPriority()
     {

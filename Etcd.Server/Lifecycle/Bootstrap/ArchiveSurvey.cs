@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
-/// <summary>What an archive has for empty members.</summary>
+/// <summary>The kind of data that a member without data finds in the archive.</summary>
 internal enum ArchiveContent
 {
     Unread,
@@ -22,8 +22,9 @@ internal enum ArchiveContent
     Several,
 }
 
-/// <param name="Content">What the archive has.</param>
-/// <param name="Detail">The histories, or the error.</param>
+/// <summary>The result of inspecting the archive for a member without data.</summary>
+/// <param name="Content">The kind of data in the archive.</param>
+/// <param name="Detail">A description of the histories, or the error.</param>
 /// <param name="Restorable">The end of the only history, if it has just been found unchanged for long enough.</param>
 internal sealed record ArchiveFinding(ArchiveContent Content, string Detail = "", ArchiveEnd? Restorable = null)
 {
@@ -33,7 +34,10 @@ internal sealed record ArchiveFinding(ArchiveContent Content, string Detail = ""
     public bool AllowsFounding => Content is ArchiveContent.Nothing or ArchiveContent.Foreign;
 }
 
-/// <summary>Reads the archive for an empty member. It does so in the background: a store may take long to fail, and the peers need answers.</summary>
+/// <summary>
+/// Inspects the archive for a member without data. It runs in the background, because an object store may take long to fail,
+/// and the member must keep responding to its peers.
+/// </summary>
 internal sealed class ArchiveSurvey(LifecycleParts parts)
 {
     private volatile ArchiveFinding _last = new(parts.Options.Archive.Name.Length > 0 ? ArchiveContent.Unread : ArchiveContent.Nothing);
@@ -41,10 +45,10 @@ internal sealed class ArchiveSurvey(LifecycleParts parts)
     private long? _lookedAt;
     private (string? Text, long Since, bool HasChanged, ArchiveEnd? End) _activity;
 
-    /// <summary>Once it allows founding, it stays as it is. Any thread.</summary>
+    /// <summary>The latest finding. A finding that allows founding a cluster is final. Any thread.</summary>
     public ArchiveFinding Last => _last;
 
-    /// <summary>Returns the latest finding, and looks again if that is due.</summary>
+    /// <summary>Returns the latest finding, and starts another inspection if one is due.</summary>
     public ArchiveFinding Poll(CancellationToken cancellation)
     {
         if (_looking is { IsCompleted: true })

@@ -7,8 +7,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
 /// <summary>
-/// Gathers the facts for a member without data, and founds, joins or restores as decided (--auto-bootstrap). Each round decides again, so a
-/// crash at any point only repeats a round.
+/// Bootstraps a member without data under --auto-bootstrap: it gathers the facts, and then founds, joins or restores a cluster
+/// as the rules decide. Each round decides again, so a crash at any point only repeats a round.
 /// </summary>
 internal sealed class AutoBootstrap
 {
@@ -25,10 +25,10 @@ internal sealed class AutoBootstrap
     private readonly ClusterBootstrap? _planned;
     private volatile bool _hasListened;
 
-    // An ID at this member's URLs that has taken part, although the member that offered it did not know.
+    // An ID for this member's URLs that turned out to be used already, although the member that offered it did not know that.
     private MemberId _used;
 
-    /// <summary>Asks nobody yet.</summary>
+    /// <summary>Derives the member's planned identity from the flags, without contacting any peer.</summary>
     /// <exception cref="ClusterStartException">The flags contradict each other.</exception>
     public AutoBootstrap(LifecycleParts parts, ProcessStatus status)
     {
@@ -41,10 +41,16 @@ internal sealed class AutoBootstrap
 
     private bool IsWilling => _planned is not null && _hasListened && _status.Unlisted.Length == 0;
 
-    /// <summary>A member with data dials its peers continuously. One attempt at a dead address takes an election timeout and a second.</summary>
+    /// <summary>
+    /// How long to listen for unlisted members. A member with data dials its peers continuously, and one attempt at a dead address
+    /// takes an election timeout and a second.
+    /// </summary>
     public static TimeSpan ListeningTime(ServerOptions options) => 3 * options.SafeTimeout;
 
-    /// <summary>Waits until this member may take part, and returns how. A restore is an order, which cancels the wait.</summary>
+    /// <summary>
+    /// Waits until this member may participate, and returns how it starts. A restore is issued as a recovery order, which cancels
+    /// the wait.
+    /// </summary>
     public async Task<ClusterBootstrap> RunAsync(Func<Task> listen, CancellationToken cancellation)
     {
         _status.Show(MemberState.Waiting, Answer);
@@ -113,7 +119,7 @@ internal sealed class AutoBootstrap
             _parts.Starts.NoteOrigin("empty_beside_archive", _parts.Clock);
         }
 
-        // No refusal, because a first start looks the same.
+        // Only warn, because a first start looks the same.
         if (_options.AutoRestore && _archive.Last.IsMissing)
             LifecycleLog.MissingArchive(_parts.Log, Advice.ForMissingArchive(_options));
 
@@ -139,7 +145,7 @@ internal sealed class AutoBootstrap
         return null;
     }
 
-    /// <summary>Asks for an unused ID at this member's URLs. Returns null if the one that it gets turns out to be used.</summary>
+    /// <summary>Asks the cluster for an unused ID at this member's URLs. Returns null if the offered ID turns out to be used.</summary>
     private async Task<ClusterBootstrap?> JoinAsync(Member other, CancellationToken cancellation)
     {
         MemberId pending = _parts.Starts.PendingMember == _used ? MemberId.None : _parts.Starts.PendingMember;

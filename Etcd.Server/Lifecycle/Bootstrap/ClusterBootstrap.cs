@@ -10,13 +10,14 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
 /// <summary>
-/// How a member starts: its identity, and the peers that it can contact before it knows its cluster. A member with data knows both from there.
+/// How a member starts: its identity, and the peers that it can contact before it knows its cluster. A member with data reads
+/// both from that data.
 /// </summary>
 /// <param name="Self">The member's identity, used if it has no data.</param>
 /// <param name="KnownPeers">The other members, for a member that joins an existing cluster; otherwise empty.</param>
 internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<PeerAddress> KnownPeers)
 {
-    /// <summary>The first starts that this member remembers; null for those in its folder.</summary>
+    /// <summary>The member's start records; null to read them from its directory.</summary>
     public StartRecords? Starts { get; init; }
 
     /// <summary>Whether --force-new-cluster must be ignored.</summary>
@@ -36,9 +37,12 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             new MemberBootstrap(members.Single(m => m.Name == options.Name).Id, ClusterIds.ForCluster(members.Select(m => m.Id)), members), []);
     }
 
-    /// <summary>Determines how a member without data starts. It asks the others, and waits until they know whether it ever had any.</summary>
-    /// <param name="parts">The outside world.</param>
-    /// <param name="status">Answers the other members meanwhile, which may wait for this one.</param>
+    /// <summary>
+    /// Determines how a member without data starts. It asks the other members, and waits until they can tell whether it ever had
+    /// data.
+    /// </summary>
+    /// <param name="parts">The lifecycle's dependencies.</param>
+    /// <param name="status">Responds to the other members meanwhile, because they may be waiting for this one.</param>
     /// <param name="listen">Opens the peer port for them.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
@@ -51,7 +55,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             if (InitialCluster.Of(options).Members.ContainsKey(options.Name))
                 await RequireListedAsync(options, UrlComparison.OfSystem(log), cancellation);
 
-            // The others would remove this member's old ID, and then wait for a learner that cannot start.
+            // Fail early. Otherwise the others would remove this member's old ID, and then wait for a learner that cannot start.
             parts.Files.RequireWritable(options.EffectiveDataDir);
             if (options.ForceNewCluster)
                 parts.Starts.SpendForce();
@@ -82,13 +86,13 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         return await AdmitAsync(parts, planned, members, isNew, cancellation);
     }
 
-    /// <summary>Waits until a member without data may take part: as planned or, if it has lost its data, as the member that replaces it.</summary>
-    /// <param name="parts">The parts of the member that exist before its first start.</param>
-    /// <param name="planned">How it starts if it never had any data.</param>
-    /// <param name="members">All members, including it.</param>
+    /// <summary>Waits until a member without data may participate: as planned or, if it has lost its data, under a new ID.</summary>
+    /// <param name="parts">The lifecycle's dependencies.</param>
+    /// <param name="planned">How the member starts if it never had any data.</param>
+    /// <param name="members">All members, including this one.</param>
     /// <param name="isNew">Whether the flags describe a new cluster.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <exception cref="ClusterStartException">It has lost its data, and an operator has to replace it.</exception>
+    /// <exception cref="ClusterStartException">The member has lost its data, and an operator must replace it.</exception>
     internal static async Task<ClusterBootstrap> AdmitAsync(
         LifecycleParts parts, ClusterBootstrap planned, IReadOnlyList<Member> members, bool isNew, CancellationToken cancellation)
     {
@@ -101,7 +105,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         return admitted with { Starts = parts.Starts };
     }
 
-    /// <summary>Takes the place that a running cluster offers; null if a member has already taken part under its ID.</summary>
+    /// <summary>Joins under the ID that a running cluster offers; null if a member has already participated under that ID.</summary>
     internal static async Task<ClusterBootstrap?> TryTakeAsync(LifecycleParts parts, Replacement place, CancellationToken cancellation)
     {
         Member[] rest = [.. place.Members.Where(m => m.Id != place.Member.Id)];

@@ -6,7 +6,9 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
-/// <summary>Finds the cluster that a member without data joins (--initial-cluster-state=existing), and its place there.</summary>
+/// <summary>
+/// Finds the cluster that a member without data joins (--initial-cluster-state=existing), and the member's ID in it.
+/// </summary>
 internal static class ExistingCluster
 {
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);

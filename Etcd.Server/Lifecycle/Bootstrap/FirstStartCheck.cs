@@ -5,18 +5,18 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
 /// <summary>
-/// Finds out, before a member without data takes part, whether it ever did: the others know. It waits until enough of them have answered, and until
-/// enough remember this start (docs/internals/raft.md, A lost disk).
+/// Asks the peers whether a member without data has participated before, which would mean that it has lost its data. The member
+/// waits until enough peers have responded, and until enough have recorded this start (docs/internals/raft.md, A lost disk).
 /// </summary>
-/// <param name="parts">The parts of the member that exist before its first start.</param>
+/// <param name="parts">The lifecycle's dependencies.</param>
 /// <param name="self">The id under which this member would take part.</param>
 /// <param name="others">The other voters.</param>
 /// <param name="isNewCluster">Whether the flags describe a new cluster, so that the others may have no data either.</param>
 internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IReadOnlyList<Member> others, bool isNewCluster)
 {
     /// <summary>
-    /// How long empty members wait for those that have not answered, before they start a new cluster without them. All members of a restarted cluster
-    /// are usually up by then, and one that has data can still say so.
+    /// How long empty members wait for silent peers before they start a new cluster without them. All members of a restarted
+    /// cluster are usually up by then, so a member that has data can still report it.
     /// </summary>
     public static readonly TimeSpan PatienceWithAbsent = TimeSpan.FromSeconds(3);
 
@@ -24,7 +24,10 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongPause = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>How many others must remember a first start: with the member itself, a majority. So any majority of the others includes one.</summary>
+    /// <summary>
+    /// How many peers must record a first start. Together with the member, they form a majority, so any majority of the peers
+    /// includes one of them.
+    /// </summary>
     public static int Witnesses(int others) => (others + 1) / 2;
 
     /// <summary>Waits for the decision.</summary>
@@ -56,14 +59,14 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
         var waiting = new Waiting(parts, self, "a member without data votes only if the others say that it never had any");
         while (true)
         {
-            // One that had no data may have begun since.
+            // Ask empty peers again, because they may have started since.
             List<Task<FirstStartReply>> asked = [.. others
                 .Where(o => !answers.TryGetValue(o.Id, out FirstStartAnswer? last) || last.IsEmpty)
                 .Select(o => AskAsync(o, "", cancellation))];
             List<FirstStartReply> missing = [];
             while (true)
             {
-                // A member that has told this one of its first start was empty then, and so was this one.
+                // A peer that announced its first start to this member was empty at that time, and so was this member.
                 int begun = answers.Count(a => !a.Value.IsEmpty && (seenEmpty.Contains(a.Key) || parts.Starts.Knows(a.Key)));
                 bool mayBeNew = isNewCluster && (answers.Count == others.Count || waiting.Time >= PatienceWithAbsent);
                 NextStep step = parts.Decide(new UnusedIdFacts(others.Count, answers.Values, begun, mayBeNew)).Step;
@@ -90,7 +93,7 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
         }
     }
 
-    /// <summary>Has the others remember this start.</summary>
+    /// <summary>Announces this start, and waits until enough peers have recorded it.</summary>
     private async Task<bool> AnnounceAsync(string start, CancellationToken cancellation)
     {
         var waiting = new Waiting(parts, self, "others must remember the first start of this member before it votes");
@@ -111,7 +114,7 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
     private Task<FirstStartReply> AskAsync(Member other, string start, CancellationToken cancellation) =>
         FirstStartReply.GetAsync(parts, other, new FirstStartQuestion(self, start), cancellation);
 
-    /// <summary>Paces the questions, and logs who is waited for if that takes long.</summary>
+    /// <summary>Paces the requests, and logs the peers that are still awaited if the wait is long.</summary>
     private sealed class Waiting(LifecycleParts parts, MemberId self, string why)
     {
         private readonly long _began = parts.Clock.GetTimestamp();

@@ -5,8 +5,8 @@ namespace Etcd.Server.Lifecycle.Bootstrap;
 
 /// <summary>The outcome of a <see cref="FirstStartQuestion"/> to one member.</summary>
 /// <param name="From">The member that was asked.</param>
-/// <param name="Given">Its answer; null if there was none.</param>
-/// <param name="Error">Why it could not help, for the log.</param>
+/// <param name="Given">The member's response; null if it did not respond.</param>
+/// <param name="Error">Why the reply is inconclusive, for the log.</param>
 internal sealed record FirstStartReply(Member From, FirstStartAnswer? Given, string Error)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);

@@ -4,9 +4,10 @@ using Etcd.Server.Peers;
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
 /// <summary>
-/// A member that has lost its data. It never votes under its old id again: either it asks the others to replace it, or it says how an operator does that.
+/// Replaces a member that has lost its data and must never vote under its old ID again. It either asks the others for a new ID,
+/// or fails with instructions for the operator.
 /// </summary>
-/// <param name="parts">The parts of the member that exist before its first start.</param>
+/// <param name="parts">The lifecycle's dependencies.</param>
 /// <param name="self">The member according to its flags.</param>
 /// <param name="others">The other members according to its flags.</param>
 internal sealed class LostMember(LifecycleParts parts, Member self, IReadOnlyList<Member> others)
@@ -17,8 +18,8 @@ internal sealed class LostMember(LifecycleParts parts, Member self, IReadOnlyLis
 
     private string _logged = "";
 
-    /// <summary>Returns the member that takes its place, and may take part.</summary>
-    /// <exception cref="ClusterStartException">An operator has to replace it.</exception>
+    /// <summary>Obtains a new ID, and returns the bootstrap with which the member may participate.</summary>
+    /// <exception cref="ClusterStartException">An operator must replace the member.</exception>
     public async Task<ClusterBootstrap> ReplaceAsync(CancellationToken cancellation)
     {
         if (!parts.Options.RejoinAfterDataLoss)
@@ -34,7 +35,7 @@ internal sealed class LostMember(LifecycleParts parts, Member self, IReadOnlyLis
         while (true)
         {
             Replacement found = await AskAsync(hasBegun: true, cancellation);
-            // If not, this one has lost its data again, right after it was replaced.
+            // If the new ID is already used, this member has lost its data again, right after it was replaced.
             if (await ClusterBootstrap.TryTakeAsync(parts, found, cancellation) is { } replaced)
             {
                 MembershipLog.Replaced(parts.Log, found.Member.Id.ToString(), self.Id.ToString());
@@ -43,7 +44,7 @@ internal sealed class LostMember(LifecycleParts parts, Member self, IReadOnlyLis
         }
     }
 
-    /// <summary>Asks the others in turn until one has done it.</summary>
+    /// <summary>Asks the other members in turn until one of them grants the request.</summary>
     private async Task<Replacement> AskAsync(bool hasBegun, CancellationToken cancellation)
     {
         var request = new ReplacementRequest(self.Id, self.PeerUrls, hasBegun, parts.Starts.PendingMember);
@@ -87,7 +88,9 @@ internal sealed class LostMember(LifecycleParts parts, Member self, IReadOnlyLis
             + $"Replace it: {remove}etcdctl member add {self.Name} --peer-urls={urls}, and start it with --initial-cluster-state=existing and the --initial-cluster that this prints";
     }
 
-    /// <summary>The member that the others know at these URLs: another id than in the flags if it was replaced before.</summary>
+    /// <summary>
+    /// The member that the others know at these URLs. Its ID differs from the one in the flags if it was replaced before.
+    /// </summary>
     private async Task<Member?> FindAsync(CancellationToken cancellation)
     {
         foreach (Member other in others)

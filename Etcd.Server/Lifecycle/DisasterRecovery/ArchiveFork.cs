@@ -5,12 +5,12 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>Where a member's history and the archive's have parted. Both fields are zero if that is unknown.</summary>
+/// <summary>The point at which a member's history and the archive's diverge. Both fields are zero if it is unknown.</summary>
 /// <param name="Revision">A revision that both have. They may share a few more.</param>
 /// <param name="Second">The time of the last request that both have, in Unix time.</param>
 internal sealed record ArchiveFork(long Revision = 0, long Second = 0)
 {
-    /// <summary>Compares a member with the end of a lineage; null if one is the beginning of the other.</summary>
+    /// <summary>Compares a member's history with the end of a lineage; null if one is a prefix of the other.</summary>
     /// <param name="member">The member.</param>
     /// <param name="isOfLineage">Whether it, or a peer with the same history, remembers the lineage.</param>
     /// <param name="end">The archive's end.</param>

@@ -6,7 +6,10 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 /// <summary>The part of <see cref="RecoverCommand"/> that reads the archive. It writes nothing there.</summary>
 internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts, TextWriter output)
 {
-    /// <summary>Finds the cluster's lineage, waits to see that nobody writes it, and compares the members with it. Null if the archive has none.</summary>
+    /// <summary>
+    /// Finds the cluster's lineage, waits to confirm that no cluster is writing it, and compares the members with it. Null if the
+    /// archive has no lineage of this cluster.
+    /// </summary>
     /// <exception cref="RecoveryException">Another cluster is writing it, or the operator must choose one.</exception>
     /// <exception cref="IOException">The archive cannot be read.</exception>
     public async Task<ArchiveEnd?> FindEndAsync(Sighting[] survivors)
@@ -74,7 +77,7 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
         if (known is not null && theirs is null)
             throw new IOException($"{parts.Options.Archive.Name} lacks the lineage {known}, which the members have written");
 
-        // A history that ended before the survivors' began was given up long ago.
+        // A history that ended before the survivors' history began was abandoned long ago.
         Lineage[] choices = [.. ours.Where(l => theirs is null || l.Id == theirs.Id || l.Current.LastSecond >= theirs.Id.Began.ToUnixTimeSeconds())];
         return choices switch
         {

@@ -17,18 +17,21 @@ internal sealed record ArchiveEnd(Lineage Lineage, Timeline Timeline, Term Term)
     /// <summary>The cluster's other lineages. Clients may have seen their revisions too.</summary>
     public IReadOnlyList<Lineage> Others { get; init; } = [];
 
-    /// <summary>The members whose history has parted from this one, by name.</summary>
+    /// <summary>The members whose history has diverged from this timeline, by name.</summary>
     public IReadOnlyDictionary<string, ArchiveFork> Forks { get; init; } = new Dictionary<string, ArchiveFork>();
 
-    /// <summary>Makes an order take this state, or the one at a revision.</summary>
+    /// <summary>Makes a recovery order restore this state, or the state at a given revision.</summary>
     public RecoveryOrder AsSource(RecoveryOrder order, long to = 0) => AsFloor(order) with { Timeline = Timeline.Name.ToString(), To = to };
 
-    /// <summary>Makes an order continue this lineage, above everything in the archive.</summary>
+    /// <summary>Makes a recovery order continue this lineage, with a term, index and revision above those in the archive.</summary>
     public RecoveryOrder AsFloor(RecoveryOrder order) =>
         ClusterArchive.Above([.. Others, Lineage], order) with { UsesArchive = true, Lineage = Lineage.Id.ToString(), Term = Math.Max(order.Term, Term.Value) };
 }
 
-/// <summary>The archive of --archive, as members without a quorum see it. Its methods block. One thread at a time.</summary>
+/// <summary>
+/// Access to the archive (--archive) for bootstrap and recovery, when there is no quorum. Its methods block. One thread at a
+/// time.
+/// </summary>
 internal sealed class ClusterArchive : IDisposable
 {
     private readonly ServerOptions _options;
@@ -51,24 +54,30 @@ internal sealed class ClusterArchive : IDisposable
     public MemberId[] Founders => field ??= [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)];
 
     /// <summary>
-    /// How long a lineage must stay unchanged before nobody counts as writing it. A leader marks it every second, and an idle one on S3 every ten;
-    /// the rest covers an election.
+    /// How long a lineage must stay unchanged before it is considered to have no writer. A leader writes a mark every second, or
+    /// every ten seconds if it is idle and on S3. The remaining time allows for an election.
     /// </summary>
     public static TimeSpan QuietTime(ServerOptions options) => (options.ArchivePace.Interval * (options.Archive.IsS3 ? 20 : 3))
         + (5 * options.SafeTimeout);
 
-    /// <summary>A text that changes whenever a cluster writes to one of the lineages. Take them from <see cref="BegunLineages"/>.</summary>
+    /// <summary>
+    /// A fingerprint that changes whenever a cluster writes to one of the lineages, which must come from
+    /// <see cref="BegunLineages"/>.
+    /// </summary>
     public string ActivityOf(IEnumerable<Lineage> lineages) =>
         string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(t => $"{t.Activity}/{FirstCopyParts(t)}"));
 
-    /// <summary>Makes an order start above everything in these lineages.</summary>
+    /// <summary>Raises a recovery order's index and revision to the highest ones in these lineages.</summary>
     public static RecoveryOrder Above(IReadOnlyList<Lineage> lineages, RecoveryOrder order) => order with
     {
         Index = lineages.Select(static l => l.Newest.LastIndex.Value).Append(order.Index).Max(),
         Revision = lineages.SelectMany(static l => l.Timelines).Select(static t => t.LastRevision).Append(order.Revision).Max(),
     };
 
-    /// <summary>Describes a log that the cluster wrote before its first full copy was complete; null if the lineage does not end with one.</summary>
+    /// <summary>
+    /// Describes the log that the cluster wrote before its full copy was complete; null if the lineage does not end with such a
+    /// log.
+    /// </summary>
     public static string? DescribeUnrestorable(Lineage lineage) => lineage.Newest.LastRevision > lineage.Current.LastRevision
         ? string.Create(
             CultureInfo.InvariantCulture,
@@ -89,13 +98,14 @@ internal sealed class ClusterArchive : IDisposable
         return Reader.BegunLineages();
     }
 
-    /// <summary>Lists the lineages that are or were a backup.</summary>
+    /// <summary>Lists the lineages that have, or once had, a complete state.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
     public IReadOnlyList<Lineage> Lineages() => [.. BegunLineages().Where(static l => l.WasRestorable)];
 
     /// <summary>
-    /// The lineages that this deployment may have written. Copies keep the IDs, so the addresses decide where a lineage has them. Elsewhere, the
-    /// members count too: a cluster's ID comes from its first member list, which may have changed since.
+    /// The lineages that this deployment may have written. A copy keeps the original's IDs, so the founder tags, which reflect
+    /// addresses, decide if a lineage has them. Otherwise member IDs count as well as the cluster ID, which comes from the first
+    /// member list and so may be outdated.
     /// </summary>
     public Lineage[] Own(IReadOnlyList<Lineage> all, ulong clusterId = 0, string? known = null)
     {
@@ -106,7 +116,7 @@ internal sealed class ClusterArchive : IDisposable
                 || l.Timelines.Any(t => Founders.Contains(t.Name.Member) || t.Tags.Any(tags.Contains)))))];
     }
 
-    /// <summary>Reads the last piece of a timeline.</summary>
+    /// <summary>Reads the last chunk of a timeline.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
     public ArchiveEnd EndOf(Lineage lineage, Timeline timeline)
     {
@@ -118,7 +128,7 @@ internal sealed class ClusterArchive : IDisposable
         }
         catch (InvalidDataException)
         {
-            // The index alone still compares, and a restore names the damage.
+            // The index can still be compared without a term, and a restore will report the corruption.
             return new ArchiveEnd(lineage, timeline, default);
         }
     }

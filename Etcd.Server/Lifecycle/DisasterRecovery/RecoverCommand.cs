@@ -38,8 +38,8 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         }
     }
 
-    /// <summary>Returns false if it has only shown its plan.</summary>
-    /// <exception cref="RecoveryException">It has refused or failed.</exception>
+    /// <summary>Runs the recovery. Returns false if it has only shown its plan.</summary>
+    /// <exception cref="RecoveryException">The recovery was refused or has failed.</exception>
     public async Task<bool> RunAsync()
     {
         Sighting[] members = await SurveyAsync();
@@ -67,7 +67,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException)
         {
-            // The member closes its port as it stops. Its reports tell whether it has the order.
+            // The member closes its port as it stops. Its later reports show whether it received the order.
         }
 
         await output.WriteLineAsync($"Recovering at {plan.First.Name}. This continues if the command is interrupted.");
@@ -109,7 +109,9 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         }
     }
 
-    /// <summary>Waits as long as the member is at work: that depends on the size of the data.</summary>
+    /// <summary>
+    /// Waits for as long as the member reports that it is working, since the duration depends on the size of the data.
+    /// </summary>
     private async Task<MemberReport> WaitForFirstAsync(RecoveryPlan plan)
     {
         for (long seen = _clock.GetTimestamp(); _clock.GetElapsedTime(seen) < Patience; await Task.Delay(Pause, _clock))

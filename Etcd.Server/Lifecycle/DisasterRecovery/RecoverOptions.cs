@@ -27,20 +27,22 @@ internal sealed record RecoverOptions
 
     public bool IsConfirmed { get; init; }
 
-    /// <summary>Empty to let the command find it.</summary>
+    /// <summary>The timeline to restore; empty to let the command find it.</summary>
     public string Timeline { get; init; } = "";
 
-    /// <summary>Zero for the newest data.</summary>
+    /// <summary>The revision to restore; zero for the newest data.</summary>
     public long To { get; init; }
 
     public bool WithoutArchive { get; init; }
 
-    /// <summary>Empty unless the operator has chosen a member's data.</summary>
+    /// <summary>The name of the member whose data the operator has chosen; empty if there is no such choice.</summary>
     public string Keep { get; init; } = "";
 
     public bool KeepsArchive { get; init; }
 
-    /// <summary>Whether the archive is no source. It is still read if possible, to see who writes it and what is lost.</summary>
+    /// <summary>
+    /// Whether the archive is excluded as a source. It is still read if possible, to detect a writer and to report what is lost.
+    /// </summary>
     public bool ExcludesArchive => WithoutArchive || Keep.Length > 0;
 
     /// <summary>Parses the command's flags, and those of a member after <c>--</c>.</summary>

@@ -21,8 +21,8 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 internal sealed record RecoveredStart(long Restored, long Revision, int Leases);
 
 /// <summary>
-/// Replaces <c>DATA/member</c> with the folder of a one-member cluster. It is built in <c>member.recovering</c>, and renaming that to
-/// <c>member.recovered</c> commits it. Each start completes or deletes what a crash has left.
+/// Replaces <c>DATA/member</c> with the directory of a one-member cluster. The directory is built as <c>member.recovering</c>,
+/// and renaming it to <c>member.recovered</c> commits it. After a crash, the next start completes or deletes it.
 /// </summary>
 internal sealed class RecoveredFolder(LifecycleParts parts)
 {
@@ -44,7 +44,7 @@ internal sealed class RecoveredFolder(LifecycleParts parts)
 
     /// <summary>Turns the snapshot into a member's data.</summary>
     /// <param name="order">The order.</param>
-    /// <param name="margins">How often to add the margin to the highest known revision, index and term.</param>
+    /// <param name="margins">How many times to add the margin to the highest known revision, index and term.</param>
     public RecoveredStart Write(RecoveryOrder order, int margins)
     {
         long margin = margins * RecoveryOrder.Margin;
@@ -81,7 +81,7 @@ internal sealed class RecoveredFolder(LifecycleParts parts)
         starts.Begin(self.Id, self.Id.ToString());
         starts.Accept(order.Accepted ?? []);
 
-        // Survivors of release 0.3.0 go by their IDs.
+        // Survivors that run release 0.3.0 are recognized by their IDs.
         starts.Retire([.. order.SurvivorIds()]);
         new TermsFile(parts.Files, Unfinished, syncs: true).Save(new CommittedTerms(TermsFile.Parse(order.Terms ?? "")));
         if (parts.Options.ForceNewCluster)
@@ -96,7 +96,7 @@ internal sealed class RecoveredFolder(LifecycleParts parts)
         return start;
     }
 
-    /// <summary>From here on, the next start uses the new data.</summary>
+    /// <summary>Commits the recovery: from here on, the next start uses the new data.</summary>
     public void Commit()
     {
         parts.Files.SyncDirectory(Unfinished);
@@ -106,7 +106,7 @@ internal sealed class RecoveredFolder(LifecycleParts parts)
 
     public void DeleteUnfinished() => parts.Files.DeleteTree(Unfinished);
 
-    /// <summary>Puts committed data in its place, and keeps the old. Call it before each start.</summary>
+    /// <summary>Moves committed data into place, and sets the old data aside. Call it before each start.</summary>
     public void Complete()
     {
         DeleteUnfinished();

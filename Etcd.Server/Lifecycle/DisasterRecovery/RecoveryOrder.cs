@@ -8,8 +8,8 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
 {
     /// <summary>
-    /// What a recovery adds to the revision and the log index. At 100,000 writes per second, the lost history would have to be almost three hours
-    /// longer than the recovered one to reach the same numbers.
+    /// The amount that a recovery adds to the revision and the log index. At 100,000 writes per second, the lost history would have
+    /// to be almost three hours longer than the recovered one to reach the same numbers.
     /// </summary>
     public const long Margin = 1_000_000_000;
 
@@ -28,28 +28,33 @@ internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
     /// <summary>The highest term that any survivor or the archive has.</summary>
     public ulong Term { get; init; }
 
-    /// <summary>The highest log index that any of them has.</summary>
+    /// <summary>The highest log index that any survivor or the archive has.</summary>
     public ulong Index { get; init; }
 
-    /// <summary>The highest revision that any of them has.</summary>
+    /// <summary>The highest revision that any survivor or the archive has.</summary>
     public long Revision { get; init; }
 
     /// <summary>The members whose data was compared.</summary>
     public IReadOnlyList<ulong>? Survivors { get; init; }
 
-    /// <summary>Their <see cref="MemberReport.DataName"/>. They set that very data aside and join again, whereas any other stays idle.</summary>
+    /// <summary>
+    /// The <see cref="MemberReport.DataName"/> of each survivor. A member with exactly that data sets it aside and rejoins; a
+    /// member with any other data stays idle.
+    /// </summary>
     public IReadOnlyList<string>? Accepted { get; init; }
 
-    /// <summary>The committed terms of the source, or else of the newest survivor. By them, old members recognize their successor.</summary>
+    /// <summary>
+    /// The committed terms of the source, or else of the newest survivor. Old members use them to recognize their successor.
+    /// </summary>
     public string? Terms { get; init; }
 
     /// <summary>The IDs that any survivor knows, since the chosen state may not have them all.</summary>
     public IReadOnlyList<ulong>? Known { get; init; }
 
-    /// <summary>Whether --auto-restore has given it, and no operator.</summary>
+    /// <summary>Whether the order came from --auto-restore rather than from an operator.</summary>
     public bool IsAutomatic { get; init; }
 
-    /// <summary>An ID that no earlier member has, also if a clock is wrong.</summary>
+    /// <summary>Generates an ID that no earlier member has, even if a clock is wrong.</summary>
     public static ulong NewMember(LifecycleParts parts) => Membership.ClusterIds.ForMember([], parts.NewName()).Value;
 
     /// <summary>The source, for logs.</summary>

@@ -2,22 +2,24 @@ using Etcd.Server.Lifecycle.History;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>What <see cref="RecoverCommand"/> would do, decided from the members' reports and the archive alone.</summary>
+/// <summary>The plan of <see cref="RecoverCommand"/>. It depends only on the members' reports and the archive.</summary>
 /// <param name="First">The member that gets the order.</param>
 /// <param name="Order">The order.</param>
 internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
 {
-    /// <summary>What the members and the archive have, and the source lacks.</summary>
+    /// <summary>Descriptions of the writes that members or the archive have, but the chosen source lacks.</summary>
     public IReadOnlyList<string> Losses { get; init; } = [];
 
-    /// <summary>The members that have intact data, whatever verdict they hold against it. The newest log is the first.</summary>
+    /// <summary>
+    /// The members that have intact data, even if they have stored a verdict against it. Sorted with the newest log first.
+    /// </summary>
     public static Sighting[] Survivors(IReadOnlyList<Sighting> members) =>
         [.. members.Where(static s => s.Report is { Condition: not MemberState.Damaged, Index: > 0 }).OrderByDescending(static s => (s.Report!.Term, s.Report.Index))];
 
     /// <summary>Refuses unless the cluster has lost its quorum, and each member is accounted for.</summary>
     /// <param name="members">The members.</param>
-    /// <param name="gone">The names of those that the operator gives up.</param>
-    /// <exception cref="RecoveryException">It has not, or one is not.</exception>
+    /// <param name="gone">The names of the members that the operator declares to be gone for good.</param>
+    /// <exception cref="RecoveryException">The cluster may still have a quorum, or a member is not accounted for.</exception>
     public static void RequireLost(IReadOnlyList<Sighting> members, IReadOnlyList<string> gone)
     {
         Refuse(members.Where(static s => s.Report?.HasQuorum == true), "the cluster has a quorum, and needs no recovery. It serves at {0}");
@@ -45,7 +47,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     }
 
     /// <summary>Refuses while a silent member is not named as gone.</summary>
-    /// <exception cref="RecoveryException">One is not.</exception>
+    /// <exception cref="RecoveryException">A silent member is not named.</exception>
     public static void RequireNamed(IReadOnlyList<Sighting> members, IReadOnlyList<string> gone)
     {
         string[] silent = [.. members.Where(static s => s.Report is null).Select(static s => s.Name)];
@@ -57,7 +59,9 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         }
     }
 
-    /// <summary>Takes the operator's choice, or else the source that has all that the others have.</summary>
+    /// <summary>
+    /// Plans a recovery from the source that the operator chose, or else from the source that has all writes of the others.
+    /// </summary>
     /// <param name="members">The members.</param>
     /// <param name="archive">The cluster's end in the archive; null for none.</param>
     /// <param name="choice">The command's options.</param>
@@ -88,12 +92,12 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
             return new RecoveryPlan(source, order) { Losses = LossesOf(source, sides) };
         }
 
-        // An empty volume has the most room.
+        // Prefer an empty member, whose volume has the most free space.
         Sighting first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberState.Waiting)!;
         return new RecoveryPlan(first, archive!.AsSource(order, choice.To)) { Losses = [.. sides.MembersBeyondArchive()] };
     }
 
-    /// <returns>Null for the archive.</returns>
+    /// <returns>The member whose data to use; null to use the archive.</returns>
     private static Sighting? Choose(Sighting[] survivors, ArchiveEnd? archive, RecoverySides sides, RecoverOptions choice)
     {
         if (choice.Keep.Length > 0)

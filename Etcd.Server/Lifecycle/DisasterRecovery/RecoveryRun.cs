@@ -6,14 +6,16 @@ using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>Carries out an order in a member that has stopped: builds the new data beside the old, checks once more, and switches.</summary>
+/// <summary>
+/// Executes a recovery order on a stopped member: builds the new data next to the old, repeats the safety checks, and commits.
+/// </summary>
 internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
 {
     private readonly RecoveredFolder _folder = new(parts);
 
     /// <summary>Returns once the next start will use the new data.</summary>
     /// <exception cref="IOException">The recovery is refused or has failed.</exception>
-    /// <exception cref="InvalidDataException">The source is damaged.</exception>
+    /// <exception cref="InvalidDataException">The source is corrupt.</exception>
     public async Task<RecoveredStart> RunAsync(CancellationToken cancellation)
     {
         using ClusterArchive? archive = !order.UsesArchive ? null
@@ -102,7 +104,10 @@ internal sealed class RecoveryRun(LifecycleParts parts, RecoveryOrder order)
             RecoveryLog.Unrestorable(parts.Log, unrestorable);
     }
 
-    /// <summary>Lets the recovered cluster continue its lineage, unless that is another deployment's or has grown meanwhile.</summary>
+    /// <summary>
+    /// Tags the lineage so that the recovered cluster may continue it, unless it belongs to another deployment or has grown
+    /// meanwhile.
+    /// </summary>
     private async Task AnnounceAsync(CancellationToken cancellation)
     {
         Task announcing = LongWork.RunAsync(() => Announce(cancellation), cancellation).MayFailLate();

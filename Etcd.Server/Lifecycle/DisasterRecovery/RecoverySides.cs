@@ -3,31 +3,39 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>What each source of a recovery would lose of the others. Data counts as lost unless the source provably has it. Pure.</summary>
+/// <summary>
+/// Computes which writes a recovery would lose with each possible source. Data counts as lost unless the source provably has
+/// it. Pure.
+/// </summary>
 /// <param name="survivors">The members with data.</param>
 /// <param name="archive">The cluster's end in the archive; null for none.</param>
 internal sealed class RecoverySides(IReadOnlyList<Sighting> survivors, ArchiveEnd? archive)
 {
-    /// <summary>What other members have, and this one lacks.</summary>
+    /// <summary>Describes the writes that other members have and the source lacks.</summary>
     public IEnumerable<string> MembersBeyond(Sighting source) => survivors
         .Where(other => other != source && !Contains(source.Report!, other.Report!))
         .Where(other => archive is null || BeyondArchive(other) is not null || ArchiveBeyond(source) is not null)
         .Select(static other => $"the writes that only {other.Name} has");
 
-    /// <summary>What members have, and the archive lacks.</summary>
+    /// <summary>Describes the writes that members have and the archive lacks.</summary>
     public IEnumerable<string> MembersBeyondArchive() => survivors.Select(BeyondArchive).OfType<string>();
 
-    /// <summary>What the archive has, and a member lacks; null for nothing.</summary>
+    /// <summary>Describes the writes that the archive has and a member lacks; null if there are none.</summary>
     public string? ArchiveBeyond(Sighting member) => archive is null ? null
         : archive.Forks.TryGetValue(member.Name, out ArchiveFork? fork) ? Count(archive.Timeline.LastRevision, fork.Revision, "the archive")
         : IsNewer(archive, member.Report!) ? Count(archive.Timeline.LastRevision, member.Report!.Revision, "the archive")
         : null;
 
-    /// <summary>The newest log has the highest term, and among those the highest index.</summary>
+    /// <summary>
+    /// Whether the source provably has all writes of the other member. Logs are compared by term first, and then by index.
+    /// </summary>
     private static bool Contains(MemberReport source, MemberReport other) => (source.Term, source.Index).CompareTo((other.Term, other.Index)) >= 0
         && (Histories.AreSame(source, other) || (other.RevisionMax() <= 1 && other.Spans().All(static span => span.Fingerprint == 0)));
 
-    /// <summary>The archive has only committed entries. A log has them all if it is as long, and does not end in an earlier term.</summary>
+    /// <summary>
+    /// Whether the archive has entries that a survivor lacks. The archive has only committed entries, so a log has them all if it
+    /// is at least as long and does not end in an earlier term.
+    /// </summary>
     private static bool IsNewer(ArchiveEnd archive, MemberReport survivor) =>
         archive.Timeline.LastIndex.Value > survivor.Index || archive.Term > new Term(survivor.Term);
 

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>What <see cref="RecoverCommand"/> shows before it acts.</summary>
+/// <summary>Formats the member table and the plan that <see cref="RecoverCommand"/> shows before it acts.</summary>
 internal static class RecoveryText
 {
     public static string Members(IReadOnlyList<Sighting> members)

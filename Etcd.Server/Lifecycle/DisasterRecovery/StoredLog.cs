@@ -14,10 +14,13 @@ using Etcd.Server.Wal;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>Reads how far a member's data directory reaches, which is what a recovery would get from it. The member may be running.</summary>
+/// <summary>
+/// Reads how far the log in a member's data directory reaches, which is what a recovery would get from it. The member may be
+/// running.
+/// </summary>
 internal static class StoredLog
 {
-    /// <summary>Completes a report.</summary>
+    /// <summary>Completes a report with the position of the stored log.</summary>
     public static Task<MemberReport> DescribeAsync(MemberReport report, LifecycleParts parts, CancellationToken cancellation) => LongWork.RunAsync(
         () =>
         {

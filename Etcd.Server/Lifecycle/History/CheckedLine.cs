@@ -3,7 +3,9 @@ using System.Text;
 
 namespace Etcd.Server.Lifecycle.History;
 
-/// <summary>A file with one line of ASCII text, and that line's CRC-32 on the next. Anything after those is ignored.</summary>
+/// <summary>
+/// The format of a file with one line of ASCII text, followed by a line with its CRC-32. Any further content is ignored.
+/// </summary>
 internal static class CheckedLine
 {
     public static byte[] Format(string line) => Encoding.ASCII.GetBytes($"{line}\n{Checksum(line)}\n");

@@ -4,10 +4,11 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Lifecycle.History;
 
 /// <summary>
-/// A summary of the committed log that outlasts its entries. Members that return to an older state begin a new term, so two histories of one
-/// cluster differ in it (docs/internals/raft.md, A rolled-back volume). Gaps only make it prove less. Thread-safe.
+/// A summary of the committed log, with one span per term, that is kept after the entries are purged. Members that return to an
+/// older state begin a new term, so two histories of one cluster have different summaries (docs/internals/raft.md, A
+/// rolled-back volume). A gap can hide a difference, but never suggests a false one. Thread-safe.
 /// </summary>
-/// <param name="known">What an earlier process has saved, oldest first.</param>
+/// <param name="known">The spans that an earlier process has saved, oldest first.</param>
 internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTerms
 {
     // An election per hour for seven years, in about 2 MB.
@@ -40,7 +41,7 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         }
     }
 
-    /// <summary>Finds a span of this member that rules out one of another member.</summary>
+    /// <summary>Finds a span of this member that contradicts one of another member's spans.</summary>
     public TermSpan? FindContradiction(IReadOnlyList<TermSpan> others)
     {
         lock (_gate)

@@ -6,9 +6,9 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Lifecycle.History;
 
 /// <summary>
-/// When this member last served together with the member at each peer URL, its own included (docs/internals/storage-format.md, CONTACTS).
-/// That tells a cluster that was given up from one that ran on beside a copy. A missing or corrupt file is written again.
-/// One thread writes; any may read.
+/// Records when this member last served together with the member at each peer URL, including its own
+/// (docs/internals/storage-format.md, CONTACTS). The times distinguish a cluster that was abandoned from one that kept running
+/// next to a copy. A missing or corrupt file is rewritten. One thread writes; any thread may read.
 /// </summary>
 internal sealed class ContactsFile
 {

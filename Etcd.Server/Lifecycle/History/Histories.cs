@@ -4,37 +4,46 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Lifecycle.History;
 
 /// <summary>
-/// Compares the reports of two members (docs/internals/raft.md, Two histories). Pure. The flags determine the IDs, so every copy and
-/// reinstallation has the same ones: only what members have committed relates them.
+/// Compares the histories in two members' reports (docs/internals/raft.md, Two histories). Pure. IDs are derived from the
+/// flags, so every copy and reinstallation has the same IDs. Only committed entries show whether two members are related.
 /// </summary>
 internal static class Histories
 {
-    /// <summary>Whether both records have one term with the same first request.</summary>
+    /// <summary>Whether both lists contain a term that begins with the same request.</summary>
     public static bool Overlap(IEnumerable<TermSpan> one, IEnumerable<TermSpan> other) =>
         one.Where(static span => span.Fingerprint != 0).IntersectBy(other.Select(Beginning), Beginning).Any();
 
-    /// <summary>Whether they have a past in common. A recovery from the archive alone inherits no terms, but continues the lineage.</summary>
+    /// <summary>
+    /// Whether two members share a past. A recovery from the archive alone inherits no terms, but continues the lineage.
+    /// </summary>
     public static bool AreRelated(MemberReport one, MemberReport other) =>
         Overlap(one.Spans(), other.Spans()) || (one.Lineage is not null && one.Lineage == other.Lineage);
 
-    /// <summary>Whether no log can contain what both have committed.</summary>
+    /// <summary>Whether the two members have committed entries that cannot be in the same log.</summary>
     public static bool Contradict(MemberReport one, MemberReport other) =>
         new CommittedTerms(one.Spans()).FindContradiction(other.Spans()) is not null || Incarnations.Contradict(one.Incarnations, other.Incarnations);
 
-    /// <summary>Whether what one of them has committed is the beginning of what the other has.</summary>
+    /// <summary>Whether one member's committed log is a prefix of the other's.</summary>
     public static bool AreSame(MemberReport one, MemberReport other) => AreRelated(one, other) && one.Epoch() == other.Epoch() && !Contradict(one, other);
 
-    /// <summary>Whether a peer cannot be of the member's cluster. One that lacks the member without a quorum may only be lagging.</summary>
+    /// <summary>
+    /// Whether a peer cannot belong to the member's cluster. A peer without a quorum that does not list the member may only be
+    /// lagging.
+    /// </summary>
     public static bool IsForeign(MemberReport own, MemberReport peer) =>
         Contradict(own, peer) || (!peer.HasMember(own.Member) && (peer.HasQuorum || peer.HasRemoved(own.Member)));
 
-    /// <summary>Whether a recovery or a forced start has taken a place in a member's deployment, and has continued its history or was chosen over it.</summary>
+    /// <summary>
+    /// Whether a recovery or a forced start has taken over an address in a member's deployment, and has either continued the
+    /// member's history or was chosen over it.
+    /// </summary>
     public static bool Succeeds(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
         later.Epoch() > earlier.Epoch() && TakesPlace(later, urls, earlier) && (AreRelated(later, earlier) || later.HasGivenUp(earlier));
 
     /// <summary>
-    /// Whether a recovery or a forced start was made at an address after another member's cluster was last seen there. A copy with the same
-    /// addresses, in another network, fails this test: the member that it claims to replace ran on after it began.
+    /// Whether a recovery or a forced start was made at an address after another member's cluster was last seen there. A copy with
+    /// the same addresses in another network fails this test, because the member that it claims to replace kept running after the
+    /// copy began.
     /// </summary>
     /// <param name="later">The recovered or forced member.</param>
     /// <param name="urls">Where it runs.</param>

@@ -15,11 +15,13 @@ namespace Etcd.Server.Lifecycle.History;
 /// <param name="log">The log.</param>
 internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Facts> report, ILogger log) : IHistoryCheck
 {
-    // A peer that is further behind is judged by this member alone, and learns the result from the response.
+    // The number of spans in a header. If a peer is further behind, only this member can compare, and the peer learns the
+    // result from the response.
     private const int SpansSent = 64;
     private const string Refused = "refused";
 
-    // Not an ID, so older releases skip the terms after it. They would refuse a forced member's, and never learn of their removal.
+    // This is not an ID, so older releases skip the terms after it. They would otherwise reject a forced member's terms, and
+    // never learn of their removal.
     private const string Removed = "removed";
 
     private readonly HashSet<MemberId> _refused = [];
@@ -77,7 +79,8 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         if (!PeerIdentity.TryParseId(incarnations.Split('=')[0], out MemberId peer) || now.Find(self) is null)
             return true;
 
-        // What is not believed here is left to the peer's report, which also shows whether a later epoch is this member's successor.
+        // A removal that is not accepted here is decided from the peer's report, which also shows whether a later epoch is this
+        // member's successor.
         return header?.Split(';') is [Removed, var text] ? IsSameHistory(TermsFile.Parse(text)) : now.Find(peer) is not null;
     }
 
@@ -95,8 +98,9 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         terms.Newest() is var ours && Histories.Overlap(ours, theirs) && EpochOf(ours) == EpochOf(theirs) && terms.FindContradiction(theirs) is null;
 
     /// <summary>
-    /// An unknown sender has usually joined while this member lagged. But nobody joins without the only voter, and a later epoch has begun
-    /// without this member. Such a sender belongs to a copy, whose log may continue this one without contradicting it.
+    /// Whether an unknown sender belongs to a copy of the cluster, whose log may extend this one without contradicting it. Usually
+    /// an unknown sender has just joined while this member lagged. But no member can join without the only voter, and a later epoch
+    /// has begun without this member.
     /// </summary>
     private bool IsStranger(Greeting greeting, ClusterState.Snapshot now) => now.Find(greeting.Peer) is null && now.Find(self) is not null
         && ((now.Voters() is [var only] && only == self) || (terms.Newest(1) is [_] ours && EpochOf(greeting.Terms) > EpochOf(ours)));

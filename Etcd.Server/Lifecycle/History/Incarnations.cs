@@ -8,9 +8,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Lifecycle.History;
 
 /// <summary>
-/// Refuses peers of another cluster with the same IDs, whose terms and indexes raft would mistake for its own (docs/internals/raft.md, A late
-/// survivor). A member's incarnation is the name of its first start. Within one cluster no ID has two, so members that know different
-/// incarnations of one ID have different histories. Any thread.
+/// Refuses peers of another cluster with the same IDs, whose terms and indexes raft would mistake for its own
+/// (docs/internals/raft.md, A late survivor). A member's incarnation is the unique name of its first start. Within one cluster,
+/// each ID has only one incarnation, so members that know different incarnations of an ID have different histories. Any thread.
 /// </summary>
 internal sealed class Incarnations : IIncarnations
 {
@@ -28,7 +28,7 @@ internal sealed class Incarnations : IIncarnations
     private readonly Lock _gate = new();
     private int _hasNews;
 
-    /// <summary>Reads what this member knows.</summary>
+    /// <summary>Loads the incarnations that this member has recorded.</summary>
     public Incarnations(MemberId self, StartRecords starts, ClusterState cluster, ILogger logger)
     {
         _self = self;
@@ -109,7 +109,8 @@ internal sealed class Incarnations : IIncarnations
     }
 
     /// <summary>
-    /// After --force-new-cluster, a removed ID may live on in another cluster. Having heard of it does not make a peer part of that one.
+    /// Parses a header, and drops the claims about removed members. After --force-new-cluster, a removed ID may live on in another
+    /// cluster, and having heard of that ID does not make a peer part of that cluster.
     /// </summary>
     private List<Claim> ClaimsOf(string header) =>
         [.. (Parse(header) ?? []).Where((claim, i) => i == 0 || !_cluster.Current.Removed.Contains(claim.Member))];

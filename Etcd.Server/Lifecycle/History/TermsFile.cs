@@ -7,7 +7,8 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Lifecycle.History;
 
 /// <summary>
-/// Keeps <see cref="CommittedTerms"/> across restarts (docs/internals/storage-format.md, TERMS). A missing, old or damaged file only proves less.
+/// Persists <see cref="CommittedTerms"/> across restarts (docs/internals/storage-format.md, TERMS). A missing, outdated or
+/// corrupt file is safe: it only makes a diverged history harder to detect.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="folder">The member's folder.</param>
@@ -24,7 +25,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
     public static string Format(IEnumerable<TermSpan> spans) =>
         string.Join(',', spans.Select(static span => $"{span.Term.Value:x}:{span.First.Value:x}:{span.Last.Value:x}:{span.Fingerprint:x}"));
 
-    /// <summary>Returns no spans for any other text.</summary>
+    /// <summary>Parses the output of <see cref="Format"/>. Returns an empty list for any other text.</summary>
     public static List<TermSpan> Parse(string text)
     {
         List<TermSpan> spans = [];
@@ -44,7 +45,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
     {
         string text = CheckedLine.Parse(_files.Read(FileName));
 
-        // Without fsync, the log may have lost what the file knows, and a lone member goes on from there.
+        // Without fsync, the log may have lost entries that the file covers, and a lone member continues from the shorter log.
         List<TermSpan> spans = [.. Parse(text).Where(span => span.First <= log.Applied).Select(span => span.Last <= log.Applied
             ? span
             : span with { Last = log.Applied, Fingerprint = span.First < log.Applied ? span.Fingerprint : 0 })];

@@ -3,13 +3,14 @@ using Etcd.Server.Apply;
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>
-/// Applies committed entries and snapshots to the state machine. A step machine: <see cref="RunOnce"/> does what is there and returns.
-/// The apply thread calls it, and the log thread if <see cref="InlinePolicy"/> allows; it returns at once if the other is inside. After an
-/// exception no thread gets in again: entries after a failed one must not be applied.
+/// Applies committed entries and snapshots to the state machine. It has no thread of its own: <see cref="RunOnce"/> does the
+/// pending work and returns. The apply thread calls it, and so does the log thread if <see cref="InlinePolicy"/> allows. A call
+/// returns immediately if the other thread is inside. After an exception no thread can enter again, because entries after a
+/// failed one must not be applied.
 /// </summary>
 internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
 {
-    // Thread-safe: they tell whether there is work for the thread that gets in.
+    // These fields are thread-safe. They tell whether there is work for the next thread that enters.
     private readonly CommittedQueue _committed = shared.Committed;
     private readonly ExportRequests _exports = shared.Exports;
     private readonly PendingReplacement _replacement = shared.Replacement;

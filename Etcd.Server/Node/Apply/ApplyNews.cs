@@ -4,8 +4,13 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Apply;
 
-/// <summary>What the apply loop reports to the owner of raft besides the applied index; in log order.</summary>
+/// <summary>
+/// Notifies the owner of raft of an applied membership change or an installed snapshot. Notifications arrive in log order.
+/// </summary>
 /// <param name="Index">The entry's or snapshot's index.</param>
 /// <param name="Change">The membership change; null if a snapshot was installed.</param>
-/// <param name="Answer">The request for the change: answered once raft knows of it, or the next change could be refused (etcd issue 15528).</param>
+/// <param name="Answer">
+/// The request for the change. It completes only once raft knows of the change, or the next change could be refused (etcd issue
+/// 15528).
+/// </param>
 internal readonly record struct ApplyNews(LogIndex Index, ConfChange? Change, Proposal? Answer);

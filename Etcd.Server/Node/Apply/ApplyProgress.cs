@@ -3,7 +3,9 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Apply;
 
-/// <summary>How far the state machine has come. Any thread may read it; only the thread inside <see cref="ApplyLoop"/> changes it.</summary>
+/// <summary>
+/// The state machine's progress. Any thread may read it; only the thread inside <see cref="ApplyLoop"/> changes it.
+/// </summary>
 internal sealed class ApplyProgress(MemberParts parts, WriteResults writes)
 {
     private long _applied = (long)parts.Raft.Applied.Value;
@@ -17,14 +19,15 @@ internal sealed class ApplyProgress(MemberParts parts, WriteResults writes)
     public LogIndex Applied => new((ulong)Volatile.Read(ref _applied));
 
     /// <summary>
-    /// The store's revision after an entry that is not behind <see cref="Applied"/>, if that is read afterwards; 0 before the first entry.
+    /// The store's revision after some applied entry; 0 before the first entry. If <see cref="Applied"/> is read afterwards, it is
+    /// at or after that entry.
     /// </summary>
     public long Revision => Volatile.Read(ref _revision);
 
     /// <summary>The last index that is applied or skipped; raft may release entries up to here.</summary>
     public LogIndex DoneThrough => new((ulong)Math.Max(Volatile.Read(ref _applied), Volatile.Read(ref _skippedThrough)));
 
-    /// <summary>Whether nothing can be applied because the store is damaged.</summary>
+    /// <summary>Whether nothing can be applied because the store is corrupt.</summary>
     public bool IsDamaged => _isDamaged;
 
     /// <summary>The term of the entry at <see cref="Applied"/>. Other threads may see it a moment earlier.</summary>
@@ -50,7 +53,9 @@ internal sealed class ApplyProgress(MemberParts parts, WriteResults writes)
         Volatile.Write(ref _skippedThrough, (long)index.Value);
     }
 
-    /// <summary>Notes that this member cannot tell which requests the log has up to an index. Call it before advancing there.</summary>
+    /// <summary>
+    /// Records that this member has not seen the individual requests up to an index. Call it before advancing to that index.
+    /// </summary>
     public void Miss(LogIndex index)
     {
         writes.Miss(index);

@@ -3,8 +3,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>
-/// Hands news from the thread inside <see cref="ApplyLoop"/> to the owner of raft. <see cref="HasNews"/> and <see cref="Answer"/> are
-/// thread-safe.
+/// Passes notifications from the thread inside <see cref="ApplyLoop"/> to the owner of raft. <see cref="HasNews"/> and
+/// <see cref="Answer"/> are thread-safe.
 /// </summary>
 internal sealed class ApplyReports(ApplyProgress progress, ICompletions completions)
 {
@@ -20,7 +20,10 @@ internal sealed class ApplyReports(ApplyProgress progress, ICompletions completi
     /// <summary>Applying thread only.</summary>
     public void Add(in ApplyNews news) => _news.Enqueue(news);
 
-    /// <summary>No other member may get the entries up to this one. Applying thread only, before it reports them as applied.</summary>
+    /// <summary>
+    /// Asks raft to drop the entries up to an index, so that no other member receives them. Applying thread only, before it reports
+    /// them as applied.
+    /// </summary>
     public void Forget(LogIndex index) => Volatile.Write(ref _toForget, index.Value);
 
     /// <summary>Takes the index of the last <see cref="Forget"/>, once it is applied; zero if there is none. Owner only.</summary>
@@ -30,7 +33,7 @@ internal sealed class ApplyReports(ApplyProgress progress, ICompletions completi
         return index != 0 && index <= applied.Value && Interlocked.CompareExchange(ref _toForget, 0, index) == index ? new LogIndex(index) : default;
     }
 
-    /// <summary>Takes the next news for raft, if its index is applied. Owner only.</summary>
+    /// <summary>Takes the next notification for raft, if its index is applied. Owner only.</summary>
     public bool TryTake(LogIndex applied, out ApplyNews news) =>
         _news.TryPeek(out news) && news.Index <= applied && _news.TryDequeue(out news);
 
@@ -51,7 +54,7 @@ internal sealed class ApplyReports(ApplyProgress progress, ICompletions completi
     /// <summary>Undoes <see cref="Await"/>. Owner only.</summary>
     public void AwaitNothing() => Volatile.Write(ref _awaited, long.MaxValue);
 
-    /// <summary>Answers membership changes that wait for raft to learn of them, once raft has stopped.</summary>
+    /// <summary>Completes the membership changes that still wait for raft to learn of them. Call it once raft has stopped.</summary>
     public void Answer()
     {
         while (_news.TryDequeue(out ApplyNews news))

@@ -12,8 +12,8 @@ namespace Etcd.Server.Node.Apply;
 /// <summary>
 /// Applies committed entries, publishes them batch by batch, and completes the requests that waited for them. Only for the thread inside
 /// <see cref="ApplyLoop"/>.
-/// <para>An entry that hits damaged data cannot be applied, and may be half applied. From then on nothing is applied, readers keep the
-/// last published state, and incoming entries are skipped: the state that replaces the damaged one is requested later and so contains them.
+/// <para>An entry that hits corrupt data cannot be applied, and may be half applied. From then on nothing is applied, readers keep the
+/// last published state, and incoming entries are skipped: the state that replaces the corrupt one is requested later and so contains them.
 /// Raft treats skipped entries as applied, so that it can release them, and learns of the membership changes among them.</para>
 /// </summary>
 internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
@@ -113,7 +113,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         return true;
     }
 
-    /// <summary>Skips entries that cannot be applied because the store is damaged: the replacement will contain them.</summary>
+    /// <summary>Skips entries that cannot be applied because the store is corrupt: the replacement will contain them.</summary>
     /// <returns>Whether any were skipped.</returns>
     public bool SkipDamaged()
     {
@@ -129,11 +129,11 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
             }
             else
             {
-                // The membership is not part of the damaged store.
+                // The membership is not part of the corrupt store.
                 shared.Reports.Add(ApplyConfChange(entry));
             }
 
-            // Only after the news for raft is queued.
+            // Advance only after the notification for raft is queued.
             _progress.Skip(entry.Index);
         }
 
@@ -156,7 +156,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         long now = _clock.GetTimestamp();
         double took = (now - time) * _secondsPerTimestamp;
         time = now;
-        // A compaction of an already compacted revision is no failure, as in etcd.
+        // A compaction of an already compacted revision is not a failure, as in etcd.
         bool succeeded = outcome.Error is null || outcome.Error == EtcdErrors.Compacted;
         _metrics.Applies.Observe(CommandReader.PeekField(entry.Data.Span), succeeded, took);
         if (took > _slowSeconds)
@@ -183,9 +183,9 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     }
 
     /// <summary>
-    /// A member of etcd, or of an older version, would stop at a command that it does not know. No such command gets into the log while there is one
-    /// (<see cref="Owner.GuardedProposals"/>). One that comes later, as a new member or in the place of one that was away, gets a snapshot, because raft no
-    /// longer has the command in memory.
+    /// Makes raft drop an extension command from memory, so that a member that arrives later gets a snapshot instead. A member that
+    /// runs etcd or an older release would stop at a command that it does not know. No such command enters the log while such a
+    /// member is present (<see cref="Owner.GuardedProposals"/>), but one may join later or replace a member that was down.
     /// </summary>
     private void ForgetOwn(in Entry entry)
     {
@@ -194,7 +194,8 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     }
 
     /// <summary>
-    /// Not during replay: an entry beyond the quota raised its alarm back then, and the quota may have been lowered since.
+    /// Raises the NOSPACE alarm, except during replay: an entry beyond the quota raised its alarm when it was first applied, and
+    /// the quota may have been lowered since.
     /// </summary>
     private void RaiseNoSpace(LogIndex index, Proposal? proposal)
     {
@@ -211,7 +212,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         return proposal;
     }
 
-    /// <summary>Applies an entry, unless it meets damaged data.</summary>
+    /// <summary>Applies an entry, unless it meets corrupt data.</summary>
     /// <returns>Whether it was applied.</returns>
     private bool TryApply(in Entry entry, out ApplyOutcome? outcome, out ulong requestId)
     {
@@ -237,7 +238,9 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         }
     }
 
-    /// <summary>Answers the entry's request with a timeout, which leaves open whether it was applied: it is committed.</summary>
+    /// <summary>
+    /// Completes the entry's request with a timeout. The entry is committed, so the error must leave open whether it was applied.
+    /// </summary>
     private void LeaveOpen(in Entry entry)
     {
         ulong id = entry.Data.IsEmpty ? 0 : CommandReader.Read(entry.Data).RequestId;

@@ -3,23 +3,26 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>
-/// Whether this member keeps the lease times. The owner of raft decides; the applying thread starts and stops the times, because that
-/// visits every lease. So the lease manager may lag, and only <see cref="KeepsIn"/> says whether its times count.
+/// Whether this member is the primary lessor, which runs the lease timers. The owner of raft decides; the applying thread
+/// starts and stops the timers, because that visits every lease. So the lease manager may lag, and only <see cref="KeepsIn"/>
+/// says whether its timers are valid.
 /// </summary>
 internal sealed class LeaseRole(MemberParts parts)
 {
-    // Compared by reference: a role that is lost and regained in one term restarts the times too.
+    // Compared by reference: a role that is lost and regained in one term restarts the timers too.
     private volatile Tenure? _wanted;
     private volatile Tenure? _current;
 
-    /// <summary>The term in which this member leads and keeps the lease times; zero if it does not. Any thread.</summary>
+    /// <summary>The term in which this member leads and runs the lease timers; zero if it does not. Any thread.</summary>
     public Term KeepsIn => _current is { } current && current == _wanted ? current.Term : default;
 
     /// <summary>Whether <see cref="Run"/> has work. Any thread.</summary>
     public bool IsDue => _current != _wanted;
 
     /// <summary>Owner only.</summary>
-    /// <param name="term">The term in which to keep the times; zero to stop, which <see cref="KeepsIn"/> shows at once.</param>
+    /// <param name="term">
+    /// The term in which to run the timers; zero to stop them, which <see cref="KeepsIn"/> shows immediately.
+    /// </param>
     public void Set(Term term)
     {
         _wanted = term == default ? null : new Tenure(term);

@@ -1,7 +1,7 @@
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>
-/// The state that is to replace a damaged one, until the thread inside <see cref="ApplyLoop"/> takes it. Only one is pending; a new one
+/// The state that is to replace a corrupt one, until the thread inside <see cref="ApplyLoop"/> takes it. Only one is pending; a new one
 /// cancels the previous. Thread-safe.
 /// </summary>
 internal sealed class PendingReplacement(CommittedQueue committed, ApplyProgress progress)
@@ -16,7 +16,8 @@ internal sealed class PendingReplacement(CommittedQueue committed, ApplyProgress
             if (Volatile.Read(ref _pending) is not { } pending || committed.HasSnapshot)
                 return false;
 
-            // Received is not enough: entries still in the queue would be applied again to a state that contains them.
+            // Having received the entries is not enough: those still in the queue would be applied again to a state that contains
+            // them.
             return pending.Index <= progress.DoneThrough;
         }
     }

@@ -5,7 +5,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>
-/// Replaces the whole state: by the leader's snapshot, which raft has put into the queue, or, to repair a damaged store, by another
+/// Replaces the whole state: by the leader's snapshot, which raft has put into the queue, or, to repair a corrupt store, by another
 /// member's state that this member has requested. A repair does not touch the log: its state stands at an index whose entry this
 /// member has committed or will commit, and the later entries follow. Only for the thread inside <see cref="ApplyLoop"/>.
 /// </summary>

@@ -2,7 +2,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Apply;
 
-/// <summary>A new state to replace a damaged one. The apply thread begins and ends it; any thread may cancel it before that.</summary>
+/// <summary>A new state to replace a corrupt one. The apply thread begins and ends it; any thread may cancel it before that.</summary>
 /// <param name="index">The index of the last entry contained in it.</param>
 /// <param name="term">That entry's term.</param>
 /// <param name="open">Opens the state: an etcd database, seekable.</param>

@@ -3,8 +3,8 @@ using Etcd.Server.Apply;
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>
-/// The state machine's maintenance, and whether there is any. <see cref="Update"/> and <see cref="Run"/> are for the thread inside
-/// <see cref="ApplyLoop"/>.
+/// Runs the state machine's maintenance, and tracks whether any is pending. <see cref="Update"/> and <see cref="Run"/> are for
+/// the thread inside <see cref="ApplyLoop"/>.
 /// </summary>
 internal sealed class StoreMaintenance(IStateMachine machine)
 {

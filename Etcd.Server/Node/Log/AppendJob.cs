@@ -4,8 +4,8 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Log;
 
 /// <summary>
-/// What one <see cref="Ready"/> wants written, and the messages to send once it is durable. The owner fills it, the log thread reads
-/// it and returns it to the owner; never shared.
+/// The writes of one <see cref="Ready"/>, and the messages to send once they are durable. The owner of raft fills the job; the
+/// log thread reads it and returns it to the owner. Two threads never use it at the same time.
 /// </summary>
 internal sealed class AppendJob
 {

@@ -38,7 +38,7 @@ internal sealed class LogQueue(IMemberEvents events)
         set => Volatile.Write(ref _proven, (long)value.Value);
     }
 
-    /// <summary>Whether no write completes because the data directory is not in place. Written by the log thread.</summary>
+    /// <summary>Whether writes are suspended because the data directory is not in place. Written by the log thread.</summary>
     public bool IsSuspended
     {
         get => Volatile.Read(ref field);
@@ -84,7 +84,10 @@ internal sealed class LogQueue(IMemberEvents events)
         _provenAtTick = proven;
     }
 
-    /// <summary>Has the data directory checked, even if there is nothing to write. Only this ends <see cref="IsSuspended"/>.</summary>
+    /// <summary>
+    /// Asks the log thread to check the data directory, even if there is nothing to write. Only such a check ends
+    /// <see cref="IsSuspended"/>.
+    /// </summary>
     public void RequestCheck()
     {
         Volatile.Write(ref _isCheckDue, 1);
@@ -94,14 +97,14 @@ internal sealed class LogQueue(IMemberEvents events)
     /// <summary>Returns true once after <see cref="RequestCheck"/>. Log thread only.</summary>
     public bool TakeCheck() => Interlocked.Exchange(ref _isCheckDue, 0) != 0;
 
-    /// <summary>Has the file of a received snapshot deleted.</summary>
+    /// <summary>Asks the log thread to delete the file of a received snapshot.</summary>
     public void Discard(string file)
     {
         _unwanted.Enqueue(file);
         Wake();
     }
 
-    /// <summary>Has the snapshots before an index deleted.</summary>
+    /// <summary>Asks the log thread to delete the snapshots before an index.</summary>
     public void PurgeBefore(LogIndex index)
     {
         Interlocked.Exchange(ref _purgeBefore, (long)index.Value);

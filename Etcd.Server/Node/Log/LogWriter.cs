@@ -113,7 +113,8 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
         if (mustSync)
         {
             _log.Sync();
-            // After the sync, so that no copy that has replaced the directory lacks an acknowledged write. The group waits for its return.
+            // Check after the sync, so that a copy that has replaced the directory never lacks an acknowledged write. The group waits
+            // until the directory is back.
             if (!CheckDirectory())
                 return true;
         }
@@ -135,7 +136,7 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
         return true;
     }
 
-    /// <summary>A time is zero if the first traced request came after it.</summary>
+    /// <summary>Adds a job's timings to its traces. A timestamp is zero if the first traced request came after it.</summary>
     private void Trace(AppendJob job, long began, long written, long synced)
     {
         written = written == 0 ? synced : written;

@@ -8,9 +8,10 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Binds proposals to the term of their leader, and repeats those that were lost with it. Terms never decrease along a log. So once this
-/// member has applied an entry of a later term without meeting a proposal, that proposal can never commit. Within a term, batches that were
-/// lost with a connection are sent again under the same number. Only for the thread inside <see cref="RaftOwner"/>.
+/// Binds proposals to their leader's term, and retries those that were lost with that leader. Terms never decrease along a log.
+/// So once this member has applied an entry of a later term without seeing a proposal, that proposal can never commit. Within a
+/// term, batches that were lost with a connection are resent under the same number. Only for the thread inside
+/// <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
 {
@@ -20,14 +21,14 @@ internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
     private readonly List<ulong> _stale = [];
     private readonly ReceivedBatches _received = new();
 
-    // Tells this process's batch numbers from those of its predecessor.
+    // Distinguishes this process's batch numbers from those of the member's previous process.
     private byte[]? _process;
     private ulong _batches;
     private bool _isResendDue;
     private bool _hasResent;
 
     /// <summary>Proposes this member's requests to a leader that has the extensions.</summary>
-    /// <returns>False if the leader takes nothing now.</returns>
+    /// <returns>False if the leader accepts no proposals now.</returns>
     public bool Propose(List<Proposal> proposals, ReadOnlySpan<Entry> entries)
     {
         ulong batch = 0;
@@ -133,7 +134,7 @@ internal sealed class BoundProposals(SharedParts shared, GuardedProposals guard)
         return bytes;
     }
 
-    // At most once per tick: an attempt that fails at once reports the next interruption.
+    // At most once per tick: an attempt that fails immediately reports the next interruption.
     private void Resend()
     {
         if (!_isResendDue || _hasResent || _raft.Leader.IsNone)

@@ -4,16 +4,17 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Compares this member's disk with those of the others. It follows one entry at a time, and measures how long it takes to be committed
-/// and how long to be durable here. An entry is committed first only if a majority of the others was faster, so equally slow disks never
-/// stand out. This needs no messages, and works beside members of etcd. Only for the thread inside <see cref="RaftOwner"/>.
+/// Detects whether this member's disk is much slower than the other members' disks. It samples one entry at a time, and
+/// measures how long the entry takes to be committed and to be durable here. An entry is committed first only if a majority of
+/// the others was faster, so equally slow disks never stand out. This needs no messages, and works with etcd members too. Only
+/// for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class DiskPace(MemberParts parts)
 {
     // An entry may wait for the sync in progress before its own, so equal disks differ by a factor of two.
     private const int OutpacedFactor = 4;
 
-    // A verdict needs so many samples, over so many times NodeOptions.StallTicks.
+    // A decision needs this many samples. The next constant is its time window, in units of NodeOptions.StallTicks.
     private const int SamplesMin = 4;
     private const int WindowLength = 2;
     private const double SlowShare = 0.75;

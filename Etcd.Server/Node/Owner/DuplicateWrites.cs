@@ -6,13 +6,14 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Keeps a second attempt of a retryable write out of the leader's log. Every entry extends the log of the leader that appended it (Log
-/// Matching), so no log ever has a write twice. Skipping duplicates at apply instead would make members of etcd diverge. Only for the
-/// thread inside <see cref="RaftOwner"/>, on the leader.
+/// Keeps a second attempt of a retryable write out of the leader's log. Every entry extends the log of the leader that appended
+/// it (Log Matching), so no log ever has a write twice. Skipping duplicates during apply instead would make etcd members
+/// diverge. Only for the thread inside <see cref="RaftOwner"/>, on the leader.
 /// </summary>
 internal sealed class DuplicateWrites(IRaft raft, WriteResults applied, GuardedProposals guard)
 {
-    // The writes in the log after raft's applied index, as far as _scanned. WriteResults has those before.
+    // The writes in the log after raft's applied index, as far as _scanned. The results of applied writes cover the earlier
+    // ones.
     private readonly HashSet<UInt128> _unapplied = [];
     private readonly Queue<(UInt128 Id, LogIndex Index)> _inOrder = new();
     private readonly List<UInt128> _proposed = [];
@@ -24,7 +25,7 @@ internal sealed class DuplicateWrites(IRaft raft, WriteResults applied, GuardedP
     /// <param name="from">The proposer.</param>
     /// <param name="entries">The entries.</param>
     /// <param name="stale">Receives the request ids of writes that were left out because they are too old to check.</param>
-    /// <returns>Raft's answer. Unless it is Accepted, nothing was decided.</returns>
+    /// <returns>Raft's result. Unless it is Accepted, nothing was decided.</returns>
     public StepResult Step(MemberId from, ReadOnlySpan<Entry> entries, List<ulong> stale)
     {
         stale.Clear();

@@ -54,7 +54,8 @@ internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals gua
         }
     }
 
-    // A follower passes a proposal on as its own: raft does not forward one to its sender, who may be the new leader.
+    // A follower forwards a parked proposal as its own, because raft does not forward a proposal to its sender, which may be
+    // the new leader.
     private bool TryRelease(in Message message) => !_raft.Leader.IsNone && _raft.TransferTarget.IsNone
         && Propose(_raft.Role == RaftRole.Leader ? message : message with { From = _raft.Id }) != StepResult.Dropped;
 

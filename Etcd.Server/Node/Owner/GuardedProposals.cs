@@ -6,9 +6,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Passes proposals to raft, and keeps the commands of a restore into the running cluster out of the log while a member may not know them: members of
-/// etcd, and of older versions, would stop at them. Whoever proposes one has looked at the members before, so this only concerns members that have been
-/// added since, or of which the leader knows less. Only for the thread inside <see cref="RaftOwner"/>.
+/// Passes proposals to raft, but keeps live-restore commands out of the log while any member may not know them: etcd members
+/// and older releases would stop at them. The proposer has already checked the members, so this only covers members that were
+/// added since, or about which the leader knows less. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 /// <param name="cluster">The members.</param>
 internal sealed class GuardedProposals(ClusterState cluster)
@@ -16,15 +16,16 @@ internal sealed class GuardedProposals(ClusterState cluster)
     // Commands that wait until the leader knows the members. There are hardly ever any.
     private readonly List<Entry> _held = [];
 
-    // What was committed when the last of them came. Its proposer may have learned from these entries that a member has started or was upgraded.
+    // The commit index when the last held command arrived. Its proposer may have learned from those entries that a member has
+    // started or was upgraded.
     private LogIndex _committedAtHold;
 
-    // No restore's command that this member has put into the log as leader of this term is behind this entry.
+    // An upper bound for the index of any restore command that this member has appended as leader of this term.
     private LogIndex _lastOwn;
     private Term _lastTerm;
 
     /// <summary>Passes on a proposal.</summary>
-    /// <returns>Raft's answer. Accepted entries may be held back, or dropped: their proposer then waits in vain.</returns>
+    /// <returns>Raft's result. Accepted entries may be held back, or dropped, in which case their proposer times out.</returns>
     public StepResult Step(IRaft raft, in Message message)
     {
         if (raft.Role != RaftRole.Leader || !HasOwn(message.Entries.Span))
@@ -44,7 +45,7 @@ internal sealed class GuardedProposals(ClusterState cluster)
         return result;
     }
 
-    /// <summary>Proposes what was held back, once it is known which members there are. If one of them does not know the commands, they are dropped.</summary>
+    /// <summary>Proposes the held commands once the membership is known, or drops them if a member does not support them.</summary>
     public void Release(IRaft raft)
     {
         if (_held.Count == 0 || (raft.Role == RaftRole.Leader && !KnowsMembers(raft)))
@@ -60,7 +61,10 @@ internal sealed class GuardedProposals(ClusterState cluster)
         _held.Clear();
     }
 
-    /// <summary>Whether a restore's command may have entered the log since the leader looked at its state, so that its conclusions are void.</summary>
+    /// <summary>
+    /// Whether a restore command may have entered the log since the leader read its state, which invalidates decisions based on
+    /// that state.
+    /// </summary>
     /// <param name="raft">Raft.</param>
     /// <param name="seen">The last entry in that state.</param>
     public bool HasOwnAfter(IRaft raft, LogIndex seen) => seen < _lastOwn && raft.Term == _lastTerm;

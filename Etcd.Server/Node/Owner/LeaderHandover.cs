@@ -16,7 +16,7 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
     // In units of NodeOptions.StallTicks. A transfer that fails holds back all writes for an election timeout, so the pause doubles.
     private const int RetryPause = 3;
 
-    // If leading is what slows a member down, leadership must not circle: each election resets all lease TTLs.
+    // If leading is what slows a member down, leadership must not keep rotating, because each election resets all lease TTLs.
     private const int ApplyPause = 60;
     private const int PauseMax = 600;
 

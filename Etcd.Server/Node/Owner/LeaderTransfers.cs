@@ -20,7 +20,7 @@ internal sealed class LeaderTransfers(MemberParts parts)
         EndReached();
     }
 
-    /// <summary>Answers the transfers whose target leads, or whose time is over.</summary>
+    /// <summary>Completes the transfers that have succeeded or timed out.</summary>
     public void EndReached()
     {
         if (_transfers.Count == 0)

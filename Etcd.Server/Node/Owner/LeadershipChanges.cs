@@ -6,8 +6,8 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Reacts when this member sees another leader, or gains or loses the leadership: retries reads that wait for the previous leader, ends
-/// transfers, and starts or stops the leases' time. Only for the thread inside <see cref="RaftOwner"/>.
+/// Reacts when this member sees another leader, or gains or loses the leadership: retries reads that wait for the previous
+/// leader, completes transfers, and starts or stops the lease timers. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, LeaderTransfers transfers, StateRepair repair)
 {
@@ -81,9 +81,9 @@ internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, Le
     }
 
     /// <summary>
-    /// The leader starts to keep lease times once it has applied all entries of earlier leaders: only then does it know all leases.
-    /// While it cannot apply what it commits, the times stand still, as between two leaders: it might otherwise expire a lease and
-    /// miss a grant or renewal.
+    /// Starts the lease timers once the leader has applied all entries of earlier leaders, because only then does it know all
+    /// leases. While it cannot apply what it commits, the timers are stopped, as between two leaders. Otherwise it might miss a
+    /// grant or renewal and expire a live lease.
     /// </summary>
     private void KeepLeasesIfReady()
     {

@@ -12,7 +12,7 @@ internal sealed class MessageSender(SharedParts shared, LeadershipChanges leader
     private readonly MemberId _self = shared.Parts.Raft.Id;
     private readonly List<Message> _toPeers = [];
 
-    /// <summary>Sends messages; those to this member itself (a candidate's own vote) are processed at once.</summary>
+    /// <summary>Sends messages; those to this member itself (a candidate's own vote) are processed immediately.</summary>
     public void Send(List<Message> messages)
     {
         if (messages.Count == 0)

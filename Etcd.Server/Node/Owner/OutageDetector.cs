@@ -39,10 +39,10 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
         NoteProgress();
         bool canApply = _applied < _raft.Committed && _applied < _raft.DurableIndex;
         bool isBehind = _raft.Committed < reads.HighestIndex || _parts.Peers.IsReceivingSnapshotFrom(_raft.Leader);
-        // A damaged member has a refusal of its own, and must be able to raise its alarm.
+        // A member with a corrupt store has its own error, and must be able to raise its alarm.
         bool isWhole = !shared.Progress.IsDamaged;
         _ticksWithoutWrite = shared.Log is { IsWriting: true, IsSuspended: false } ? _ticksWithoutWrite + 1 : 0;
-        // An idle log gets the benefit of the doubt: a member that refuses calls may see no further write.
+        // Assume that an idle log has recovered, because a member that refuses calls may see no further write.
         if (!shared.Log.IsWriting && shared.Status.Outage == Outage.Disk)
             _ticksOfLastWrite = Math.Min(_ticksOfLastWrite, _parts.Options.StallTicks);
 
@@ -91,7 +91,7 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
         if (shared.Status.Outage == Outage.Disk)
             return _ticksWithoutWrite > unit || _ticksOfLastWrite > limit;
 
-        // If the disk stops suddenly and the others are known to be faster, clients are better off there at once.
+        // If the disk stops suddenly and the other members are known to be faster, send clients to them sooner.
         return _ticksWithoutWrite > (pace.IsOutpaced && _ticksOfLastWrite <= unit / 2 ? unit : limit);
     }
 

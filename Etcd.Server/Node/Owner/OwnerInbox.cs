@@ -9,7 +9,7 @@ namespace Etcd.Server.Node.Owner;
 /// <param name="Bytes">Its share of the limit for arriving messages.</param>
 internal readonly record struct Arrival(Message Message, string? File, int Bytes);
 
-/// <summary>Messages, ticks and questions on their way to the owner of raft. Any thread adds; only the owner takes.</summary>
+/// <summary>The queue of messages, ticks and queries for the owner of raft. Any thread adds; only the owner takes.</summary>
 /// <param name="entryBytesMax">The limit for messages with entries.</param>
 internal sealed class OwnerInbox(long entryBytesMax)
 {

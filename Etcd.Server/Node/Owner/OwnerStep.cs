@@ -7,8 +7,8 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// The owner's step: passes everything that has arrived to raft, and hands out the results. Never blocks. Only for the thread inside
-/// <see cref="RaftOwner"/>.
+/// One step of the owner of raft: passes all pending input to raft, and dispatches raft's output. Never blocks. Only for the
+/// thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class OwnerStep
 {
@@ -88,7 +88,7 @@ internal sealed class OwnerStep
     /// <inheritdoc cref="ReadRounds.TakeShort"/>
     public AnswerBatch? TakeShortReads() => _reads.TakeShort();
 
-    /// <summary>Fails everything that waits for raft. The last call: no thread gets in any more.</summary>
+    /// <summary>Fails everything that waits for raft. This is the last call: no thread enters afterwards.</summary>
     public void End(EtcdError why)
     {
         if (_reads.TakeShort() is { } confirmed)
@@ -143,7 +143,7 @@ internal sealed class OwnerStep
 
     private bool Declines(MessageType type) => type switch
     {
-        // A stalled member would only hand the leadership on.
+        // A stalled member would only transfer the leadership again.
         MessageType.TimeoutNow => _shared.Status.Outage is { IsStall: true },
         // Entries and their responses would pile up until an operator acts. The leader sends them again.
         MessageType.App => _shared.Log.IsSuspended,
@@ -183,7 +183,7 @@ internal sealed class OwnerStep
         if (_shared.Status.Outage is not { } outage)
             return;
 
-        // What waits and has had no effect is refused like a new call, so that its client can go elsewhere.
+        // Refuse the queued requests, which have had no effect, like new calls, so that their clients can try another member.
         _proposals.TakeUnproposed(_refused);
         Refuse(outage.Refusal);
         _shared.Waiters.Expire(long.MaxValue, outage.Refusal);
@@ -262,7 +262,7 @@ internal sealed class OwnerStep
 
     private bool Propose(bool takesRequests)
     {
-        // Merge both queues by age without waiting for the log: at one turn per write, they might never drain.
+        // Merge both queues by age without waiting for the log. If each got only one batch per write, they might never drain.
         _forwarded.Release();
         while (_forwarded.OldestAt is { } parkedAt && _proposals.Propose(_raft, _refused, before: parkedAt))
             _forwarded.Release();

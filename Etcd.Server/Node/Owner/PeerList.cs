@@ -4,7 +4,9 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Owner;
 
-/// <summary>Tells the transport which members there are. Only for the thread inside <see cref="RaftOwner"/>.</summary>
+/// <summary>
+/// Keeps the transport's list of peers in sync with the membership. Only for the thread inside <see cref="RaftOwner"/>.
+/// </summary>
 internal sealed class PeerList(SharedParts shared)
 {
     private readonly MemberParts _parts = shared.Parts;
@@ -20,7 +22,7 @@ internal sealed class PeerList(SharedParts shared)
         if (now.Removed.Contains(_self))
             shared.End.SetRemoved();
 
-        // A damaged state is not replayed: it must come from the other members, so connect to those that are known.
+        // A corrupt state is not replayed: it must come from the other members, so connect to those that are known.
         IsReplaying = shared.Progress.Applied < shared.RecoveredThrough && !shared.Progress.IsDamaged;
         if (IsReplaying)
             return;

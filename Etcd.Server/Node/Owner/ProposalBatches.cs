@@ -6,8 +6,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Puts waiting requests into the log, in batches. What raft rejects (no leader, a transfer) stays for the next try; requests given up
-/// meanwhile are dropped, because the client may have retried. Only for the thread inside <see cref="RaftOwner"/>.
+/// Proposes waiting requests to raft, in batches. A batch that raft rejects (no leader, a transfer) is kept for the next try.
+/// Requests that were abandoned meanwhile are dropped, because the client may have retried. Only for the thread inside
+/// <see cref="RaftOwner"/>.
 /// </summary>
 /// <param name="inbox">The requests.</param>
 /// <param name="guard">Passes them to raft.</param>
@@ -27,7 +28,9 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
 
     /// <summary>Proposes up to one batch of waiting requests.</summary>
     /// <param name="raft">Raft.</param>
-    /// <param name="refused">Receives the requests that only the leader of another term, or before a restore, could have proposed.</param>
+    /// <param name="refused">
+    /// Receives the requests that are no longer valid, because they depend on another term or on the state before a restore.
+    /// </param>
     /// <param name="before">Takes only requests that began before this timestamp.</param>
     /// <returns>Whether the batch is done.</returns>
     public bool Propose(IRaft raft, List<Proposal> refused, long before = long.MaxValue)

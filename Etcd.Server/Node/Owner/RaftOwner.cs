@@ -6,7 +6,7 @@ namespace Etcd.Server.Node.Owner;
 
 /// <summary>
 /// Admits one thread at a time to raft. Any thread that brings something (a peer's reader, a client's thread, a timer, the log thread after
-/// its sync) runs the owner's step directly, which saves a thread switch. A second thread that finds one inside returns at once, and the
+/// its sync) runs the owner's step directly, which saves a thread switch. A second thread that finds one inside returns immediately, and the
 /// first looks again before it leaves.
 /// </summary>
 internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair repair)
@@ -64,7 +64,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         return any;
     }
 
-    /// <summary>Applies committed entries, and lets the owner see the news at once.</summary>
+    /// <summary>Applies committed entries, and lets the owner process the resulting notifications immediately.</summary>
     /// <returns>Whether anything was applied.</returns>
     public bool Apply()
     {
@@ -79,7 +79,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         return any;
     }
 
-    /// <summary>Ends the node because its state is wrong or unknown.</summary>
+    /// <summary>Stops the node because its state is wrong or unknown.</summary>
     public void Fail(Exception why)
     {
         // Set the cause first, so that anyone who sees the stop can also see why.
@@ -87,7 +87,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         Stop();
     }
 
-    /// <summary>Ends the node: fails pending requests and accepts no more.</summary>
+    /// <summary>Stops the node: fails pending requests and accepts no more.</summary>
     public void Stop()
     {
         if (_end.TryStop(EtcdErrors.Stopped))

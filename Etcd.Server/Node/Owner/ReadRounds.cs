@@ -8,10 +8,10 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Asks the leader for the read index of linearizable reads (raft thesis 6.4), batched: all waiting reads share one request. A read that
-/// arrives while a request is in progress waits for the next one, sent as soon as this one is answered: the answer may be
-/// older than the read. Reads wait if there is no leader; if the leader changes, they are sent again, where etcd fails
-/// them. Only for the thread inside <see cref="RaftOwner"/>.
+/// Batches linearizable reads into ReadIndex requests to the leader (raft thesis 6.4): all waiting reads share one request. A
+/// read that arrives while a request is in progress waits for the next request, because the pending response may be older than
+/// the read. That next request is sent as soon as the response arrives. Reads wait if there is no leader. If the leader
+/// changes, they are sent again, whereas etcd fails them. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class ReadRounds(SharedParts shared)
 {
@@ -37,7 +37,7 @@ internal sealed class ReadRounds(SharedParts shared)
     {
         if (CanStart)
         {
-            // Behind the reads that found no leader before.
+            // Append them after the reads that found no leader earlier.
             _inbox.MoveTo(ref _asking);
         }
 
@@ -57,12 +57,15 @@ internal sealed class ReadRounds(SharedParts shared)
     /// <summary>Call once per heartbeat interval.</summary>
     public void Tick() => _ticks++;
 
-    /// <summary>Processes an answer; it is valid for all reads of its round: each request of the round was sent after they arrived.</summary>
+    /// <summary>
+    /// Processes a ReadIndex response. It is valid for all reads of its batch, because every request for the batch was sent after
+    /// they arrived.
+    /// </summary>
     public void Answer(in ReadState state)
     {
         if (state.Context.Length != sizeof(ulong) || !_contexts.Contains(BinaryPrimitives.ReadUInt64BigEndian(state.Context.Span)))
         {
-            // The answer belongs to an earlier round.
+            // The response belongs to an earlier batch.
             _metrics.CountSlowReadIndex();
             return;
         }
@@ -81,10 +84,15 @@ internal sealed class ReadRounds(SharedParts shared)
             AnswerBatch.Post(_parts.Completions, reads);
     }
 
-    /// <summary>Takes the confirmed reads that need not wake the pool, for the caller to answer. Any thread.</summary>
+    /// <summary>
+    /// Takes the confirmed reads that can be completed inline, without waking the thread pool. The caller completes them. Any
+    /// thread.
+    /// </summary>
     public AnswerBatch? TakeShort() => Volatile.Read(ref _short) is null ? null : Interlocked.Exchange(ref _short, null);
 
-    /// <summary>The leader changed: the request in progress may have gone to the previous one, so its reads join the next round.</summary>
+    /// <summary>
+    /// Handles a leader change. The request in progress may have gone to the previous leader, so its reads join the next batch.
+    /// </summary>
     public void LeaderChanged()
     {
         if (_contexts.Count > 0)
@@ -94,7 +102,7 @@ internal sealed class ReadRounds(SharedParts shared)
         }
     }
 
-    /// <summary>Answers the reads whose deadline is before a timestamp.</summary>
+    /// <summary>Fails the reads whose deadline is before a timestamp.</summary>
     public void Expire(long before, EtcdError error)
     {
         List<IRead> expired = [];

@@ -8,8 +8,8 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Hands out what raft has ready: messages to the peers, entries to the log thread, committed entries to <see cref="ApplyLoop"/>. Only for the
-/// thread inside <see cref="RaftOwner"/>.
+/// Dispatches raft's <see cref="Ready"/> output: messages to the peers, entries to the log thread, and committed entries to
+/// <see cref="ApplyLoop"/>. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 internal sealed class ReadyHandler
 {

@@ -7,7 +7,7 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Owner;
 
-/// <summary>Answers requests that have waited too long. Only for the thread inside <see cref="RaftOwner"/>.</summary>
+/// <summary>Fails requests that have timed out. Only for the thread inside <see cref="RaftOwner"/>.</summary>
 internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, LeaderTransfers transfers, LeadershipChanges leadership)
 {
     private readonly MemberParts _parts = shared.Parts;

@@ -7,12 +7,12 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// The entries in a leader's log that are not applied yet and may end a lease. Another member may have
-/// acknowledged them already, so a renewal of that lease must wait for them. No other renewal needs to wait for apply.
+/// Tracks the entries in a leader's log that are not applied yet and may revoke a lease. Another member may already have
+/// acknowledged them, so a renewal of that lease must wait for them. No other renewal needs to wait for apply.
 /// </summary>
 internal sealed class UnappliedRevokes(ApplyProgress progress)
 {
-    // Stands for all leases, because none has this id.
+    // A wildcard for all leases. No real lease has this ID.
     private static readonly LeaseId AnyLease = LeaseId.None;
 
     private readonly ConcurrentDictionary<LeaseId, LogIndex> _last = new();

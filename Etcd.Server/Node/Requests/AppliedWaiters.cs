@@ -24,14 +24,14 @@ internal sealed class AppliedWaiters(ICompletions completions)
         }
     }
 
-    /// <summary>Answers a read when <see cref="Release"/> reaches the index.</summary>
+    /// <summary>Completes a read when <see cref="Release"/> reaches the index.</summary>
     public void Add(LogIndex index, IRead read)
     {
         lock (_gate)
             At(index).Reads.Add(read);
     }
 
-    /// <summary>Answers reads when <see cref="Release"/> reaches the index.</summary>
+    /// <summary>Completes reads when <see cref="Release"/> reaches the index.</summary>
     public void Add(LogIndex index, List<IRead> reads)
     {
         lock (_gate)
@@ -48,7 +48,7 @@ internal sealed class AppliedWaiters(ICompletions completions)
         }
     }
 
-    /// <summary>Answers the reads whose deadline is before a timestamp.</summary>
+    /// <summary>Fails the reads whose deadline is before a timestamp.</summary>
     public void Expire(long before, EtcdError error)
     {
         List<IRead> expired = [];

@@ -27,7 +27,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         if (shared.End.Reason is { } stopped)
             return Task.FromException<ApplyOutcome>(stopped.ToException());
 
-        // Other members would apply it, but the client here would get no answer. Alarms are allowed: they are for the other members.
+        // Other members would apply it, but the client here would get no response. Alarms are allowed: they are for the other members.
         bool isDamaged = shared.Progress.IsDamaged;
         if (isDamaged && command.Kind != RaftCommandKind.Alarm)
             return Task.FromException<ApplyOutcome>(EtcdErrors.Corrupt.ToException());
@@ -72,7 +72,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         return Propose(new Proposal(id, EntryType.ConfChange, (change with { RequestId = id }).Encode(), now, now + _timeout));
     }
 
-    // Beyond both limits, there is as much room again for callers below their fair share.
+    // Here and in IsQueueFull, callers below their fair share get twice the limit.
     private bool IsFarBehind(RaftCommand command) => shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax
         && (shared.Status.Committed > shared.Progress.Applied + (2 * Limits.CommittedApplyGapMax)
             || !(command.Call is { Turn.Kind: TurnKind.Relief } || _parts.Admission.IsBelowShare(command.Call)));

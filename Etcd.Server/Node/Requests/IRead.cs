@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Requests;
 
-/// <summary>A read waiting for confirmation that it would be linearizable. Answered once.</summary>
+/// <summary>A read that waits until it can be served linearizably. It is completed exactly once.</summary>
 internal interface IRead : IAnswer
 {
     /// <summary>The timestamp at which it times out.</summary>
@@ -15,7 +15,7 @@ internal interface IRead : IAnswer
     /// <summary>Whether it waits until the read index is applied, or only until a quorum has confirmed the leader.</summary>
     bool AwaitsApply => true;
 
-    /// <summary>Why it failed; null if the read may go on.</summary>
+    /// <summary>Why the read failed; null if it may proceed.</summary>
     EtcdError? Error { get; set; }
 
     /// <summary>Removes it from a waiting list if its caller is gone or it has timed out.</summary>

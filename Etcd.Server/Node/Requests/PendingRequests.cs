@@ -21,7 +21,7 @@ internal sealed class PendingRequests(int slots = 1 << 16)
 
     private long _bytes;
 
-    /// <summary>Size of the waiting requests, or of what they add to the index.</summary>
+    /// <summary>The total size of the waiting requests, or of the memory that they add to the index.</summary>
     public long Bytes => Volatile.Read(ref _bytes);
 
     /// <summary>Approximate number of waiting requests. Scans every slot.</summary>
@@ -55,11 +55,14 @@ internal sealed class PendingRequests(int slots = 1 << 16)
 
     public bool Contains(ulong id) => Find(id) is not null;
 
-    /// <summary>A waiting request, which stays; null if there is none with this id.</summary>
+    /// <summary>Finds a waiting request without removing it; null if no request has this ID.</summary>
     public Proposal? Find(ulong id) =>
         Volatile.Read(ref _ring[Slot(id)]) is { } there && there.Id == id ? there : _overflow.GetValueOrDefault(id);
 
-    /// <summary>The waiting requests that match, oldest first. They stay. Not concurrently with <see cref="TakeExpired"/>.</summary>
+    /// <summary>
+    /// Finds the waiting requests that match, oldest first, without removing them. Do not call it concurrently with
+    /// <see cref="TakeExpired"/>.
+    /// </summary>
     public List<Proposal> FindAll(Func<Proposal, bool> matches)
     {
         List<Proposal> found = [.. _overflow.Values.Where(matches)];

@@ -25,7 +25,7 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
 
     public ReadOnlyMemory<byte> Data { get; } = data;
 
-    /// <summary>The memory that it takes in a queue, or in the index afterwards.</summary>
+    /// <summary>The memory that the request takes in a queue, or in the index once it is applied.</summary>
     public long Weight { get; private init; } = data.Length;
 
     public long Began { get; } = began;
@@ -56,7 +56,10 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     /// <summary>The commit index when it was bound: its entry can only be after that. Owner only.</summary>
     public LogIndex After { get; set; }
 
-    /// <summary>Whether it may go to the next leader. A leader's own decisions and the steps of a restore are void by then.</summary>
+    /// <summary>
+    /// Whether the request may be proposed again to the next leader. A leader's own decisions and the steps of a restore are
+    /// invalid by then.
+    /// </summary>
     public bool MayRepeat => Command is { Cancellation.IsCancellationRequested: false } && OnlyIn == default && !CommandFields.IsOwn(Field);
 
     /// <inheritdoc/>
@@ -66,13 +69,13 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     public Term OnlyIn { get; init; }
 
     /// <summary>
-    /// The last entry in the state from which the leader has concluded that the command is due; null if it does not depend on the state. A restore that has
-    /// entered the log since makes it void.
+    /// The applied index of the state on which the leader based this command; null if the command does not depend on the state. A
+    /// restore that has entered the log since then invalidates the command.
     /// </summary>
     public LogIndex? Seen { get; init; }
 
     /// <summary>
-    /// Whether it has an outcome or was given up: it must not enter the log any more, because the client may have retried.
+    /// Whether the request has an outcome or was abandoned. It must not enter the log then, because the client may have retried.
     /// </summary>
     public bool IsSettled => Volatile.Read(ref _outcome) is not null;
 

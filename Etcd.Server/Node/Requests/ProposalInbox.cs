@@ -4,7 +4,7 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Requests;
 
-/// <summary>Requests on their way to the owner of raft, which puts them into the log. Any thread adds; only the owner takes.</summary>
+/// <summary>The queue of requests that the owner of raft proposes to the log. Any thread adds; only the owner takes.</summary>
 internal sealed class ProposalInbox(long bytesMax)
 {
     private readonly CountedQueue<Proposal> _requests = new();
@@ -17,7 +17,7 @@ internal sealed class ProposalInbox(long bytesMax)
     /// <summary>Whether there are requests other than membership changes.</summary>
     public bool HasRequests => !_requests.IsEmpty || _first is not null;
 
-    /// <summary>Requests that have timed out are no longer pending, but may still be here.</summary>
+    /// <summary>Whether the queue is full. It may still hold requests that have timed out and are no longer pending.</summary>
     public bool IsFull =>
         _requests.Count >= Limits.ProposalQueueMax || Volatile.Read(ref _waitingBytes) >= bytesMax;
 

@@ -5,7 +5,7 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Requests;
 
-/// <summary>Asks raft for the members' progress, and for transfers of the leadership. Thread-safe.</summary>
+/// <summary>Queries raft for the members' progress, and requests leadership transfers. Thread-safe.</summary>
 internal sealed class RaftQuestions(SharedParts shared, RaftOwner owner)
 {
     private Task<IReadOnlyList<MemberProgress>> _last = Task.FromResult<IReadOnlyList<MemberProgress>>([]);
@@ -25,7 +25,8 @@ internal sealed class RaftQuestions(SharedParts shared, RaftOwner owner)
     /// <inheritdoc cref="MemberNode.LastProgress"/>
     public IReadOnlyList<MemberProgress> LastProgress()
     {
-        // Figures are also collected while the member is being built. Raft must not run before the start: it would fail without connections.
+        // Metrics are also collected while the member is being built. Raft must not run before the start, because it would fail
+        // without connections.
         if (shared.Status.LeadsIn == default)
             return [];
 

@@ -2,7 +2,7 @@ using Etcd.Protocol.Errors;
 
 namespace Etcd.Server.Node.Requests;
 
-/// <summary>Linearizable reads on their way to the owner of raft, which asks the leader for them. Thread-safe.</summary>
+/// <summary>The queue of linearizable reads for which the owner of raft sends ReadIndex requests. Thread-safe.</summary>
 internal sealed class ReadInbox(ICompletions completions)
 {
     private readonly Lock _gate = new();
@@ -13,7 +13,7 @@ internal sealed class ReadInbox(ICompletions completions)
     public bool HasAny => Volatile.Read(ref _hasAny);
 
     /// <summary>
-    /// Whether a request to the leader is in progress: its answer runs the owner, which then finds reads that arrived meanwhile.
+    /// Whether a request to the leader is in progress: its response runs the owner, which then finds reads that arrived meanwhile.
     /// Read it after <see cref="Add"/>.
     /// </summary>
     public bool IsRoundUnderWay => Volatile.Read(ref _isRoundUnderWay) != 0;

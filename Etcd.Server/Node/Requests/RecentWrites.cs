@@ -44,12 +44,14 @@ internal sealed class RecentWrites(NodeOptions options, TimeProvider clock)
 
     public bool Contains(in RetryableWrite write) => TryFind(write, out _);
 
-    /// <summary>The outcome of a write as an attempt may see it; null if the write is not known.</summary>
+    /// <summary>The outcome to return to a retry of a write; null if the write is not known.</summary>
     public ApplyOutcome? Find(RaftCommand attempt, string user) => !TryFind(attempt.Retryable!.Value, out Result result) ? null
         : Deny(attempt, user, result.User, result.Fingerprint, result.Revision)
             ?? (result.Response is null ? new ApplyOutcome(result.Revision) : result.Response.Outcome ?? ApplyOutcome.WithoutResponse(result.Revision));
 
-    /// <summary>What an attempt gets in place of the outcome if it is not the same user's same request; null if it is.</summary>
+    /// <summary>
+    /// The outcome to return instead of the stored one if the attempt is not the same request from the same user; otherwise null.
+    /// </summary>
     public static ApplyOutcome? Deny(RaftCommand attempt, string user, string writer, ulong fingerprint, long revision) =>
         user != writer ? ApplyOutcome.WithoutResponse(revision)
         : RetryableWrite.Fingerprint((int)attempt.Kind, attempt.Payload.Span) != fingerprint ? ApplyOutcome.Reused

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Node.Requests;
 
-/// <summary>Repair of a damaged store: holds back committed entries, and replaces the state. Thread-safe.</summary>
+/// <summary>Repair of a corrupt store: holds back committed entries, and replaces the state. Thread-safe.</summary>
 internal sealed class StateRepair(SharedParts shared)
 {
     // A leader that held back its entries would stall all clients, so another member must lead first. Exceptions: a leader that cannot

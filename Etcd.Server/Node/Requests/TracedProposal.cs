@@ -5,7 +5,7 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Requests;
 
-/// <summary>Where a write has got to. Each stage begins when the one before it ends.</summary>
+/// <summary>The stages of a write. Each stage begins when the previous one ends.</summary>
 internal enum WriteStage
 {
     /// <summary>The request waits for a leader, for the write before it, or, on a follower, for the leader.</summary>
@@ -20,14 +20,14 @@ internal enum WriteStage
     /// <summary>The entry waits until a majority has it.</summary>
     Majority,
 
-    /// <summary>It is carried out and made visible.</summary>
+    /// <summary>The entry is applied and made visible.</summary>
     Apply,
 
-    /// <summary>It can be answered.</summary>
+    /// <summary>The response can be sent.</summary>
     Done,
 }
 
-/// <summary>A request whose client's call is being traced. It becomes a span for each stage, below the span of the call.</summary>
+/// <summary>A request whose client call is being traced. Each stage becomes a child span of the call's span.</summary>
 internal sealed class TracedProposal : Proposal
 {
     private static readonly ActivitySource Source = new("Etcd.Server");
@@ -47,7 +47,7 @@ internal sealed class TracedProposal : Proposal
         traces.Begin();
     }
 
-    /// <summary>Proposes a command, traced only if somebody listens and the caller's call is sampled.</summary>
+    /// <summary>Creates a proposal, which is traced only if there is a listener and the call is sampled.</summary>
     public static Proposal Create(RaftCommand command, long began, long deadline, Term onlyIn, LogIndex? seen, WriteTraces traces) =>
         Source.HasListeners() && Activity.Current is { IsAllDataRequested: true } call
             ? new TracedProposal(command.Id, command.Data, began, deadline, call.Context, traces) { Command = command, OnlyIn = onlyIn, Seen = seen }

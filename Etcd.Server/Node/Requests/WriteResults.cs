@@ -5,8 +5,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>
-/// Gives every attempt of a retryable write the result of the one that entered the log, whichever member proposed it. This is no part of
-/// the replicated state: what is applied never depends on it. Thread-safe.
+/// Gives every attempt of a retryable write the result of the attempt that entered the log, whichever member proposed it. This
+/// is not part of the replicated state: applying entries never depends on it. Thread-safe.
 /// </summary>
 internal sealed class WriteResults
 {
@@ -41,7 +41,7 @@ internal sealed class WriteResults
             return _recent.Contains(write) ? true : write.Since < _recent.Floor ? null : false;
     }
 
-    /// <summary>Lets a pending attempt wait for its write.</summary>
+    /// <summary>Registers a pending attempt to receive the result of its write.</summary>
     /// <returns>Null if it waits, and may be proposed; otherwise its outcome.</returns>
     public ApplyOutcome? Await(Proposal attempt, in RetryableWrite write)
     {

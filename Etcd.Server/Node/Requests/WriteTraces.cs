@@ -4,7 +4,10 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Node.Requests;
 
-/// <summary>Tells traced requests how far their entries are. While there are none, this costs a look at a number for each batch. Thread-safe.</summary>
+/// <summary>
+/// Reports the progress of entries to their traced requests. While no request is traced, this costs one read of a counter per
+/// batch. Thread-safe.
+/// </summary>
 /// <param name="pending">The requests that wait.</param>
 /// <param name="clock">The clock.</param>
 internal sealed class WriteTraces(PendingRequests pending, TimeProvider clock)
@@ -16,14 +19,14 @@ internal sealed class WriteTraces(PendingRequests pending, TimeProvider clock)
     /// <summary>Whether any request is being traced.</summary>
     public bool HasAny => Volatile.Read(ref _open) > 0;
 
-    /// <summary>The timestamp; zero while nobody needs it.</summary>
+    /// <summary>The current timestamp; zero while no request is traced.</summary>
     public long Now => HasAny ? Clock.GetTimestamp() : 0;
 
     public void Begin() => Interlocked.Increment(ref _open);
 
     public void End() => Interlocked.Decrement(ref _open);
 
-    /// <summary>The requests behind these entries, if they are traced, enter a stage.</summary>
+    /// <summary>Moves the traced requests of these entries to a stage.</summary>
     /// <param name="entries">The entries.</param>
     /// <param name="stage">The stage.</param>
     /// <param name="at">The timestamp; zero stands for the present moment.</param>
@@ -40,7 +43,7 @@ internal sealed class WriteTraces(PendingRequests pending, TimeProvider clock)
         }
     }
 
-    /// <summary>These requests are applied and visible.</summary>
+    /// <summary>Records that these requests are applied and visible.</summary>
     public void Finish(List<Proposal> proposals)
     {
         if (!HasAny)

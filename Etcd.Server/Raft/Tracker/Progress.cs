@@ -50,10 +50,10 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
     /// <summary>Whether the leader has heard from the member since the last quorum check.</summary>
     public bool RecentActive { get; set; }
 
-    /// <summary>Whether sending waits for an answer to an append or for a retry, because a probe is in flight or the window is full.</summary>
+    /// <summary>Whether sending waits for a response to an append or for a retry, because a probe is in flight or the window is full.</summary>
     public bool IsHeld { get; private set; }
 
-    /// <summary>Whether the answer to a heartbeat has already caused an append in this heartbeat interval.</summary>
+    /// <summary>Whether the response to a heartbeat has already caused an append in this heartbeat interval.</summary>
     public bool WasRetried { get; set; }
 
     /// <summary>The highest commit index sent. A hint; it may decrease.</summary>
@@ -127,7 +127,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
         }
 
         BecomeProbe();
-        // After success, the follower's own answer comes next. After a failure, wait a heartbeat before the next attempt.
+        // After success, the follower's own response comes next. After a failure, wait a heartbeat before the next attempt.
         IsHeld = true;
     }
 
@@ -175,7 +175,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
     /// <summary>The follower refused an append.</summary>
     /// <param name="rejected">The index before the entries of the refused message.</param>
     /// <param name="hint">The highest index at which the logs may agree.</param>
-    /// <returns>False if the answer is outdated; it then has no effect.</returns>
+    /// <returns>False if the response is outdated; it then has no effect.</returns>
     public bool MaybeDecrease(LogIndex rejected, LogIndex hint)
     {
         if (State == ProgressState.Replicate)
@@ -188,7 +188,7 @@ internal sealed class Progress(MemberId id, bool isLearner, Inflights inflights)
             return true;
         }
 
-        // There is only one probe at a time, so an answer about another index is outdated or duplicated.
+        // There is only one probe at a time, so a response about another index is outdated or duplicated.
         if (Next.Value - 1 != rejected.Value)
             return false;
 

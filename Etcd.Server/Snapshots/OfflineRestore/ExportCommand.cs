@@ -9,10 +9,10 @@ namespace Etcd.Server.Snapshots.OfflineRestore;
 /// <summary>The options of <c>snapshot export FILE</c>.</summary>
 internal sealed record ExportOptions
 {
-    /// <summary>The data folder (--data-dir).</summary>
+    /// <summary>The data directory (--data-dir).</summary>
     public string DataDir { get; init; } = "";
 
-    /// <summary>The log's folder, if it is not inside the data folder (--wal-dir).</summary>
+    /// <summary>The log's folder, if it is not inside the data directory (--wal-dir).</summary>
     public string WalDir { get; init; } = "";
 
     /// <summary>Whether to apply the entries after the commit index (--uncommitted).</summary>
@@ -29,7 +29,7 @@ internal sealed record ExportOptions
 
 /// <summary>
 /// <c>Etcd.Server snapshot export FILE --data-dir DIR</c>: exports all intact data of a stopped member as a snapshot for
-/// <c>snapshot restore</c> and <c>etcdutl snapshot restore</c>. Omits and lists damaged data. Writes nothing to the folder.
+/// <c>snapshot restore</c> and <c>etcdutl snapshot restore</c>. Omits and lists corrupt data. Writes nothing to the folder.
 /// </summary>
 internal static class ExportCommand
 {

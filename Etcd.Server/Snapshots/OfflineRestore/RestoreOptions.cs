@@ -15,7 +15,7 @@ internal sealed record RestoreOptions
     /// <summary>The folder to create (--data-dir).</summary>
     public string DataDir { get; init; } = "";
 
-    /// <summary>The log's folder, if it is not inside the data folder (--wal-dir).</summary>
+    /// <summary>The log's folder, if it is not inside the data directory (--wal-dir).</summary>
     public string WalDir { get; init; } = "";
 
     /// <summary>The member's name (--name).</summary>
@@ -40,8 +40,8 @@ internal sealed record RestoreOptions
     public bool MarkCompacted { get; init; }
 
     /// <summary>
-    /// Whether the database gets the place where etcd keeps it and etcdutl's commands expect it. This server takes it over from there, which
-    /// leaves a copy.
+    /// Whether to put the database where etcd keeps it and etcdutl's commands expect it. This server imports it from there, which
+    /// leaves a copy behind.
     /// </summary>
     public bool ForEtcd { get; init; }
 

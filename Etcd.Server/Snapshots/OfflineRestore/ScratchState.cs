@@ -12,8 +12,8 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Snapshots.OfflineRestore;
 
 /// <summary>
-/// A state that is built to be saved as a snapshot. It may be larger than the memory, so it is in a store beside the snapshot's file; disposing deletes
-/// that store. One thread.
+/// A temporary state that is built in order to be saved as a snapshot. It may be larger than memory, so it is kept in a store
+/// next to the snapshot's file. Disposing deletes that store. One thread.
 /// </summary>
 internal sealed class ScratchState : IDisposable
 {
@@ -28,9 +28,9 @@ internal sealed class ScratchState : IDisposable
     /// <summary>Creates an empty state.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="file">The full path of the snapshot.</param>
-    /// <param name="replaces">Whether it may exist.</param>
+    /// <param name="replaces">Whether an existing snapshot may be replaced.</param>
     /// <param name="clock">The clock.</param>
-    /// <exception cref="IOException">The snapshot exists and may not, or another process is writing it.</exception>
+    /// <exception cref="IOException">The snapshot exists and must not be replaced, or another process is writing it.</exception>
     public ScratchState(IFileSystem files, string file, bool replaces, TimeProvider clock)
     {
         _files = files;
@@ -53,7 +53,7 @@ internal sealed class ScratchState : IDisposable
         State = new StateMachine(Store, new LeaseManager(clock), new ClusterState(clusterId: 0), learnersMax: int.MaxValue)
         {
             Awaiting = static _ => null,
-            // Nobody needs what is on the disk once this is gone, so it is only for what does not fit into memory.
+            // The store is temporary, so checkpoints only serve to move data out of memory.
             Checkpoints = new CheckpointOptions { Entries = EntriesInMemoryMax, Bytes = Store.Budget.QueueBytes },
         };
     }
@@ -71,7 +71,7 @@ internal sealed class ScratchState : IDisposable
             State.Apply(entry, out _);
     }
 
-    /// <summary>Makes everything applied visible, and does what is due then.</summary>
+    /// <summary>Makes all applied entries visible, and does the maintenance that is due.</summary>
     /// <param name="applied">The last entry.</param>
     public void Publish(LogIndex applied)
     {
@@ -82,7 +82,7 @@ internal sealed class ScratchState : IDisposable
     /// <inheritdoc cref="StateMachine.MaintainAlone"/>
     public void Maintain() => State.MaintainAlone();
 
-    /// <summary>Keeps the state as it is now, to save it later. Its leases begin anew.</summary>
+    /// <summary>Captures the current state, so that it can be saved later. Its lease TTLs are reset.</summary>
     /// <param name="end">The last entry in it.</param>
     public StateExport Keep(CheckpointMark end) => State.Export(end.Index, end.Term).WithWholeLeases();
 

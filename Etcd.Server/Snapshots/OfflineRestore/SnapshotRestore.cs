@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Snapshots.OfflineRestore;
 
 /// <summary>
-/// Creates a member's data folder from a snapshot: the state, with the members of a new cluster instead of the old ones, and a log that
+/// Creates a member's data directory from a snapshot: the state, with the members of a new cluster instead of the old ones, and a log that
 /// begins after it. Checks the file before writing anything. Writes the .snap file first and the log last, which is renamed when complete.
 /// No member starts with only one of them (<see cref="MemberRecovery"/>), so after a crash none can start empty. The content is streamed, so
 /// it may be of any size.
@@ -36,7 +36,7 @@ internal static class SnapshotRestore
     /// <param name="walOptions">Options for writing the log; null for the defaults.</param>
     /// <exception cref="FormatException">The options conflict.</exception>
     /// <exception cref="IOException">The folder already exists, or the disk failed.</exception>
-    /// <exception cref="InvalidDataException">The file is damaged or is not a snapshot.</exception>
+    /// <exception cref="InvalidDataException">The file is corrupt or is not a snapshot.</exception>
     public static void Run(RestoreOptions options, IFileSystem files, ILogger log, WalOptions? walOptions = null)
     {
         MemberBootstrap bootstrap = options.Bootstrap();
@@ -102,7 +102,9 @@ internal static class SnapshotRestore
         RefuseExisting(files, options, Path.GetFullPath(options.EffectiveDataDir), Path.GetFullPath(options.EffectiveWalDir), ownFiles: 0);
     }
 
-    /// <summary>Makes sure that no other restore writes to the folder: one that begins now finds the file that this returns.</summary>
+    /// <summary>
+    /// Claims the data directory by creating a file, whose path it returns. A concurrent restore finds that file and stops.
+    /// </summary>
     private static string Claim(IFileSystem files, RestoreOptions options, string dataDir, string walDir)
     {
         files.CreateDirectoryDurably(dataDir);
@@ -118,7 +120,7 @@ internal static class SnapshotRestore
 
         try
         {
-            // Another one may have ended since the first look.
+            // Another restore may have finished since the first check.
             RefuseExisting(files, options, dataDir, walDir, ownFiles: 1);
             return claim;
         }
@@ -138,14 +140,14 @@ internal static class SnapshotRestore
             throw new IOException($"wal-dir \"{options.EffectiveWalDir}\" exists");
     }
 
-    /// <summary>Whether a file of this size has anything after its last page: a hash, or a damaged one.</summary>
+    /// <summary>Whether a file of this size has anything after its last page: a hash, or a corrupt one.</summary>
     public static bool HasTail(long fileBytes) => fileBytes % SectorBytes != 0;
 
     /// <summary>Compares a snapshot with the hash at its end.</summary>
     /// <param name="file">The snapshot.</param>
-    /// <param name="skip">Whether it may lack the hash, or have another one.</param>
+    /// <param name="skip">Whether to accept a missing or wrong hash.</param>
     /// <returns>Size of the database, without the hash after it.</returns>
-    /// <exception cref="InvalidDataException">The hash is missing or another one.</exception>
+    /// <exception cref="InvalidDataException">The hash is missing or wrong.</exception>
     public static long CheckHash(IDataFile file, bool skip)
     {
         bool hasHash = file.Length % SectorBytes == HashBytes;

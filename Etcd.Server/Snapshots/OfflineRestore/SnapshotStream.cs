@@ -4,8 +4,9 @@ using Etcd.Server.Snapshots.State;
 namespace Etcd.Server.Snapshots.OfflineRestore;
 
 /// <summary>
-/// A state as the bytes of a saved snapshot, etcd's database and its SHA-256, which are made while they are read. So they need no room on the disk. Can be
-/// set back to its beginning, and nowhere else. One thread at a time. Does not dispose the state.
+/// Streams a state in the format of a saved snapshot: etcd's database, then its SHA-256. The bytes are generated as they are
+/// read, so they need no disk space. The stream can seek only to its beginning. One thread at a time. Does not dispose the
+/// state.
 /// </summary>
 /// <param name="state">The state.</param>
 internal sealed class SnapshotStream(StateExport state) : Stream

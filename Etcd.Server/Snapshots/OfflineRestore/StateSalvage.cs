@@ -24,8 +24,8 @@ internal static class StateSalvage
     /// <param name="state">Receives the state; must be empty.</param>
     /// <param name="newImport">Begins a state that can replace it; true if it must not need space on the disk.</param>
     /// <param name="published">Called now and then, when the data read so far is visible.</param>
-    /// <param name="tell">Receives a message for all damaged or missing data.</param>
-    /// <param name="includes">Is given the entries after the commit index, if there are any, and decides whether to apply them.</param>
+    /// <param name="tell">Receives a message for all corrupt or missing data.</param>
+    /// <param name="includes">Receives the entries after the commit index, if there are any, and decides whether to apply them.</param>
     /// <returns>The last entry included in the state.</returns>
     /// <exception cref="WalException">The member is running.</exception>
     /// <exception cref="IOException">The log is that of another member.</exception>

@@ -4,8 +4,8 @@ using Etcd.Server.Io;
 namespace Etcd.Server.Snapshots.Prepared;
 
 /// <summary>
-/// A snapshot that is being received: etcd's database, then its SHA-256. Disposing it deletes the file, unless it has got its name by then. One thread
-/// at a time.
+/// A snapshot that is being received: etcd's database, then its SHA-256. Disposing deletes the temporary file, unless it has
+/// been renamed. One thread at a time.
 /// </summary>
 internal sealed class IncomingState : IDisposable
 {
@@ -55,8 +55,8 @@ internal sealed class IncomingState : IDisposable
         _held += bytes.Length;
     }
 
-    /// <summary>All bytes are there: checks the hash, and that this is etcd's database.</summary>
-    /// <exception cref="InvalidDataException">The snapshot is damaged or incomplete, or is none.</exception>
+    /// <summary>Checks the hash and that the file is an etcd database. Call it after the last byte.</summary>
+    /// <exception cref="InvalidDataException">The file is corrupt, incomplete or not a snapshot.</exception>
     public void Complete()
     {
         byte[] hash = _hash.GetHashAndReset();
@@ -73,7 +73,7 @@ internal sealed class IncomingState : IDisposable
     /// <summary>Makes the file durable. Blocks on the disk.</summary>
     public void Sync() => _file.FullSync();
 
-    /// <summary>Gives the complete file its name, which is durable on return.</summary>
+    /// <summary>Renames the complete file. The new name is durable on return.</summary>
     internal void Rename(string path)
     {
         _files.Rename(_path, path);

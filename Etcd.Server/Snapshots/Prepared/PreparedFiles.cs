@@ -9,9 +9,9 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Snapshots.Prepared;
 
 /// <summary>
-/// The files of prepared states, in the folder of the snapshots. Each has the content of a saved snapshot, etcd's database with its SHA-256 behind it,
-/// and the name <c>{id in 16 hexadecimal digits}-{SHA-256}.prepared</c>. A file has its name only when it is complete. It is made durable while it is loaded:
-/// after a crash it may be damaged, and its SHA-256 tells. Any thread.
+/// The files of prepared states, in the snapshot directory. Each has the content of a saved snapshot (etcd's database, then its
+/// SHA-256), and the name <c>{id in 16 hexadecimal digits}-{SHA-256}.prepared</c>. A file gets that name only when it is
+/// complete. It is synced while it is being loaded, so a crash may corrupt it, which its SHA-256 detects. Any thread.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="folder">The folder.</param>
@@ -55,7 +55,8 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     }
 
     /// <summary>
-    /// Whether a state may stay in memory until it is used, which loads it sooner: it is small, and the disk has room for the checkpoint that writes it then.
+    /// Whether a state may stay in memory until it is used, which makes loading faster. It must be small, and the disk must have
+    /// space for the checkpoint that writes it later.
     /// </summary>
     public bool MayStayInMemory(PreparedName name, long bytesMax)
     {
@@ -68,11 +69,11 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
 
     /// <summary>Reads a state.</summary>
     /// <param name="name">The state.</param>
-    /// <param name="into">Receives the keys. The caller gives it up if this fails.</param>
-    /// <param name="checksHash">Whether to look for damage since the file was written.</param>
+    /// <param name="into">Receives the keys. The caller discards it if this fails.</param>
+    /// <param name="checksHash">Whether to verify the file's SHA-256.</param>
     /// <param name="cancellation">Takes effect within some records.</param>
-    /// <exception cref="IOException">The file is missing or damaged, or there is no room for the state.</exception>
-    /// <exception cref="InvalidDataException">The snapshot is damaged.</exception>
+    /// <exception cref="IOException">The file is missing or corrupt, or there is no room for the state.</exception>
+    /// <exception cref="InvalidDataException">The snapshot is corrupt.</exception>
     public PreparedState Load(PreparedName name, StoreImport into, bool checksHash, CancellationToken cancellation)
     {
         using Stream content = OpenDatabase(PathOf(name));
@@ -86,7 +87,7 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
         return new PreparedState(import, [.. into.LeasedKeys()]);
     }
 
-    /// <summary>Looks whether a file can be etcd's database at all.</summary>
+    /// <summary>Throws unless a file looks like an etcd database.</summary>
     internal void RequireDatabase(string path)
     {
         using Stream content = OpenDatabase(path);

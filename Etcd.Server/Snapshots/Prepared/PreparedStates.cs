@@ -7,8 +7,9 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Snapshots.Prepared;
 
 /// <summary>
-/// The prepared states of a running member. Each is loaded in the background, beside the member's state, so that a switch only has to exchange the two.
-/// A switch never waits for that: if it is not done, the apply thread loads the state itself. Any thread, apart from <see cref="IPreparedStates"/>.
+/// The states that a running member has prepared for a live restore. Each is loaded in the background, next to the member's
+/// current state, so that a switch only has to swap the two. A switch never waits for the background load: if that is not done,
+/// the apply thread loads the state itself. Any thread, except for the members of <see cref="IPreparedStates"/>.
 /// </summary>
 /// <param name="files">The files.</param>
 /// <param name="store">The store that a state replaces.</param>
@@ -22,7 +23,7 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
 
     public PreparedFiles Files => files;
 
-    /// <summary>The loaded state; null if there is none. The caller may only read its figures.</summary>
+    /// <summary>The loaded state; null if there is none. The caller may only read its statistics.</summary>
     public PreparedState? Loaded
     {
         get
@@ -66,8 +67,8 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
     }
 
     /// <summary>
-    /// Whether a state arrives for the first time. It may arrive again, if its sender has lost the connection. Then its file may take the place of a durable
-    /// one, so it must be durable itself.
+    /// Whether a state arrives for the first time. It arrives again if its sender has lost the connection. The new file may then
+    /// replace a durable one, so it must be durable itself.
     /// </summary>
     public bool IsFirst(LogIndex id)
     {
@@ -98,8 +99,8 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
 
     /// <summary>Loads a state in the background.</summary>
     /// <returns>
-    /// The state, of which the caller may only read the figures. Fails if it cannot be read or stored, and with
-    /// <see cref="OperationCanceledException"/> if it is not needed any more.
+    /// The state, whose statistics are all that the caller may read. Fails if it cannot be read or stored, and with
+    /// <see cref="OperationCanceledException"/> if it is no longer needed.
     /// </returns>
     public Task<PreparedState> LoadAsync(LogIndex id)
     {
@@ -111,7 +112,7 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
         }
     }
 
-    /// <summary>Runs something that blocks in the background.</summary>
+    /// <summary>Runs blocking work in the background.</summary>
     public Task<T> RunAsync<T>(Func<T> work)
     {
         TaskCompletionSource<T> done = TaskSource.New<T>();
@@ -126,7 +127,7 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
             }
             catch (Exception e)
             {
-                // A snapshot can be damaged in any way. It must not end the member.
+                // A corrupt snapshot can cause any exception. It must not stop the member.
                 done.TryFail(e);
             }
 
@@ -136,7 +137,7 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
         return done.Task;
     }
 
-    /// <summary>Gives up what is loaded, so that the store's folder can be closed. The files stay.</summary>
+    /// <summary>Discards the loaded states, so that the store's directory can be closed. The files are kept.</summary>
     public async Task StopAsync()
     {
         Task[] running;
@@ -235,7 +236,7 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
             }
             catch (FileSystemException)
             {
-                // Some disks need space even for that. The next start deletes it.
+                // Some file systems need space even to delete a file. The next start deletes it.
             }
         }
 
@@ -244,8 +245,8 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
 
     /// <summary>A state that the member has on its disk.</summary>
     /// <param name="name">Its name.</param>
-    /// <param name="checksHash">Whether the file may have been damaged since it was written.</param>
-    /// <param name="stopping">Has no timer, so that nobody need dispose of it.</param>
+    /// <param name="checksHash">Whether the file may have been corrupted since it was written.</param>
+    /// <param name="stopping">Cancels loading. It has no timer, so it need not be disposed.</param>
     private sealed class Held(PreparedName name, bool checksHash, CancellationTokenSource stopping)
     {
         private PreparedState? _loaded;
@@ -254,7 +255,7 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
 
         public bool ChecksHash => checksHash;
 
-        /// <summary>Cancelled once there is no use in loading it.</summary>
+        /// <summary>Cancelled once the state no longer needs to be loaded.</summary>
         public CancellationToken Stopping => stopping.Token;
 
         public PreparedState? Loaded => _loaded;

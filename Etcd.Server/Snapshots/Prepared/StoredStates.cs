@@ -5,7 +5,7 @@ using Etcd.Server.Storage;
 
 namespace Etcd.Server.Snapshots.Prepared;
 
-/// <summary>The prepared states of a stopped member, for those who apply its log. They only read the folder.</summary>
+/// <summary>The prepared states of a stopped member, for tools that replay its log. The directory is only read.</summary>
 /// <param name="files">The files.</param>
 /// <param name="newImport">Begins a state in the store that the log is applied to; true if it must not need space on the disk.</param>
 internal sealed class StoredStates(PreparedFiles files, Func<bool, StoreImport> newImport) : IPreparedStates

@@ -6,15 +6,15 @@ namespace Etcd.Server.Snapshots.State;
 /// <summary>The states that are prepared to replace the keys and leases of the running cluster. Called by the apply thread.</summary>
 internal interface IPreparedStates
 {
-    /// <summary>No state is ever there.</summary>
+    /// <summary>An implementation that never has a state.</summary>
     static IPreparedStates None { get; } = new NoStates();
 
     /// <summary>Takes a state to use it. Its file stays until <see cref="Forget"/>, because a restart may apply the command again.</summary>
-    /// <exception cref="IOException">This member lacks the state, or it is damaged.</exception>
-    /// <exception cref="InvalidDataException">The state is damaged.</exception>
+    /// <exception cref="IOException">This member lacks the state, or it is corrupt.</exception>
+    /// <exception cref="InvalidDataException">The state is corrupt.</exception>
     PreparedState Take(PreparedName name);
 
-    /// <summary>A state was given up without being used, and can be deleted at once.</summary>
+    /// <summary>Reports that a state was discarded without being used, so it can be deleted immediately.</summary>
     void Withdraw(LogIndex id);
 
     /// <summary>A checkpoint is durable. No entry up to it is applied again.</summary>
@@ -36,7 +36,7 @@ internal interface IPreparedStates
     }
 }
 
-/// <summary>A state that is loaded, and used nowhere yet.</summary>
+/// <summary>A state that is loaded, but not yet in use.</summary>
 /// <param name="Import">Its content.</param>
 /// <param name="Leased">Its keys with leases.</param>
 internal sealed record PreparedState(StateImport Import, IReadOnlyList<LeasedKey> Leased)

@@ -15,7 +15,7 @@ internal interface IStateSnapshots
     /// <summary>The configuration as of the last applied entry.</summary>
     ConfState Configuration { get; }
 
-    /// <summary>Pins the state as of the last applied entry. Returns at once; the state is written out elsewhere.</summary>
+    /// <summary>Pins the state as of the last applied entry. Returns immediately; the state is written out elsewhere.</summary>
     /// <param name="applied">The index of the last applied entry; stored in the snapshot.</param>
     /// <param name="term">The entry's term; stored in the snapshot.</param>
     /// <returns>The state. The caller must dispose it.</returns>
@@ -47,18 +47,18 @@ internal interface IStateSnapshots
     /// <param name="content">The database.</param>
     /// <param name="mark">The database's position in the log.</param>
     /// <param name="members">The members at that position, according to the log.</param>
-    /// <exception cref="InvalidDataException">The database is damaged. No files are left behind.</exception>
+    /// <exception cref="InvalidDataException">The database is corrupt. No files are left behind.</exception>
     /// <exception cref="IOException">The database cannot be read or stored, usually because the disk is full. No files are left behind.</exception>
     void TakeOver(Stream content, CheckpointMark mark, ClusterState.Snapshot members);
 
     /// <summary>As <see cref="Install"/>, for the state of the store's newest checkpoint. Call it before anything is applied.</summary>
     /// <param name="folder">The store's folder.</param>
-    /// <exception cref="StoreException">Its files are damaged or missing.</exception>
-    /// <exception cref="InvalidDataException">The state other than keys is damaged.</exception>
+    /// <exception cref="StoreException">Its files are corrupt or missing.</exception>
+    /// <exception cref="InvalidDataException">The state other than keys is corrupt.</exception>
     void Load(StoreFolder folder);
 
     /// <summary>
-    /// As <see cref="Load"/>, but without the keys, because they are damaged. This is enough to find the other members. Until the whole state
+    /// As <see cref="Load"/>, but without the keys, because they are corrupt. This is enough to find the other members. Until the whole state
     /// is installed, nothing can be applied and no key can be read.
     /// </summary>
     /// <param name="folder">The store's folder.</param>

@@ -22,7 +22,7 @@ internal sealed class RecoveredState
     private readonly long _lastRecord;
 
     /// <summary>Reads the snapshot once.</summary>
-    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    /// <exception cref="InvalidDataException">It is corrupt.</exception>
     public RecoveredState(BoltReader snapshot)
     {
         _snapshot = snapshot;
@@ -77,7 +77,8 @@ internal sealed class RecoveredState
         foreach (MemberId id in removed)
             replaced.Set(StateBuckets.MembersRemoved, StateBuckets.MemberKey(id), "removed"u8.ToArray());
 
-        // Only a member lowers its own CORRUPT alarm, and all writes are refused until then. Its data is not the source.
+        // Drop CORRUPT alarms: a member disarms only its own, and all writes are refused until then. The corrupt
+        // member's data is not the source of this state.
         replaced.Add(StateBuckets.Alarm);
         for (BoltCursor? alarms = _snapshot.Open(StateBuckets.Alarm); alarms?.MoveNext() == true;)
         {

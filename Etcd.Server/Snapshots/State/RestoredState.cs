@@ -17,7 +17,7 @@ internal static class RestoredState
     /// <param name="position">The position of the new state in the log.</param>
     /// <param name="bump">The amount by which to raise the revision; zero to keep it.</param>
     /// <param name="raised">The revision that was raised; null if it was kept.</param>
-    /// <exception cref="InvalidDataException">The snapshot is damaged or is not etcd's.</exception>
+    /// <exception cref="InvalidDataException">The snapshot is corrupt or is not etcd's.</exception>
     public static IEnumerable<BoltBucket> Buckets(BoltReader snapshot, IEnumerable<Member> members, Snapshot position, long bump, out long? raised)
     {
         if (!snapshot.Buckets.Contains(StateBuckets.Key) || !snapshot.Buckets.Contains(StateBuckets.Meta))
@@ -51,7 +51,7 @@ internal static class RestoredState
         BoltCursor meta = snapshot.Open(StateBuckets.Meta)!;
         while (meta.MoveNext())
         {
-            // It belongs to the log of the snapshot's cluster.
+            // The ID of a prepared state refers to the log of the snapshot's cluster.
             if (!meta.Key.SequenceEqual("preparedState"u8))
                 table.Set(StateBuckets.Meta, meta.Key.ToArray(), meta.Value.ToArray());
         }

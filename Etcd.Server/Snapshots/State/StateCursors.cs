@@ -59,7 +59,7 @@ internal sealed class LeaseCursor(LeaseRecord[] leases) : BoltCursor
     }.ToByteArray();
 }
 
-/// <summary>Reads a lease bucket without the remaining times.</summary>
+/// <summary>Reads a lease bucket without the remaining TTLs.</summary>
 internal sealed class WholeLeaseCursor(BoltCursor leases) : BoltCursor
 {
     private byte[] _value = [];

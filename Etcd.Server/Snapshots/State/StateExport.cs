@@ -49,9 +49,9 @@ internal sealed class StateExport : ISnapshotContent
     private BoltWriter Writer => _writer ??= new BoltWriter(Buckets);
 
     /// <summary>
-    /// The same state for users' files, which etcd may read. Its leases begin with all of their time: unless --experimental-enable-lease-checkpoint
-    /// is set, etcd renews a lease only for the time that is recorded, and it would end although its owner is alive. The result holds the state
-    /// instead of this object.
+    /// The same state with its lease TTLs reset, for users' files, which etcd may read. Unless
+    /// --experimental-enable-lease-checkpoint is set, etcd renews a lease only for the recorded remaining time, so it would expire
+    /// although its owner is alive. The result takes ownership of the state from this object.
     /// </summary>
     public StateExport WithWholeLeases() =>
         new(Buckets.Select(b => b.Name == StateBuckets.Lease ? new BoltBucket(b.Name, () => new WholeLeaseCursor(b.Open())) : b), StorageVersion, _history)
@@ -64,8 +64,8 @@ internal sealed class StateExport : ISnapshotContent
     public void WriteTo(Stream target) => Writer.WriteTo(target);
 
     /// <summary>
-    /// As <see cref="WriteTo"/>, for callers that wait between pieces; see <see cref="BoltWriter.Pieces"/>. Reads nothing before the first
-    /// piece is requested.
+    /// As <see cref="WriteTo"/>, for callers that wait between chunks; see <see cref="BoltWriter.Pieces"/>. Reads nothing before the first
+    /// chunk is requested.
     /// </summary>
     public IEnumerable<ReadOnlyMemory<byte>> Pieces()
     {

@@ -73,14 +73,14 @@ internal sealed class StateImport
     /// Reads a database to check whether it can be imported. Keeps only its position and the state other than keys. A database that etcd has
     /// not initialized yet counts as empty.
     /// </summary>
-    /// <exception cref="InvalidDataException">The database is damaged.</exception>
+    /// <exception cref="InvalidDataException">The database is corrupt.</exception>
     public static StateImport Check(Stream content) => Read(new BoltReader(content), StoreImport.ForCheck());
 
     /// <summary>Reads a database.</summary>
     /// <param name="content">The database file.</param>
     /// <param name="store">Receives the keys.</param>
     /// <param name="cancellation">Takes effect within some records.</param>
-    /// <exception cref="InvalidDataException">The database is damaged or is not etcd's.</exception>
+    /// <exception cref="InvalidDataException">The database is corrupt or is not etcd's.</exception>
     public static StateImport Read(Stream content, StoreImport store, CancellationToken cancellation = default)
     {
         var reader = new BoltReader(content);
@@ -88,8 +88,8 @@ internal sealed class StateImport
         return Read(reader, store, cancellation);
     }
 
-    /// <summary>Requires that a database is etcd's.</summary>
-    /// <exception cref="InvalidDataException">It is not.</exception>
+    /// <summary>Checks that a database is an etcd database.</summary>
+    /// <exception cref="InvalidDataException">The database is not an etcd database.</exception>
     public static void RequireEtcds(BoltReader database)
     {
         if (!database.Buckets.Contains(StateBuckets.Key) || !database.Buckets.Contains(StateBuckets.Meta))
@@ -116,7 +116,7 @@ internal sealed class StateImport
     /// <summary>Combines the parts of a checkpoint.</summary>
     /// <param name="store">The keys.</param>
     /// <param name="meta">All state other than keys.</param>
-    /// <exception cref="InvalidDataException">The state other than keys is damaged.</exception>
+    /// <exception cref="InvalidDataException">The state other than keys is corrupt.</exception>
     public static StateImport Of(StoreImport store, IEnumerable<MetaRecord> meta)
     {
         var import = new StateImport(store);

@@ -9,7 +9,7 @@ internal static class StoredMembers
 {
     /// <summary>The voters and learners.</summary>
     /// <param name="meta">The checkpoint's state other than keys.</param>
-    /// <exception cref="InvalidDataException">A member's record is damaged.</exception>
+    /// <exception cref="InvalidDataException">A member's record is corrupt.</exception>
     public static ConfState Configuration(IEnumerable<MetaRecord> meta)
     {
         Member[] members = [.. meta.Where(r => r.Bucket == StateBuckets.Members).Select(Decode).OrderBy(m => m.Id.Value)];

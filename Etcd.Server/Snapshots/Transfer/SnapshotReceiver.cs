@@ -62,7 +62,7 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
                 PeerLog.SnapshotNotSaved(context.Log, self, message.From.ToString(), index, Cause.Of(e));
                 if (e is FileSystemException { Error: FileSystemError.NoSpace or FileSystemError.NotFound })
                 {
-                    // Wait, because the leader retries at once and visits all its records each time.
+                    // Wait, because the leader retries immediately and visits all its records each time.
                     await Task.Delay(context.Options.StreamTimeout, context.Clock, http.RequestAborted)
                         .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 }

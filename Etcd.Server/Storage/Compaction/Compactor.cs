@@ -14,7 +14,7 @@ internal sealed class Compactor(WorkingState state)
     private readonly Queue<CompactionRun> _runs = new();
     private readonly VersionRemover _remover = new(state);
 
-    /// <summary>The hashes that compactions have left. Any thread may read them.</summary>
+    /// <summary>The hashes that compactions have stored. Any thread may read them.</summary>
     public CompactionHashes Hashes { get; } = new();
 
     /// <summary>The last finished compaction; -1 if there is none.</summary>

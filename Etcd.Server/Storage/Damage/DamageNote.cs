@@ -6,7 +6,8 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Storage.Damage;
 
 /// <summary>
-/// A file that names lost records for the next start, until the file that held them is deleted. Any thread, apart from <see cref="Read"/>.
+/// A marker file that tells the next start about lost records. It is kept until the file that held those records is deleted.
+/// Any thread, apart from <see cref="Read"/>.
 /// </summary>
 internal sealed class DamageNote(FolderFiles files)
 {
@@ -67,9 +68,9 @@ internal sealed class DamageNote(FolderFiles files)
 
     /// <summary>
     /// Call when lost records need no more work. The note itself stays until their file is deleted, because a crash before that brings the
-    /// damaged state back.
+    /// corrupt state back.
     /// </summary>
-    /// <param name="isWhole">The file was checked and is undamaged, so the note can go at once.</param>
+    /// <param name="isWhole">Whether the file was verified to be intact, so that the note can be deleted immediately.</param>
     public void Forget(bool isWhole)
     {
         lock (_gate)
@@ -115,7 +116,7 @@ internal sealed class DamageNote(FolderFiles files)
         }
         catch (FileSystemException)
         {
-            // The damage will be found again.
+            // The corruption will be found again.
         }
     }
 

@@ -2,34 +2,37 @@ using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Storage.Damage;
 
-/// <summary>Collects damage found by readers and the scrub. Reports each place once, and again if its records are lost. Any thread.</summary>
+/// <summary>
+/// Collects the corruption that readers and the scrubber find. Reports each location once, and again if its records are lost.
+/// Any thread.
+/// </summary>
 internal sealed class DamageReports
 {
-    // With this many damaged places the store must be replaced anyway. The limit keeps a failing disk from filling memory.
+    // With this many corrupt locations the store must be replaced anyway. The limit keeps a failing disk from filling memory.
     private const int PlacesMax = 1024;
 
     private readonly Lock _gate = new();
     private readonly HashSet<(string File, long? Offset, bool IsLost)> _known = [];
     private volatile bool _hasLost;
 
-    /// <summary>Called when a place is first found damaged. Must return soon: a reader is waiting.</summary>
+    /// <summary>Called when a location is first found to be corrupt. Must return quickly, because a reader is waiting.</summary>
     public Action<StoreDamage> Found { get; set; } = static _ => { };
 
-    /// <summary>Whether a run belongs to the current state. Damage in any other run matters only to its reader.</summary>
+    /// <summary>Whether a run belongs to the current state. Corruption in any other run matters only to its reader.</summary>
     public Func<Extent, bool> IsPart { get; set; } = static _ => true;
 
     /// <summary>Whether the current state is known to have lost records.</summary>
     public bool HasLost => _hasLost;
 
-    /// <summary>Reports damage.</summary>
+    /// <summary>Reports corruption.</summary>
     /// <param name="what">What and where.</param>
     /// <param name="isLost">As <see cref="StoreDamage.IsLost"/>.</param>
-    /// <param name="run">The damaged run of records; null if the damage is elsewhere.</param>
+    /// <param name="run">The corrupt run of records; null if the corruption is elsewhere.</param>
     public void Report(StoreException what, bool isLost, Extent? run = null)
     {
         lock (_gate)
         {
-            // Check under the lock: a new state is published before Replaced is called, which forgets the old state's damage.
+            // Check under the lock: a new state is published before Replaced is called, which forgets the old state's corruption.
             if (run is not null && !IsPart(run))
                 return;
 
@@ -45,7 +48,7 @@ internal sealed class DamageReports
         Found(new StoreDamage(what.File, what.Offset, what.Message, isLost));
     }
 
-    /// <summary>Forgets a file that was deleted or rewritten: damage found under its name from now on is new.</summary>
+    /// <summary>Forgets a file that was deleted or rewritten: corruption found under its name from now on is new.</summary>
     /// <param name="file">The path.</param>
     public void Forget(string file)
     {
@@ -53,7 +56,7 @@ internal sealed class DamageReports
             _known.RemoveWhere(place => place.File == file);
     }
 
-    /// <summary>Forgets all damage, because another state has replaced the damaged one.</summary>
+    /// <summary>Forgets all corruption, because another state has replaced the corrupt one.</summary>
     public void Replaced()
     {
         lock (_gate)

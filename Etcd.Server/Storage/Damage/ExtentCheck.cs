@@ -2,7 +2,9 @@ using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Storage.Damage;
 
-/// <summary>Checks one run of records on disk after another, in small steps, and reports damage. Only for the <see cref="Scrubber"/>.</summary>
+/// <summary>
+/// Checks one run of records on disk after another, in small steps, and reports corruption. Only for the <see cref="Scrubber"/>.
+/// </summary>
 internal sealed class ExtentCheck(DamageReports damages)
 {
     // Small enough not to delay a checkpoint for long, large enough to need few reads.

@@ -7,7 +7,7 @@ using Etcd.Server.Storage.Reads;
 namespace Etcd.Server.Storage.Damage;
 
 /// <summary>
-/// Checks all data on disk, pass after pass, because readers check only what they read. Reports damage and continues. The store's own thread
+/// Checks all data on disk, pass after pass, because readers check only what they read. Reports corruption and continues. The store's own thread
 /// calls <see cref="RunOnce"/>; the other members are for any thread.
 /// </summary>
 internal sealed class Scrubber(PublishedState published, StoreFolder folder, DamageReports damages)
@@ -24,10 +24,10 @@ internal sealed class Scrubber(PublishedState published, StoreFolder folder, Dam
     /// <summary>Number of complete passes.</summary>
     public long Passes => Volatile.Read(ref _passes);
 
-    /// <summary>Makes the next step check a place that an earlier run of the member found damaged.</summary>
+    /// <summary>Makes the next step check a place that an earlier run of the member found corrupt.</summary>
     public void CheckFirst(StoreDamage known) => Volatile.Write(ref _first, known);
 
-    /// <summary>Checks the next piece: heads and indexes of files, pages of records, manifests.</summary>
+    /// <summary>Checks the next chunk: heads and indexes of files, pages of records, manifests.</summary>
     /// <returns>Number of bytes read, at most 256 KiB or one index; zero after a complete pass, when the next one begins.</returns>
     public int RunOnce()
     {
@@ -68,7 +68,7 @@ internal sealed class Scrubber(PublishedState published, StoreFolder folder, Dam
         return Math.Max(1, read);
     }
 
-    // The first run of a file also stands for damage to the file's head or to the whole file.
+    // The first run of a file also stands for corruption of the file's head or of the whole file.
     private static bool IsAt(ExtentPlace place, long? offset) =>
         offset is null or < StoreFormat.FileHeadBytes || (offset >= place.Offset && offset < place.Offset + place.DataBytes + place.IndexBytes);
 

@@ -2,15 +2,15 @@ using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Storage.Damage;
 
-/// <summary>Checks the folder of a member that is stopped, as the <see cref="Scrubber"/> checks that of one that runs. Writes nothing.</summary>
+/// <summary>Verifies the store of a stopped member, as the <see cref="Scrubber"/> does for a running one. Writes nothing.</summary>
 internal static class StoreCheck
 {
     private const long CacheBytes = 1L << 20;
 
     /// <summary>Reads every byte that the newest checkpoint names.</summary>
     /// <param name="folder">The folder, opened but not locked.</param>
-    /// <param name="found">Receives each damaged place.</param>
-    /// <param name="read">Is told the bytes that were read, and their total.</param>
+    /// <param name="found">Receives each corrupt location.</param>
+    /// <param name="read">Called with the number of bytes read so far, and the total.</param>
     public static void Run(StoreFolder folder, Action<StoreDamage> found, Action<long, long> read)
     {
         var damages = new DamageReports { Found = found };

@@ -7,7 +7,7 @@ using Etcd.Server.Storage.Log;
 namespace Etcd.Server.Storage.Damage;
 
 /// <summary>
-/// Reads the intact parts of a store that may be damaged, run by run and record by record, and reports the rest. Does not change the folder.
+/// Reads the intact parts of a store that may be corrupt, run by run and record by record, and reports the rest. Does not change the folder.
 /// </summary>
 internal static class StoreSalvage
 {
@@ -16,7 +16,7 @@ internal static class StoreSalvage
     /// <summary>Reads the folder's newest checkpoint.</summary>
     /// <param name="folder">The folder, opened but not locked.</param>
     /// <param name="into">Receives the records.</param>
-    /// <param name="tell">Receives a message for each damaged place and the keys in it.</param>
+    /// <param name="tell">Receives a message for each corrupt location and the keys in it.</param>
     public static void Read(StoreFolder folder, StoreImport into, Action<string> tell)
     {
         var cache = new PageCache(CacheBytes);
@@ -88,7 +88,7 @@ internal static class StoreSalvage
         return names is null;
     }
 
-    // A damaged head loses nothing: it holds only the file's own number.
+    // A corrupt head loses nothing: it holds only the file's own number.
     private static StoreFile Open(StoreFolder folder, ulong id, Action<string> tell)
     {
         StoreFile file = folder.OpenUnchecked(id);

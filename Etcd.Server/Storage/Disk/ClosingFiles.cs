@@ -23,7 +23,7 @@ internal sealed class ClosingFiles(StoreWorker worker)
     /// <summary>Keeps all files open until the readers of a replaced state are gone. Call once readers can see the new state.</summary>
     public void AddReplaced(KeyIndex index) => _left.Add(new LeftState(index, index.Epochs.GraceEpoch));
 
-    /// <summary>Has the worker close the files whose last readers are gone.</summary>
+    /// <summary>Asks the worker to close the files whose last readers are gone.</summary>
     /// <returns>Whether any are waiting for readers. Files held by an export are checked again when there is other work.</returns>
     public bool Close()
     {
@@ -54,6 +54,6 @@ internal sealed class ClosingFiles(StoreWorker worker)
     /// <summary>A replaced state, and the epoch of its index at which its readers are gone.</summary>
     private readonly record struct LeftState(KeyIndex Index, long Epoch);
 
-    /// <summary>A deleted file whose readers may not be gone; they hold pins of the index of their time.</summary>
+    /// <summary>A deleted file that may still have readers. They hold pins of the index that was current when they began.</summary>
     private readonly record struct ClosingFile(StoreFile File, KeyIndex Index, long Epoch);
 }

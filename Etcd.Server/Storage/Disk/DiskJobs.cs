@@ -7,8 +7,9 @@ using Etcd.Server.Storage.Writes;
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>
-/// Begins the store's disk jobs, one at a time, and takes their results. New records are in memory and in the raft log until a
-/// checkpoint writes them, or a large transaction spills them. A job pins the state at once; the <see cref="StoreWorker"/> does the work on its own thread. Writer thread only.
+/// Starts the store's disk jobs, one at a time, and takes their results. New records are in memory and in the raft log until a
+/// checkpoint writes them, or a large transaction spills them. A job pins the state immediately; the <see cref="StoreWorker"/>
+/// does the work on its own thread. Writer thread only.
 /// </summary>
 internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace space, DamageReports damages, Func<SegmentWriter> newWriter)
     : IRecordSpill
@@ -63,7 +64,10 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
     }
 
     /// <inheritdoc/>
-    /// <remarks>A running job has only earlier segments. The next one takes the files over; a crash before its checkpoint leaves them unnamed.</remarks>
+    /// <remarks>
+    /// A running job covers only earlier segments. The next job adopts the files; after a crash before its checkpoint, no manifest
+    /// lists them.
+    /// </remarks>
     public bool TrySpill(int first)
     {
         SegmentWriter writer = _spilledBy ??= newWriter();

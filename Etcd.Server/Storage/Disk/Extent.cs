@@ -58,12 +58,15 @@ internal sealed class Extent
         return pages.AsMemory(offset - (first * StoreFormat.PageBytes), length);
     }
 
-    /// <summary>As <see cref="Read"/>, for one or two pages that are in this cache or in the system's. It leaves damage for <see cref="Read"/> to find.</summary>
+    /// <summary>
+    /// As <see cref="Read"/>, for one or two pages that are in this cache or in the system's.
+    /// It leaves corruption for <see cref="Read"/> to find.
+    /// </summary>
     public bool TryReadWithoutWaiting(int offset, int length, out ReadOnlyMemory<byte> bytes) => TryReadShort(offset, length, waits: false, out bytes);
 
-    /// <summary>Reads the index behind the records and checks it. The caller reports damage.</summary>
+    /// <summary>Reads the index after the records and checks it. The caller reports corruption.</summary>
     /// <param name="buffer">Replaced by a larger one if too small.</param>
-    /// <exception cref="StoreException">The index is damaged.</exception>
+    /// <exception cref="StoreException">The index is corrupt.</exception>
     public void CheckIndex(ref byte[] buffer)
     {
         if (buffer.Length < Place.IndexBytes)
@@ -94,7 +97,7 @@ internal sealed class Extent
     /// <summary>Reads pages without caching or checking them; see <see cref="Check"/>.</summary>
     /// <param name="first">The first page.</param>
     /// <param name="into">Room for whole pages; the last page of the run may be shorter.</param>
-    /// <exception cref="StoreException">The file is too short. The damage is reported.</exception>
+    /// <exception cref="StoreException">The file is too short. The corruption is reported.</exception>
     public void ReadUnchecked(int first, Span<byte> into)
     {
         try
@@ -108,7 +111,7 @@ internal sealed class Extent
     }
 
     /// <summary>Checks a page that <see cref="ReadUnchecked"/> read.</summary>
-    /// <exception cref="StoreException">The page is not what was written. The damage is reported.</exception>
+    /// <exception cref="StoreException">The page is not what was written. The corruption is reported.</exception>
     public void Check(int number, ReadOnlySpan<byte> page)
     {
         try
@@ -199,7 +202,7 @@ internal sealed class Extent
         }
     }
 
-    // The reader gets the exception; the report goes to the code that can repair the damage.
+    // The reader gets the exception; the report goes to the code that can repair the corruption.
     private void ReadPages(int first, Span<byte> into)
     {
         try
@@ -212,10 +215,10 @@ internal sealed class Extent
         }
     }
 
-    /// <summary>Reads pages, bypassing the cache, and checks them. The caller reports damage.</summary>
+    /// <summary>Reads pages, bypassing the cache, and checks them. The caller reports corruption.</summary>
     /// <param name="first">The first page.</param>
     /// <param name="into">Room for whole pages, or up to the end of the records.</param>
-    /// <exception cref="StoreException">Names the first page that is damaged.</exception>
+    /// <exception cref="StoreException">Names the first page that is corrupt.</exception>
     public void CheckPages(int first, Span<byte> into)
     {
         File.ReadExactly(into, OffsetOf(first));
@@ -241,6 +244,6 @@ internal sealed class Extent
 /// <summary>The place of a run in its file, as recorded in the manifest.</summary>
 /// <param name="Offset">Where the records begin.</param>
 /// <param name="DataBytes">Size of the records.</param>
-/// <param name="IndexBytes">Size of the index behind them.</param>
+/// <param name="IndexBytes">Size of the index after them.</param>
 /// <param name="IndexCrc">CRC-32C of the index, which holds the CRCs of the records' pages.</param>
 internal readonly record struct ExtentPlace(long Offset, int DataBytes, int IndexBytes, uint IndexCrc);

@@ -5,7 +5,7 @@ using Etcd.Server.Storage.Log;
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>
-/// The index behind a run of records. It holds all that a restart needs, so a restart reads no values. Three parts (docs/internals/storage-format.md):
+/// The index after a run of records. It holds all that a restart needs, so a restart reads no values. Three parts (docs/internals/storage-format.md):
 /// the records in history order with their lengths; the CRCs of their pages; and the records in key order, with what the key index must know.
 /// </summary>
 internal static class ExtentIndex

@@ -3,7 +3,7 @@ using Etcd.Server.Storage.Log;
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>
-/// Chooses the files to copy: those with a notable share of dead data, to free its space, and those that are damaged or must be defragmented.
+/// Chooses the files to copy: those with a notable share of dead data, to free its space, and those that are corrupt or must be defragmented.
 /// Writer thread only.
 /// </summary>
 internal sealed class FileRewrites
@@ -37,7 +37,7 @@ internal sealed class FileRewrites
     /// <summary>Whether copying must pause until a checkpoint has deleted the sources.</summary>
     public bool NeedsCheckpoint => _copiedBytes > CopiedBytesMax;
 
-    /// <summary>Looks again for files to copy: records have died, or the files are others now.</summary>
+    /// <summary>Looks again for files to copy, because records have died or the set of files has changed.</summary>
     public void Resume() => MayBeNeeded = true;
 
     /// <summary>Copies every file up to an id that has more than a trace of dead data.</summary>
@@ -47,7 +47,7 @@ internal sealed class FileRewrites
         MayBeNeeded = true;
     }
 
-    /// <summary>Copies a damaged file, whatever its share of dead data.</summary>
+    /// <summary>Copies a corrupt file, whatever its share of dead data.</summary>
     public void Repair(ulong file)
     {
         _damaged.Add(file);
@@ -67,7 +67,7 @@ internal sealed class FileRewrites
     /// <summary>Counts copied bytes whose sources still exist.</summary>
     public void Count(long bytes) => _copiedBytes += bytes;
 
-    /// <summary>A checkpoint has deleted the sources of all copies.</summary>
+    /// <summary>Resets the count, because a checkpoint has deleted the sources of all copies.</summary>
     public void CountNone() => _copiedBytes = 0;
 
     /// <summary>Chooses the next runs to copy, all of one file.</summary>

@@ -23,12 +23,12 @@ internal sealed class FileSpace(StoreFolder folder)
 
     public void EndJob() => Volatile.Write(ref _beforeJob, NoJob);
 
-    /// <summary>Copies have taken the place of this much file data.</summary>
+    /// <summary>Records that copies have replaced this many bytes of file data.</summary>
     public void Supersede(long bytes) => Volatile.Write(ref _superseded, _superseded + bytes);
 
-    /// <summary>A checkpoint has deleted all files that do not count.</summary>
+    /// <summary>Records that a checkpoint has deleted all superseded files.</summary>
     public void CountAll() => Volatile.Write(ref _superseded, 0);
 
-    /// <summary>Only the given files count.</summary>
+    /// <summary>Marks all files except the given ones as superseded.</summary>
     public void CountOnly(IEnumerable<StoreFile> files) => Volatile.Write(ref _superseded, AllBytes - files.Sum(static f => f.Length));
 }

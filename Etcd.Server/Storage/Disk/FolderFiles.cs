@@ -2,7 +2,7 @@ using Etcd.Server.Io;
 
 namespace Etcd.Server.Storage.Disk;
 
-/// <summary>The files of one folder by their names. Leaves out the syncs if the store does not need them. Any thread.</summary>
+/// <summary>Accesses the files of one directory by name. Skips the syncs if the store does not need them. Any thread.</summary>
 internal sealed class FolderFiles(IFileSystem files, string folder, bool syncs)
 {
     public string FolderPath => folder;

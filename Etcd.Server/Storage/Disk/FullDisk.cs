@@ -2,7 +2,7 @@ using Etcd.Server.Io;
 
 namespace Etcd.Server.Storage.Disk;
 
-/// <summary>Separates a full disk, after which a job can be given up, from failures that stop the member.</summary>
+/// <summary>Distinguishes a full disk, after which a job can be abandoned, from failures that stop the member.</summary>
 internal static class FullDisk
 {
     public static bool Is(FileSystemException e) => e.Error == FileSystemError.NoSpace;

@@ -2,7 +2,7 @@ using Etcd.Server.Io;
 
 namespace Etcd.Server.Storage.Disk;
 
-/// <summary>The unread part of a run's index: all in memory, or after <see cref="Release"/> read again in small pieces.</summary>
+/// <summary>The unread part of a run's index: all in memory, or after <see cref="Release"/> read again in small chunks.</summary>
 internal sealed class IndexWindow(byte[] index, int start)
 {
     private const int WindowBytes = 4096;

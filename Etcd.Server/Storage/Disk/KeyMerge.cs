@@ -5,7 +5,7 @@ namespace Etcd.Server.Storage.Disk;
 /// <summary>
 /// Merges the keys of several runs in key order; for equal keys, the earlier run has the earlier revisions. Uses a tree of losers (Knuth,
 /// volume 3, 5.4.1): a run's next record is compared only with the losers on its path. Most comparisons are of two numbers: eight bytes of
-/// each run's key behind the prefix that all of them share.
+/// each run's key after the prefix that all of them share.
 /// </summary>
 internal sealed class KeyMerge
 {

@@ -77,7 +77,7 @@ internal sealed record Manifest
     /// <summary>Decodes a manifest.</summary>
     /// <param name="bytes">The whole file.</param>
     /// <param name="path">The file's path, for error messages.</param>
-    /// <exception cref="StoreException">It is damaged, or its version is unknown.</exception>
+    /// <exception cref="StoreException">It is corrupt, or its version is unknown.</exception>
     public static Manifest Decode(ReadOnlySpan<byte> bytes, string path)
     {
         Check(bytes, path);
@@ -94,7 +94,7 @@ internal sealed record Manifest
     /// <summary>Checks the head and checksum of a manifest.</summary>
     /// <param name="bytes">The whole file.</param>
     /// <param name="path">The file's path, for error messages.</param>
-    /// <exception cref="StoreException">It is damaged, or its version is unknown.</exception>
+    /// <exception cref="StoreException">It is corrupt, or its version is unknown.</exception>
     public static void Check(ReadOnlySpan<byte> bytes, string path)
     {
         if (bytes.Length < StoreFormat.ManifestHeadBytes || !bytes[..8].SequenceEqual(StoreFormat.ManifestMagic))

@@ -16,13 +16,13 @@ internal sealed class ManifestFiles(FolderFiles files)
     /// <summary>The newest manifest; null if there is none.</summary>
     public Manifest? Current { get; private set; }
 
-    /// <summary>The damage to the manifest, if its copy is used instead.</summary>
+    /// <summary>The corruption of the manifest, if its copy is used instead.</summary>
     public StoreException? Damage { get; private set; }
 
     public IEnumerable<string> Paths => [files.PathOf(StoreFormat.Manifest), files.PathOf(StoreFormat.ManifestCopy)];
 
-    /// <summary>Reads the manifest, or its copy if it is damaged or missing. Writes nothing.</summary>
-    /// <exception cref="StoreException">Its version is unknown, or both are damaged.</exception>
+    /// <summary>Reads the manifest, or its copy if it is corrupt or missing. Writes nothing.</summary>
+    /// <exception cref="StoreException">Its version is unknown, or both are corrupt.</exception>
     public void Load()
     {
         _found = files.Read(StoreFormat.Manifest);
@@ -36,14 +36,14 @@ internal sealed class ManifestFiles(FolderFiles files)
         if (!files.Read(StoreFormat.Manifest).AsSpan().SequenceEqual(_found))
             throw new StoreException(StoreError.Locked, "store: another process has just written to the directory", files.FolderPath);
 
-        // After a crash between the two writes, the copy names files that are about to be deleted, so it could not replace a damaged manifest.
+        // After a crash between the two writes, the copy names files that are about to be deleted, so it could not replace a corrupt manifest.
         if (_found.Length > 0 && Damage is null && !IsCopy(_found))
             WriteCopy(_found);
 
         _found = [];
     }
 
-    /// <summary>Writes the manifest again if it was damaged or missing. Call once the folder has nothing else to read.</summary>
+    /// <summary>Writes the manifest again if it was corrupt or missing. Call once the folder has nothing else to read.</summary>
     public void Restore()
     {
         if (_toRestore is not { } bytes)
@@ -64,7 +64,7 @@ internal sealed class ManifestFiles(FolderFiles files)
     }
 
     /// <summary>Checks both files.</summary>
-    /// <param name="reports">Receives any damage.</param>
+    /// <param name="reports">Receives any corruption.</param>
     /// <returns>The number of bytes read.</returns>
     public int Check(DamageReports reports)
     {
@@ -133,7 +133,7 @@ internal sealed class ManifestFiles(FolderFiles files)
         }
         catch (StoreException) when (_found.Length > 0)
         {
-            // If both are damaged, report the first.
+            // If both are corrupt, report the first.
             return null;
         }
     }
@@ -158,7 +158,8 @@ internal sealed class ManifestFiles(FolderFiles files)
         }
         catch (FileSystemException e) when (FullDisk.Is(e))
         {
-            // The manifest counts even if the copy fails. Delete the old copy, because it names files that are about to go.
+            // The manifest is in effect even if the copy fails. Delete the old copy, because it names files that are about to be
+            // deleted.
             files.TryDelete(StoreFormat.ManifestCopy);
         }
     }

@@ -3,13 +3,14 @@ using Etcd.Server.Storage.Damage;
 namespace Etcd.Server.Storage.Disk;
 
 /// <summary>
-/// A bounded cache of segment file pages. Once it is full, a page gets in only when it is read for the second time within a short while (<see cref="Wants"/>), also for another record in it.
-/// A page that was used again survives one more round (clock). Pages are ordinary arrays, so a reader can go on using one after its eviction. Any thread;
-/// hits take no lock.
+/// A bounded cache of segment file pages, with CLOCK eviction: a page that was used again survives one more round. Once the
+/// cache is full, it admits a page only on the second read within a short time, even if that is for another record
+/// (<see cref="Wants"/>). Pages are ordinary arrays, so a reader can keep using one after its eviction. Any thread; hits take
+/// no lock.
 /// </summary>
 internal sealed class PageCache(long bytesMax)
 {
-    // A turn is as many reads from files as there are pages in a full cache.
+    // Time is counted in turns. One turn is as many file reads as there are pages in a full cache.
     private readonly uint _readsPerTurn = (uint)Math.Max(1, bytesMax / StoreFormat.PageBytes);
     private readonly Lock _gate = new();
     private readonly List<Page> _pages = [];
@@ -18,7 +19,7 @@ internal sealed class PageCache(long bytesMax)
     private int _hand;
     private uint _reads;
 
-    /// <summary>Damage found while reading pages.</summary>
+    /// <summary>Corruption found while reading pages.</summary>
     public DamageReports Damages { get; } = new();
 
     /// <summary>Whether a page that was just read from its file should be added: if there is room, or if it was also read in this turn or the last.</summary>
@@ -79,7 +80,7 @@ internal sealed class PageCache(long bytesMax)
         }
     }
 
-    // From 1 to 255, and then again.
+    // The number cycles from 1 to 255.
     private static byte NumberOf(uint turn) => (byte)((turn % byte.MaxValue) + 1);
 
     public sealed class Page(Extent extent, int number, byte[] bytes)

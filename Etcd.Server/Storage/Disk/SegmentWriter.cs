@@ -135,7 +135,7 @@ internal sealed class SegmentWriter(StoreFolder folder, PageCache cache, bool is
         return left;
     }
 
-    /// <summary>The state is in use now, or gone.</summary>
+    /// <summary>Counts this writer's files in the store's size, because their state is now in use or was discarded.</summary>
     public void Join()
     {
         folder.SetAside(-_asideBytes);

@@ -16,7 +16,7 @@ internal enum StoreError
     Corrupt,
 }
 
-/// <summary>A store's folder was refused, with nothing written to it, or a read found damaged bytes.</summary>
+/// <summary>A store's folder was refused, with nothing written to it, or a read found corrupt bytes.</summary>
 internal sealed class StoreException : IOException
 {
     /// <summary>Describes an error that concerns the folder or a whole file.</summary>

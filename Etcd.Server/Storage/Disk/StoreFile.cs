@@ -104,7 +104,7 @@ internal sealed class StoreFile
         return offset;
     }
 
-    /// <summary>Removes everything behind <paramref name="length"/>, even if only partly written. Appending thread only.</summary>
+    /// <summary>Removes everything after <paramref name="length"/>, even if only partly written. Appending thread only.</summary>
     public void Truncate(long length)
     {
         Length = length;
@@ -163,7 +163,7 @@ internal sealed class StoreFile
     }
 
     /// <summary>
-    /// Checks the head of the file. Another version there is damage: the manifest, which was read first, has the version of the whole folder.
+    /// Checks the head of the file. Another version there is corruption: the manifest, which was read first, has the version of the whole folder.
     /// </summary>
     /// <exception cref="StoreException">The head is wrong.</exception>
     public void CheckHead()

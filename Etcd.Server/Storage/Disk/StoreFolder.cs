@@ -45,7 +45,7 @@ internal sealed class StoreFolder : IDisposable
     /// <summary>The newest checkpoint's state other than keys.</summary>
     public IReadOnlyList<MetaRecord> Meta => Current?.Meta ?? [];
 
-    /// <summary>The damage to the manifest, if its copy is used instead.</summary>
+    /// <summary>The corruption of the manifest, if its copy is used instead.</summary>
     public StoreException? ManifestDamage => _manifests.Damage;
 
     /// <summary>Lost records that an earlier run of the member found and that are still lost; usually null.</summary>
@@ -71,7 +71,7 @@ internal sealed class StoreFolder : IDisposable
     /// <param name="files">The file system.</param>
     /// <param name="path">The folder's path.</param>
     /// <param name="syncs">Whether writes are synced to disk.</param>
-    /// <exception cref="StoreException">This version cannot read it, or its manifest is damaged.</exception>
+    /// <exception cref="StoreException">This version cannot read it, or its manifest is corrupt.</exception>
     public static StoreFolder Open(IFileSystem files, string path, bool syncs = true)
     {
         var folder = new StoreFolder(new FolderFiles(files, path, syncs));
@@ -121,15 +121,15 @@ internal sealed class StoreFolder : IDisposable
         _lock = null;
     }
 
-    /// <summary>Writes down a loss for the next start, if the disk allows it. Any thread.</summary>
+    /// <summary>Records a loss for the next start, if the disk allows it. Any thread.</summary>
     /// <param name="damage">The loss.</param>
     public void NoteDamage(StoreDamage damage) => _damage.Write(damage);
 
     /// <summary>
     /// Call when lost records need no more work. The note itself stays until their file is deleted, because a crash before that brings the
-    /// damaged state back. Any thread.
+    /// corrupt state back. Any thread.
     /// </summary>
-    /// <param name="isWhole">The file was checked and is undamaged, so the note can go at once.</param>
+    /// <param name="isWhole">Whether the file was verified to be intact, so that the note can be deleted immediately.</param>
     public void ForgetDamage(bool isWhole) => _damage.Forget(isWhole);
 
     internal StoreFile CreateFile()
@@ -154,7 +154,9 @@ internal sealed class StoreFolder : IDisposable
     /// <summary>Adjusts the total size of the segment files.</summary>
     internal void Count(long bytes) => Interlocked.Add(ref _fileBytes, bytes);
 
-    /// <summary>Leaves bytes out of <see cref="FileBytes"/> that belong to a state which is not in use yet; negative to count them after all.</summary>
+    /// <summary>
+    /// Excludes from <see cref="FileBytes"/> the bytes of a state that is not in use yet. A negative number includes them again.
+    /// </summary>
     internal void SetAside(long bytes) => Interlocked.Add(ref _asideBytes, bytes);
 
     /// <summary>Deletes a file; readers can still finish.</summary>
@@ -174,7 +176,8 @@ internal sealed class StoreFolder : IDisposable
     }
 
     /// <summary>
-    /// Deletes the files of a checkpoint that was not loaded because a received snapshot was newer. Call it once another manifest counts.
+    /// Deletes the files of a checkpoint that was not loaded because a received snapshot was newer. Call it once a newer manifest
+    /// is durable.
     /// </summary>
     internal void DeleteUnopened() => _unopened.RemoveWhere(id =>
     {
@@ -185,7 +188,7 @@ internal sealed class StoreFolder : IDisposable
         return isGone;
     });
 
-    /// <summary>Removes everything behind <paramref name="length"/> from a file.</summary>
+    /// <summary>Removes everything after <paramref name="length"/> from a file.</summary>
     internal void Truncate(StoreFile file, long length)
     {
         Count(length - file.Length);
@@ -208,7 +211,7 @@ internal sealed class StoreFolder : IDisposable
     internal void Write(Manifest manifest) => _manifests.Write(manifest with { ClusterId = _clusterId, Member = _member });
 
     /// <summary>Checks both manifests on disk. Only the thread that writes them.</summary>
-    /// <param name="reports">Receives any damage.</param>
+    /// <param name="reports">Receives any corruption.</param>
     /// <returns>The number of bytes read.</returns>
     internal int CheckManifests(DamageReports reports) => _manifests.Check(reports);
 

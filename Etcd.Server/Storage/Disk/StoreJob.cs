@@ -45,7 +45,7 @@ internal sealed class StoreJob(RevisionLog log)
     /// <summary>Whether to start a new file first.</summary>
     public bool StartsNewFile { get; set; }
 
-    /// <summary>Deleted files, because nothing in them counts any more.</summary>
+    /// <summary>The files that the job deleted, because they no longer hold live data.</summary>
     public List<StoreFile> Deleted { get; } = [];
 
     /// <summary>Bytes of records to copy.</summary>
@@ -58,7 +58,7 @@ internal sealed class StoreJob(RevisionLog log)
     /// <summary>Whether the job was given up because the disk is full. Nothing has changed then.</summary>
     public bool IsOutOfSpace { get; set; }
 
-    /// <summary>Whether the job was given up because a source is damaged. Nothing has changed then.</summary>
+    /// <summary>Whether the job was given up because a source is corrupt. Nothing has changed then.</summary>
     public bool IsDamaged { get; set; }
 
     public bool IsDone => _isDone;

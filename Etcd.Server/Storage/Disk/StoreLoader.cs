@@ -30,7 +30,7 @@ internal sealed class StoreLoader
     /// <param name="folder">The folder.</param>
     /// <param name="cache">Serves later reads of the records.</param>
     /// <param name="budget">Limits the index.</param>
-    /// <exception cref="StoreException">A file is missing or damaged.</exception>
+    /// <exception cref="StoreException">A file is missing or corrupt.</exception>
     public static StoreImport Load(StoreFolder folder, PageCache cache, MemoryBudget budget)
     {
         var files = new Dictionary<ulong, StoreFile>();
@@ -98,8 +98,8 @@ internal sealed class StoreLoader
     /// <param name="extent">Its entry in the manifest.</param>
     /// <param name="cache">Serves later reads of its records.</param>
     /// <param name="cursors">Receives a cursor at the first of its keys.</param>
-    /// <exception cref="StoreException">Its index is damaged.</exception>
-    /// <exception cref="InvalidDataException">Its index is damaged.</exception>
+    /// <exception cref="StoreException">Its index is corrupt.</exception>
+    /// <exception cref="InvalidDataException">Its index is corrupt.</exception>
     public static LogSegment Open(StoreFile file, in ManifestExtent extent, PageCache cache, List<ExtentIndex.KeyCursor> cursors)
     {
         ExtentPlace place = extent.Place;

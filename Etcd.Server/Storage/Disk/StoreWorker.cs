@@ -9,7 +9,7 @@ namespace Etcd.Server.Storage.Disk;
 /// the store's writer calls <see cref="Begin"/>.
 /// <para>A checkpoint syncs, in this order: the records; the names of their files; the new manifest next to the old one; its name. Only then
 /// are files deleted that it does not name.</para>
-/// If the disk is full or a source is damaged, the job ends without effect and its writes are undone, because the log needs the space. Any
+/// If the disk is full or a source is corrupt, the job ends without effect and its writes are undone, because the log needs the space. Any
 /// other failure is final, since the state of the disk is unknown.
 /// </summary>
 internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEvents events)
@@ -19,7 +19,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
     private readonly ConcurrentQueue<StoreFile> _toClose = new();
     private StoreJob? _job;
 
-    /// <summary>The file being appended to; may be outdated at once.</summary>
+    /// <summary>The file being appended to. The value may be outdated as soon as it is read.</summary>
     public StoreFile? Current => _writer.Current;
 
     /// <summary>Hands over a job. The previous one must be done.</summary>
@@ -53,7 +53,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
         _writer.Mark();
         if (Write(job, out Manifest? manifest) && manifest is not null)
         {
-            // From here on the new manifest counts, whatever happens.
+            // From here on the new manifest is in effect, whatever happens.
             Delete(manifest, job);
             events.OnCheckpoint(manifest.Mark);
         }
@@ -76,7 +76,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
         }
         catch (StoreException)
         {
-            // The read has already reported the damage.
+            // The read has already reported the corruption.
             job.IsDamaged = true;
         }
 

@@ -32,7 +32,7 @@ internal struct HistoryHasher(KeyIndex index, long compactRevision, long revisio
 
     public static uint OfNothing { get; } = Crc32C.Append(0, "key"u8);
 
-    /// <summary>Whether to read records even if their checksums are stored. The hash is the same, but damage is found.</summary>
+    /// <summary>Whether to read records even if their checksums are stored. The hash is the same, but corruption is found.</summary>
     public bool ReadsValues { get; init; }
 
     public readonly uint Value => _keepsAny ? _filtered : _unfiltered;

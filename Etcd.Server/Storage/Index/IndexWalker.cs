@@ -13,7 +13,7 @@ internal ref struct IndexWalker
     private LeafNode _leaf;
     private int _at;
 
-    /// <summary>False once the position is behind the last key.</summary>
+    /// <summary>False once the position is after the last key.</summary>
     public readonly bool IsValid => _at < _leaf.Count;
 
     public readonly uint Key => _leaf.Keys[_at];

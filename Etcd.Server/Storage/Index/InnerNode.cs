@@ -45,7 +45,7 @@ internal sealed class InnerNode : IndexNode
     /// <summary>Keys in all children.</summary>
     public long TotalSum() => Sum(((ReadOnlySpan<uint>)Total)[..ChildCount]);
 
-    /// <summary>Inserts a child behind position <paramref name="after"/>, with the separator between the two.</summary>
+    /// <summary>Inserts a child after position <paramref name="after"/>, with the separator between the two.</summary>
     public void InsertChild(Slabs slabs, int after, uint separator, IndexNode child)
     {
         int children = ChildCount;

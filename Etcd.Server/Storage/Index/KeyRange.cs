@@ -16,7 +16,7 @@ internal readonly ref struct KeyRange
     /// <summary>The first key of the range.</summary>
     public ReadOnlySpan<byte> Start { get; }
 
-    /// <summary>The first key behind the range.</summary>
+    /// <summary>The first key after the range.</summary>
     public ReadOnlySpan<byte> End { get; }
 
     /// <summary>Whether the range has an upper bound.</summary>

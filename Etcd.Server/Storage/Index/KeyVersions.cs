@@ -8,7 +8,7 @@ namespace Etcd.Server.Storage.Index;
 /// tombstone.) They are stored in a <see cref="VersionChunk"/>.
 /// <para>
 /// The key's head holds chunk and count in one word, so a reader gets both at once. Entries below the count never change: an append writes
-/// the entry behind them, then the head. A reader at revision R ignores entries newer than R, so an append need not copy the tree. A full
+/// the entry after them, then the head. A reader at revision R ignores entries newer than R, so an append need not copy the tree. A full
 /// chunk is replaced by a larger one, up to <see cref="EntriesMax"/>; after that, full chunks go into a <see cref="VersionDirectory"/>, which
 /// is searched by first revision. A growing chunk with several versions keeps an entry free for a tombstone, so deletes copy no history.
 /// </para>

@@ -133,8 +133,8 @@ internal readonly ref struct VersionChunk
     }
 
     /// <summary>Allocates a chunk without entries.</summary>
-    /// <param name="slabs">Has the memory.</param>
-    /// <param name="capacity">Its room.</param>
+    /// <param name="slabs">The allocator.</param>
+    /// <param name="capacity">The number of entries that fit.</param>
     /// <param name="older">The directory of older chunks; 0 for none.</param>
     /// <param name="created">When the generation of the first entry began.</param>
     /// <param name="before">The number of versions that this generation has before the first entry.</param>

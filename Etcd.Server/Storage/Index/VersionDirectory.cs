@@ -55,7 +55,7 @@ internal static class VersionDirectory
     public static long SecondMain(Slabs slabs, uint directory) => Unsafe.Add(ref slabs.At(directory), 3);
 
     /// <summary>Adds a full chunk.</summary>
-    /// <param name="slabs">Has the memory.</param>
+    /// <param name="slabs">The allocator.</param>
     /// <param name="directory">The directory; 0 for none.</param>
     /// <param name="firstMain">The chunk's first main revision.</param>
     /// <param name="full">The chunk.</param>

@@ -254,7 +254,7 @@ internal sealed class LogSegment
 
     private static long OrderOf(long mainDelta, long sub) => (mainDelta << 31) | sub;
 
-    // Revisions can be bumped by any number, so one may be too far from the first to encode; it then sorts before or behind all records.
+    // Revisions can be bumped by any number, so one may be too far from the first to encode; it then sorts before or after all records.
     private long OrderOf(Revision revision) => (revision.Main - First.Main) switch
     {
         < 0 => -1,

@@ -5,12 +5,13 @@ using Etcd.Server.Storage.Log;
 namespace Etcd.Server.Storage.Reads;
 
 /// <summary>
-/// Reads keys. Any thread: a read takes no lock, never waits for the writer, and sees one published state from beginning to end.
-/// What the API calls for each read is not inlined, because a profile would then count the store's time for the API.
+/// Reads keys. Any thread: a read takes no lock, never waits for the writer, and sees one published state from beginning to
+/// end. The methods that the API calls for each read are not inlined, because a profile would then attribute the store's time
+/// to the API.
 /// </summary>
 internal sealed class KeyReader(PublishedState published, LongReads longReads)
 {
-    /// <summary>Answers a query. If the answer is too long for memory, its records stay pinned in the log.</summary>
+    /// <summary>Executes a query. If the result is too long for memory, its records stay pinned in the log.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
     public ReadStatus Range(in RangeQuery query, RangeResult result)
     {

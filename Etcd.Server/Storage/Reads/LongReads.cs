@@ -1,6 +1,6 @@
 namespace Etcd.Server.Storage.Reads;
 
-/// <summary>Counts the reads that hold the log's files until they are done: long answers and exports. Any thread.</summary>
+/// <summary>Counts the reads that hold the log's files until they are done: long results and exports. Any thread.</summary>
 internal sealed class LongReads
 {
     private readonly Action _end;
@@ -14,8 +14,8 @@ internal sealed class LongReads
 
     public int Count => Volatile.Read(ref _count);
 
-    /// <summary>Counts one more.</summary>
-    /// <returns>Call it when the files are released.</returns>
+    /// <summary>Counts the start of a long read.</summary>
+    /// <returns>A callback to invoke when the files are released.</returns>
     public Action Begin()
     {
         Interlocked.Increment(ref _count);

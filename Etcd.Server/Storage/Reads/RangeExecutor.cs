@@ -4,8 +4,8 @@ using Etcd.Server.Storage.Index;
 namespace Etcd.Server.Storage.Reads;
 
 /// <summary>
-/// Answers range queries as etcd v3.7 does: finds keys in order, filters, sorts, then applies the limit. Keeps two of its quirks: with a sort
-/// target other than the key and no sort order, the limit applies before the sort; and a keys-only answer comes from the index alone, so it
+/// Executes range queries as etcd v3.7 does: finds keys in order, filters, sorts, then applies the limit. Keeps two of its quirks: with a sort
+/// target other than the key and no sort order, the limit applies before the sort; and a keys-only result comes from the index alone, so it
 /// has no leases (unless it is sorted by value, which needs the records).
 /// </summary>
 internal static class RangeExecutor
@@ -13,13 +13,13 @@ internal static class RangeExecutor
     // Reserving takes a lock, so it is not done for each key.
     private const int ItemsPerReserve = 64;
 
-    /// <summary>Answers a query.</summary>
+    /// <summary>Executes a query.</summary>
     /// <param name="index">The index.</param>
     /// <param name="state">The state to read. A reader must have pinned the epoch before it took this.</param>
     /// <param name="query">The query.</param>
-    /// <param name="result">Receives the answer.</param>
+    /// <param name="result">Receives the result.</param>
     /// <param name="withCount">Whether to count the keys beyond the limit. At an older revision that costs as much as reading them.</param>
-    /// <returns>Ok, or why there is no answer.</returns>
+    /// <returns>Ok, or why there is no result.</returns>
     public static ReadStatus Execute(KeyIndex index, in StoreState state, in RangeQuery query, RangeResult result, bool withCount = true)
     {
         result.Clear();
@@ -44,7 +44,7 @@ internal static class RangeExecutor
         return ReadStatus.Ok;
     }
 
-    /// <summary>Answers a query for one key at the current revision, if its record needs no disk and has at most so many bytes.</summary>
+    /// <summary>Executes a query for one key at the current revision, if its record needs no disk and has at most so many bytes.</summary>
     /// <returns>False for any other query, too. <see cref="Execute"/> must answer then.</returns>
     public static bool TryExecuteWithoutWaiting(KeyIndex index, in StoreState state, in RangeQuery query, int bytesMax, RangeResult result)
     {

@@ -2,7 +2,7 @@ using Etcd.Server.Storage.Index;
 
 namespace Etcd.Server.Storage.Reads;
 
-/// <summary>Finds what a query would take without reading a record. The caller must have pinned the epoch.</summary>
+/// <summary>Measures the cost of a query without reading any record. The caller must have pinned the epoch.</summary>
 internal static class RangeMeasure
 {
     // At the current revision, a read passes over deleted keys without looking up their versions.
@@ -44,7 +44,8 @@ internal static class RangeMeasure
         return size with { Visited = size.Visited + (skipped / SkipsPerVisit) };
     }
 
-    // At the current revision, the tree knows the counts, so a read can stop at its limit. A named revision is past after the next write.
+    // At the current revision, the tree has the counts, so a read can stop at its limit. An explicit revision is no longer
+    // current after the next write.
     private static long VisitsMax(in StoreState state, in RangeQuery query) =>
         query.Revision > 0 ? long.MaxValue
         : query.CountOnly ? 0

@@ -9,7 +9,7 @@ namespace Etcd.Server.Storage.Reads;
 /// <summary>
 /// Reads the records of the keys that a range query found. Records that are only on disk are read in disk order instead of key order,
 /// neighbours together. Those of a long range bypass the cache, where they would evict frequently used pages, and are copied out of their
-/// pages, so that no whole page stays in memory for one record. The answer thus takes only the memory of its records, plus at most
+/// pages, so that no whole page stays in memory for one record. The result thus takes only the memory of its records, plus at most
 /// <see cref="RunBytesMax"/> during the read. Any thread that holds a pin.
 /// </summary>
 internal static class RecordFetch

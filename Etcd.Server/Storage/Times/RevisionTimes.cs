@@ -1,18 +1,19 @@
 namespace Etcd.Server.Storage.Times;
 
 /// <summary>
-/// Remembers when each revision was written, to the second, for as long as the history is kept. The times come from the log, where each member
-/// puts its clock into the requests that it proposes, so all members that apply the same entries have the same rows.
-/// <para>Times never go back from one revision to the next: a member whose clock is behind writes at the time of the write before. If nothing
-/// reaches the last time for a minute, the clock that gave it was ahead. Rows after the right time are then dropped, and the revisions in them
-/// count as untimed.</para>
-/// The writer thread changes the rows; any thread may ask.
+/// Records when each revision was written, to the second, for as long as the history is kept. Each member puts its clock into
+/// the requests that it proposes, so the times come from the log, and all members that apply the same entries have the same
+/// rows.
+/// <para>Times never decrease from one revision to the next: a write from a member whose clock is behind gets the time of the
+/// previous write. If no write reaches the last recorded time for a minute, that time came from a clock that was ahead. The
+/// rows after the correct time are then dropped, and their revisions count as untimed.</para> The writer thread changes the
+/// rows; any thread may read them.
 /// </summary>
 internal sealed class RevisionTimes
 {
     private const int BlockRows = 1024;
 
-    // How long all writes must be behind the last row until that row is taken for wrong.
+    // How long all writes must be behind the last row before that row is considered wrong.
     private const long AheadSeconds = 60;
 
     private readonly Lock _lock = new();
@@ -54,7 +55,7 @@ internal sealed class RevisionTimes
             }
             else if (second == _last.Second)
             {
-                // What was written in between was written in this second, too.
+                // The revisions in between were written in this second too.
                 _behindSince = 0;
                 SetLast(_last with { Untimed = 0 });
             }
@@ -124,7 +125,7 @@ internal sealed class RevisionTimes
         return records;
     }
 
-    /// <summary>Continues with the times of another state, or anew if they do not belong to it. Writer thread only.</summary>
+    /// <summary>Continues with the times of another state, or starts empty if they do not belong to it. Writer thread only.</summary>
     /// <param name="records">The times.</param>
     /// <param name="revision">The state's revision.</param>
     public void Replace(TimeRecords records, long revision)
@@ -188,7 +189,10 @@ internal sealed class RevisionTimes
         _blocks.RemoveAt(_blocks.Count - 1);
     }
 
-    /// <summary>The last row for which a condition holds that holds for all rows before it, and the row after it.</summary>
+    /// <summary>
+    /// Finds the last row that satisfies a condition, and the row after it. If the condition holds for a row, it must hold for all
+    /// earlier rows.
+    /// </summary>
     private TimeRow? Last(Predicate<TimeRow> holds, out TimeRow? next)
     {
         next = null;

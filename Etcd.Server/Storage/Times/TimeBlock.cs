@@ -3,8 +3,9 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Storage.Times;
 
 /// <summary>
-/// Consecutive rows in a compact form, two or three bytes for most rows. Per row: seconds since the row before, twice the number of revisions
-/// since the row before, plus 1 if the row has untimed revisions; then these begin so many revisions after the row's first. All are varints.
+/// Consecutive rows in a compact encoding, two or three bytes for most rows. Each row is a sequence of varints: the seconds
+/// since the previous row; twice the number of revisions since the previous row, plus 1 if the row has untimed revisions; and,
+/// if it has, the offset of the first untimed revision from the row's first.
 /// </summary>
 /// <param name="First">The first row.</param>
 /// <param name="Bytes">All rows.</param>

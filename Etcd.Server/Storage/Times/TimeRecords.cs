@@ -14,8 +14,8 @@ internal sealed class TimeRecords
     public List<TimeBlock> Blocks { get; } = [];
 
     /// <summary>
-    /// The store's revision when the records were written. If the store has gone on since, versions that do not know the records have written to
-    /// it, and the times of those revisions are missing.
+    /// The store's revision when the records were written. If the store has advanced since, a release that does not know these
+    /// records has written to it, and the times of those revisions are missing.
     /// </summary>
     public long Revision { get; set; }
 

@@ -1,6 +1,6 @@
 namespace Etcd.Server.Storage.Writes;
 
-/// <summary>Takes the records of a transaction that are too many for memory. Writer thread only.</summary>
+/// <summary>Spills a transaction's records to disk when there are too many for memory. Writer thread only.</summary>
 internal interface IRecordSpill
 {
     /// <summary>Moves the log's last segments to a file. They must be unpublished, and stay in memory if the disk is full.</summary>

@@ -29,7 +29,7 @@ internal static class CertificateCause
     private const X509ChainStatusFlags ForbiddenName =
         X509ChainStatusFlags.HasNotPermittedNameConstraint | X509ChainStatusFlags.HasExcludedNameConstraint | X509ChainStatusFlags.InvalidNameConstraints;
 
-    /// <summary>Describes what the platform found wrong with a chain; null if nothing but the ignored flags.</summary>
+    /// <summary>Describes the errors that the platform found in a chain; null if there are only ignored flags.</summary>
     public static string? Of(X509Chain chain, X509ChainStatusFlags ignored)
     {
         X509ChainStatusFlags all = X509ChainStatusFlags.NoError;

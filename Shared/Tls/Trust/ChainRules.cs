@@ -4,8 +4,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Etcd.Server.Tls.Trust;
 
 /// <summary>
-/// The checks of a chain in which platforms differ from etcd or from each other. For example, OpenSSL ignores the validity period of the last
-/// certificate of a partial chain. Each check returns the cause of a refusal, or null.
+/// The certificate chain checks in which platforms differ from etcd or from each other. For example, OpenSSL ignores the
+/// validity period of the last certificate of a partial chain. Each check returns the cause of a refusal, or null.
 /// </summary>
 /// <param name="IsServer">Whether the chain is a server's rather than a client's.</param>
 /// <param name="Now">The current time, in UTC.</param>

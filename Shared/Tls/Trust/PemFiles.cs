@@ -26,7 +26,10 @@ internal static class PemFiles
             : Certificates(name, pem)),
     ];
 
-    /// <summary>Whether a text is a PEM file, also in base64. Given in place of a path, it must not be quoted: it may have a key.</summary>
+    /// <summary>
+    /// Whether a text is PEM content, possibly in base64. If it was given instead of a path, errors must not quote it, because it
+    /// may contain a key.
+    /// </summary>
     public static bool IsContent(string? text) => Beginnings.Any(begin => text?.Contains(begin, StringComparison.Ordinal) == true);
 
     /// <summary>Decodes a PEM file from base64. The error quotes nothing of it.</summary>

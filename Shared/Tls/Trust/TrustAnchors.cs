@@ -34,7 +34,9 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
     /// <summary>The options for a connection to a server.</summary>
     /// <param name="host">The name or address that its certificate must have.</param>
     /// <param name="skipsVerification">Whether to trust any certificate.</param>
-    /// <param name="accepts">Gets the certificate and the verdict, and has the last word; null to follow the verdict.</param>
+    /// <param name="accepts">
+    /// Receives the certificate and the validation result, and makes the final decision; null to follow that result.
+    /// </param>
     public SslClientAuthenticationOptions ForClient(string host, bool skipsVerification, Func<X509Certificate2, Distrust?, bool>? accepts = null) => new()
     {
         TargetHost = host,
