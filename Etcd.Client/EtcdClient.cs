@@ -61,8 +61,9 @@ public sealed class EtcdClient : IEtcdClient, IDisposable
     public IEtcdClient WithNamespace(EtcdKey prefix) => _view.WithNamespace(prefix);
 
     /// <summary>
-    /// Creates an invoker for the generated gRPC clients in Etcd.Protocol.Etcdserverpb, for whoever needs the whole messages. It uses this client's connections,
-    /// credentials, timeouts and retries, but not its namespace; calls fail with <see cref="EtcdException"/>. Streams are not resumed.
+    /// Creates an invoker for the generated gRPC clients in Etcd.Protocol.Etcdserverpb, for callers that need the raw messages. It
+    /// uses this client's connections, credentials, timeouts and retries, but not its namespace; calls fail with
+    /// <see cref="EtcdException"/>. Streams are not resumed.
     /// </summary>
     /// <param name="endpoint">The only endpoint to call, without retries; null (the default) for any.</param>
     /// <example>

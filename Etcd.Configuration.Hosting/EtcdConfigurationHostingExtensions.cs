@@ -81,7 +81,7 @@ public static class EtcdConfigurationHostingExtensions
     private static void AddServices(IHostApplicationBuilder builder, EtcdConfigurationSettings settings)
     {
         builder.Services.AddEtcdConfiguration();
-        // Etcd.Client.Hosting scopes the names of its work by it.
+        // Etcd.Client.Hosting replaces [service] in the names of its work with this name.
         if (settings.ServiceName is { } service)
             builder.Services.AddKeyedSingleton<string>("Etcd.ServiceName", service);
         if (!settings.DisableTracing)

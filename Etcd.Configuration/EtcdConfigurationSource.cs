@@ -67,9 +67,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     public Func<string, string?>? MapName { get; set; }
 
     /// <summary>
-    /// Whether the application may start without these settings, if no connection is set, no member of etcd answers in time or no key exists.
-    /// A value that cannot be read, or a user without read permission, is still an error. False by default. With <see cref="ReloadOnChange"/>, a store
-    /// without any key is no error in either case: the settings come when they are put.
+    /// Whether the application may start without these settings, if no connection is set, no member of etcd responds in time or no
+    /// key exists. A value that cannot be read, or a user without read permission, is still an error. False by default. With
+    /// <see cref="ReloadOnChange"/>, a store without any key is no error in either case: the settings come when they are put.
     /// </summary>
     public bool Optional { get; set; }
 
@@ -201,7 +201,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         // An empty name would select the whole prefix.
         foreach (string? layer in layers.Where(name => !string.IsNullOrEmpty(name)))
             AddPrefix(above + layer, format);
-        // Not below the service's folder, nor with a dot: those keys are a section of its settings, or another application's.
+        // The '@' avoids ambiguity: keys below the service's folder would be a section of its settings, and a name with a dot could be
+        // another application's.
         if (layers is [_, [_, ..] stage, [_, ..] owner])
             Selections.Add(EtcdKeySelection.Prefix($"{above}{owner}@{stage}", format) with { IsSkippedIfDenied = true });
         return this;

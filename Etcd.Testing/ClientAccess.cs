@@ -93,6 +93,6 @@ internal sealed record ClientAccess(EtcdTestServerOptions Options, TestCertifica
         await client.Kv.DeleteAsync(EtcdRange.All, null, cancellation).ConfigureAwait(false);
     }
 
-    // On the system's clock: its retries must not wait for a test to move the time.
+    // This client uses the system clock, because its retries must not wait for a test to advance the time.
     private static EtcdClient CreateOwn(string connectionString) => new(connectionString);
 }

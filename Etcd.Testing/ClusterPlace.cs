@@ -3,9 +3,9 @@ using Etcd.Testing.Faults;
 
 namespace Etcd.Testing;
 
-/// <summary>What makes a server one of several members.</summary>
-/// <param name="Index">Its number.</param>
-/// <param name="PeerPorts">The members' ports for each other.</param>
+/// <summary>The settings that make a test server a member of a cluster.</summary>
+/// <param name="Index">The member's index.</param>
+/// <param name="PeerPorts">The peer ports of all members.</param>
 /// <param name="Token">Gives the cluster an id of its own.</param>
 /// <param name="Dials">The connections between the members.</param>
 internal sealed record ClusterPlace(int Index, IReadOnlyList<int> PeerPorts, string Token, PeerDials Dials)

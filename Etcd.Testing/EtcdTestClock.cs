@@ -82,8 +82,9 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     }
 
     /// <summary>
-    /// Lets time pass, from one timer or lease expiry to the next. At each, it waits for the calls of this clock's clients, for schedules and
-    /// partitions, and for running jobs without a pending delay by this clock. If one stays busy, it warns on standard error and continues.
+    /// Advances the clock, from one timer or lease expiry to the next. At each step it waits for the calls of this clock's clients,
+    /// for schedules and partitions, and for running jobs that are not waiting on a delay of this clock. If any of them stays busy,
+    /// it writes a warning to standard error and continues.
     /// </summary>
     /// <param name="duration">How much time passes. Zero only waits.</param>
     /// <param name="cancellationToken">Stops the clock where it is.</param>
@@ -104,7 +105,8 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
 
     CallInvoker IControlledClock.Connect(EndpointLink link, CallInvoker sockets) => sockets.Intercept(_calls);
 
-    // A schedule renews its lease every second. As calls, a day's renewals would take most of a minute.
+    // Renew leases directly while the clock advances. A schedule renews its lease every second, and a day's worth of real calls
+    // would take most of a minute.
     TimeSpan? IControlledClock.TryRenew(Uri endpoint, long lease) => Volatile.Read(ref _isAdvancing.Value) ? Servers.TryRenew(endpoint, lease) : null;
 
     IDisposable IControlledClock.HoldWhile(Func<bool> isBusy) => _holds.Add("a client to reach etcd", () => isBusy() && !Servers.AreDown);
@@ -113,7 +115,8 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
 
     Task IControlledClock.Track(Func<Task> start) => _background.TrackAsync(start);
 
-    // By its state, a timer belongs to Task.Delay. With any other, also that of WaitAsync or a PeriodicTimer, its owner may be running.
+    // A timer whose state is a Task belongs to Task.Delay. The owner of any other timer, including those of WaitAsync and
+    // PeriodicTimer, may still be running.
     private static bool IsDelay(Type? state) => state is { IsGenericType: false } && state.IsAssignableTo(typeof(Task));
 
     private void Advance(long end, CancellationToken cancellation)

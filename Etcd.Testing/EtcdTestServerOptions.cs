@@ -19,8 +19,9 @@ public sealed record EtcdTestServerOptions
     public ILoggerProvider? LoggerProvider { get; init; }
 
     /// <summary>
-    /// The clock by which leases expire and writes are timed, usually an <see cref="EtcdTestClock"/>; null (the default) for the system's. The clients of
-    /// this server use it as well. Everything else in the server goes on in real time, so requests are answered while the clock stands still.
+    /// The clock by which leases expire and writes are timestamped, usually an <see cref="EtcdTestClock"/>; null (the default) for
+    /// the system clock. The clients of this server use it too. Everything else in the server runs in real time, so requests are
+    /// served while the clock stands still.
     /// </summary>
     /// <example>
     /// <code>

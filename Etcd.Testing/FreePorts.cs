@@ -1,6 +1,6 @@
 namespace Etcd.Testing;
 
-/// <summary>Random ports, which may be in use: the start of a server shows that.</summary>
+/// <summary>Picks random ports. A port may already be in use, which shows when the server starts.</summary>
 internal static class FreePorts
 {
     /// <summary>How often to try other ports.</summary>

@@ -57,8 +57,8 @@ internal sealed class RunningMember : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the member without handing over its leadership. A paused member sends nothing more, like a killed process. Releases the folder
-    /// and the ports whatever fails on the way.
+    /// Stops the member without handing over its leadership. A paused member sends nothing more, like a killed process. Releases
+    /// the data directory and the ports even if a step fails.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

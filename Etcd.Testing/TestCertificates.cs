@@ -4,7 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Etcd.Testing;
 
-/// <summary>An authority with a certificate for the servers of a test and one for their clients, as files in PEM format.</summary>
+/// <summary>A CA, a server certificate and a client certificate for a test, as PEM files.</summary>
 internal sealed class TestCertificates
 {
     private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";

@@ -4,7 +4,10 @@ using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>The name of an endpoint, as in <c>http://_grpc.orders</c>. It is stored as the metadata <c>{"name":"grpc"}</c>, which others ignore.</summary>
+/// <summary>
+/// Handles the name of an endpoint, as in <c>http://_grpc.orders</c>. The name is stored as the endpoint's metadata,
+/// <c>{"name":"grpc"}</c>, which other clients ignore.
+/// </summary>
 internal static class EndpointNames
 {
     private const string Property = "name";

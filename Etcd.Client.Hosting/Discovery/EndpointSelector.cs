@@ -21,7 +21,7 @@ internal sealed class EndpointSelector(ServiceEndpointQuery query, ServiceDiscov
         (EndPoint? Address, string? Name)[] all = [.. endpoints.Select(static e => (Address: Parse(e.Address), Name: EndpointNames.Of(e)))
             .Where(e => e.Address is not null && (query.EndpointName is not { Length: > 0 } wanted
                 || wanted.Equals(e.Name ?? (e.Address as UriEndPoint)?.Uri.Scheme, StringComparison.OrdinalIgnoreCase)))];
-        // The scheme comes first, so that a name never costs a request its TLS.
+        // Select by scheme before selecting by name, so that an endpoint's name never causes a request to go without TLS.
         string? preferred = _schemes.FirstOrDefault(scheme => all.Any(e => HasScheme(e.Address!, scheme)));
         all = [.. all.Where(e => e.Address is not UriEndPoint || HasScheme(e.Address, preferred))];
         return [.. all.Where(e => IsUsual(e.Name) || !all.Any(static other => IsUsual(other.Name))).Select(static e => ServiceEndpoint.Create(e.Address!))];
@@ -30,7 +30,10 @@ internal sealed class EndpointSelector(ServiceEndpointQuery query, ServiceDiscov
     /// <summary>The query.</summary>
     public override string ToString() => query.ToString() ?? "";
 
-    /// <summary>As in .NET's configuration, the usual endpoints are named after their schemes, and serve queries without a name.</summary>
+    /// <summary>
+    /// Whether a name is that of a default endpoint. As in .NET's configuration, default endpoints are named after their schemes,
+    /// and serve queries that have no endpoint name.
+    /// </summary>
     private static bool IsUsual(string? name) => name?.ToUpperInvariant() is null or "DEFAULT" or "HTTP" or "HTTPS";
 
     private static bool HasScheme(EndPoint endpoint, string? scheme) =>

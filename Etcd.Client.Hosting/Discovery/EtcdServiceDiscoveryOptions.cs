@@ -14,8 +14,8 @@ public sealed class EtcdServiceDiscoveryOptions
         static name => name.AsSpan().IndexOfAny('.', ':') < 0 && !name.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>
-    /// How long the first request to a service waits for its endpoints from etcd. After that it proceeds without endpoints until etcd answers. The
-    /// default is 5 seconds.
+    /// How long the first request to a service waits for its endpoints from etcd. After that it proceeds without endpoints until
+    /// etcd responds. The default is 5 seconds.
     /// </summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(5);
 }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.ServiceDiscovery;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Answers one query from a followed service. Safe for concurrent use.</summary>
+/// <summary>Resolves one service discovery query from the watched endpoints of a service. Safe for concurrent use.</summary>
 /// <param name="service">The service.</param>
 /// <param name="selector">Selects its endpoints for the query.</param>
 /// <param name="timeout">How long to wait for its first endpoints.</param>

@@ -6,8 +6,9 @@ using Microsoft.Extensions.ServiceDiscovery;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Creates a provider for each query. .NET disposes of idle providers within seconds, and makes new ones for each HTTP handler. So the watches
-/// belong to this factory: a service with endpoints is followed until the application ends, and is still known in an outage.
+/// Creates a provider for each query, and owns the watches. .NET disposes of idle providers within seconds and creates new ones
+/// for each HTTP handler, so the watches must outlive them. A service that has endpoints is watched until the application ends,
+/// so its endpoints are still known during an outage.
 /// </summary>
 internal sealed class EtcdServiceEndpointProviderFactory(
     IEtcdClient client, IOptions<EtcdServiceDiscoveryOptions> options, IOptions<ServiceDiscoveryOptions> discovery, ILoggerFactory loggers)
@@ -48,7 +49,7 @@ internal sealed class EtcdServiceEndpointProviderFactory(
         }
     }
 
-    // Any host name may be asked for, so those that etcd does not have must not pile up.
+    // Callers can ask for any host name, so watches of services that have no endpoints in etcd must not accumulate.
     private void Release(string target)
     {
         lock (_gate)

@@ -15,8 +15,9 @@ public sealed class EtcdServiceRegistrationOptions
     public IDictionary<string, string> NamedAddresses { get; } = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
-    /// Selects the health checks to follow: the instance is not registered while one of them is unhealthy. Null (the default) follows none. Leave out
-    /// checks of what all instances share, or its failure removes them all.
+    /// Selects the health checks that control the registration: the instance is not registered while any of them is unhealthy. Null
+    /// (the default) selects no checks. Leave out checks of dependencies that all instances share, because one failure would
+    /// deregister them all.
     /// </summary>
     public Func<HealthCheckRegistration, bool>? HealthChecks { get; set; }
 

@@ -6,7 +6,7 @@ using OpenTelemetry;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Runs the health checks that a registration follows. Not safe for concurrent use.</summary>
+/// <summary>Runs the health checks that decide whether an instance stays registered. Not safe for concurrent use.</summary>
 internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, IServiceProvider services)
 {
     private readonly TimeProvider _time = services.DeadlineClock;
@@ -58,7 +58,7 @@ internal sealed class InstanceHealth(EtcdServiceRegistrationOptions options, ISe
 
     private async Task<HealthReport> RunAsync()
     {
-        // Spans every few seconds would bury the application's own.
+        // Suppress tracing: spans every few seconds would bury the application's own spans.
         using IDisposable quiet = SuppressInstrumentationScope.Begin();
         using var limit = new CancellationTokenSource(options.TimeToLive, _time);
         return await _checks.CheckHealthAsync(options.HealthChecks, limit.Token).ConfigureAwait(false);

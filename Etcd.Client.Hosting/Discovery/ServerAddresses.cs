@@ -36,7 +36,8 @@ internal static class ServerAddresses
         return features[featureType] is { } feature ? (IEnumerable<string>)featureType.GetProperty("Addresses")!.GetValue(feature)! : [];
     }
 
-    // Not the host name: other pods cannot resolve a pod's name. Interfaces without a gateway are usually local bridges.
+    // Use an IP address instead of the host name, because other pods cannot resolve a pod's name. Interfaces without a gateway are
+    // usually local bridges.
     private static IPAddress MachineAddress(bool allowsIPv6) => (
         from network in NetworkInterface.GetAllNetworkInterfaces()
         where network.OperationalStatus is OperationalStatus.Up or OperationalStatus.Unknown

@@ -108,7 +108,10 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
         }
     }
 
-    /// <summary>Keeps the keys while the session lasts and the instance is healthy. Returns why that has ended.</summary>
+    /// <summary>
+    /// Keeps the keys registered while the session lasts and the instance is healthy. Returns the reason why the registration
+    /// ended.
+    /// </summary>
     private async Task<string> HoldAsync(
         EtcdEndpointManager service, KeyValuePair<EtcdKey, EtcdServiceEndpoint?>[] endpoints, EtcdSession session, CancellationToken stopping)
     {

@@ -5,12 +5,13 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Checks that the cluster answers a linearizable read, which needs a leader, as <c>etcdctl endpoint health</c> does. An answer that the client lacks
-/// permission also counts as healthy.
+/// Checks that the cluster serves a linearizable read, which requires a leader, as <c>etcdctl endpoint health</c> does. A
+/// "permission denied" response also counts as healthy.
 /// </summary>
 /// <remarks>
-/// Unless its registration has a timeout, it responds within one second, the default of Kubernetes' probes. Only an instance's first check waits
-/// four seconds longer for a silent cluster, because a new process also has to compile its code, connect and sign in.
+/// Unless its registration has a timeout, the check responds within one second, the default timeout of Kubernetes probes. The
+/// first check of an instance waits four seconds longer for the cluster, because a new process also has to compile its code,
+/// connect and sign in.
 /// </remarks>
 /// <param name="client">The client of the cluster to check.</param>
 public sealed class EtcdHealthCheck(IEtcdClient client) : IHealthCheck
@@ -20,14 +21,17 @@ public sealed class EtcdHealthCheck(IEtcdClient client) : IHealthCheck
     private static readonly TimeSpan ColdReadTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan LateReadLimit = TimeSpan.FromSeconds(15);
 
-    // A call's timeout does not cover its sign-in. The call should end first, since its failure has the reason.
+    // A call's timeout does not cover its sign-in, so the check waits a little longer. The call should time out first, because its
+    // exception explains the cause.
     private static readonly TimeSpan SignInMargin = TimeSpan.FromMilliseconds(100);
 
     private readonly IEtcdClient _client = client ?? throw new ArgumentNullException(nameof(client));
 
     internal bool IsLimitedByCaller { get; init; }
 
-    /// <summary>Shared by the instances of one registration, which creates one for each check.</summary>
+    /// <summary>
+    /// Whether a check has run before. A registration creates a new health check object for each check, so they share this box.
+    /// </summary>
     internal StrongBox<bool> HasRun { get; init; } = new();
 
     /// <inheritdoc/>
@@ -46,7 +50,8 @@ public sealed class EtcdHealthCheck(IEtcdClient client) : IHealthCheck
 
     private async Task<HealthCheckResult> ReadAsync(HealthCheckContext context, TimeSpan? timeout, CancellationToken cancellation)
     {
-        // A late read goes on, or a slow sign-in would never succeed. The limit keeps such reads from piling up in an outage.
+        // A read that misses the deadline keeps running; otherwise a slow sign-in would never succeed. Its own time limit keeps such
+        // reads from accumulating during an outage.
         Task<HealthCheckResult> read = ReadToEndAsync(context, timeout, cancellation);
         try
         {

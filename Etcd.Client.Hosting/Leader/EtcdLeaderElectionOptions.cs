@@ -11,9 +11,10 @@ public sealed class EtcdLeaderElectionOptions : ISessionOptions
     public string Candidate { get; set; } = $"{Environment.MachineName}/{Environment.ProcessId}";
 
     /// <summary>
-    /// How long the other instances wait for a leader that died: this long at most. It also decides which outages of etcd a leader survives: with the
-    /// default <see cref="StopTimeout"/>, those of up to two thirds of it. Raise it to survive longer outages, lower it to replace a dead leader
-    /// sooner. In whole seconds; the default is 12 seconds.
+    /// The lease's time to live: the longest time that the other instances wait for a leader that has died. It also determines
+    /// which etcd outages a leader survives: with the default <see cref="StopTimeout"/>, those of up to two thirds of this time.
+    /// Raise it to survive longer outages, or lower it to replace a dead leader sooner. In whole seconds; the default is 12
+    /// seconds.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(12);
 
@@ -34,13 +35,17 @@ public sealed class EtcdLeaderElectionOptions : ISessionOptions
     /// <summary>The service key of the client to use; null (the default) for the client without a key.</summary>
     public string? ClientKey { get; set; }
 
-    /// <summary>Whether other services use the same name on purpose. Unless all of them set this, logs, health and status report a clash.</summary>
+    /// <summary>
+    /// Whether other services use the same name on purpose. Unless all of them set this option, the logs, the health check and the
+    /// status report a name clash.
+    /// </summary>
     public bool IsShared { get; set; }
 
     /// <summary>
-    /// How long to wait for the application to start before taking part anyway: up to a day, or <see cref="Timeout.InfiniteTimeSpan"/>.
-    /// Set zero if its startup waits for a leader. With null (the default), it campaigns after 15 seconds once nobody leads,
-    /// so that such a startup cannot deadlock.
+    /// How long to wait for the application to start before campaigning anyway: up to a day, or
+    /// <see cref="Timeout.InfiniteTimeSpan"/>. Set it to zero if the application's startup waits for a leader. With null (the
+    /// default), the instance waits 15 seconds and then campaigns as soon as there is no leader, so that such a startup cannot
+    /// deadlock.
     /// </summary>
     public TimeSpan? StartupWait { get; set; }
 

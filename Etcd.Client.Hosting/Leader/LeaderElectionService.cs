@@ -41,7 +41,8 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
 
     public IAsyncEnumerable<EtcdKeyValue> ObserveAsync(CancellationToken cancellationToken) => EtcdElection.ObserveAsync(Client, Name, cancellationToken);
 
-    // A job may have used up the host's shutdown timeout. Without a resignation, the next leader would wait for the lease to expire.
+    // Allow extra time to resign if a job has used up the host's shutdown timeout. Without a resignation, the next leader would
+    // have to wait for the lease to expire.
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
         using var overtime = new CancellationTokenSource(Overtime, Time.ForDeadlines);
@@ -50,12 +51,12 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
 
     protected override async Task<bool> TakePartAsync(EtcdSession session)
     {
-        // Other users may have kept a session that was cut off.
+        // Other users of the shared lease may have kept a session that cannot be renewed. Wait until it recovers or is lost.
         while (session.Remaining <= Options.StopTimeout && !session.IsLost)
             await Task.Delay(TickInterval, Time, Leaving).ConfigureAwait(false);
         if (session.IsLost)
             return true;
-        // A session that others have opened proves no recovery.
+        // Another user of the lease may have opened the session, so only a read proves that this election has recovered.
         if (IsHindered)
             await GetLeaderAsync(Leaving).ConfigureAwait(false);
         if (ReportSuccess())
@@ -74,8 +75,8 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
         }
     }
 
-    // A startup can wait for its leader in ways that do not show here, such as a task that one of the services completes.
-    // But while another instance leads, a campaign would only get ahead of instances that have started.
+    // The startup may be waiting for a leader in ways that are invisible here, such as a task that a leader service completes. But
+    // while another instance leads, campaigning early would only put this instance ahead of those that have finished starting.
     protected override async Task<bool> MayBlockStartupAsync(CancellationToken cancellation)
     {
         try
@@ -84,7 +85,7 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
         }
         catch (Exception e)
         {
-            // The campaign reports a refusal.
+            // After a permanent error, campaign anyway, so that the campaign reports the error.
             return e is EtcdException { IsTransient: false };
         }
     }
@@ -114,10 +115,10 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
         return error.Message;
     }
 
-    // A key that ends in a bare lease id would be listed as a lock.
+    // Without "lease-", the key would end in a bare lease ID, and the lock inspector would list it as a lock.
     private EtcdKey MemberKey(EtcdLeaseId lease) => $"{WorkMember.OfElection(Name)}lease-{lease}";
 
-    /// <returns>Whether no service has failed.</returns>
+    /// <returns>True unless a service has failed.</returns>
     private async Task<bool> LeadAsync(EtcdLeadership leadership)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(HostStopping, leadership.LostToken);
@@ -143,13 +144,14 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
             CountRunning(-1);
             lock (Gate)
                 (_leadership, _term) = (null, null);
-            // Not on the cancelling thread, which has yet to tell the services.
+            // Stop the term on the thread pool. This code may be running on the canceling thread, which has yet to notify the services.
             await Task.WhenAll(ending.CancelAsync(), Task.Run(term.StopAsync, CancellationToken.None)).ConfigureAwait(false);
             HostingLog.HasLed(Log, Name);
         }
     }
 
-    // A candidate's value belongs to the application, so its service is in a key of its own. The election works without it.
+    // Publishes this instance's service name and watches for name clashes. The name has its own key, because the candidate's value
+    // belongs to the application. The election also works without that key.
     private async Task FollowMembersAsync(EtcdLeaseId lease, CancellationToken ending)
     {
         EtcdValue member = WorkJson.Write(Stamp(new WorkMember()), WorkJson.Default.WorkMember);

@@ -31,7 +31,9 @@ internal interface ILeaderWork
     /// <param name="limit">Fires when the service should have stopped.</param>
     Task StopAsync(CancellationToken limit);
 
-    /// <summary>Called before <see cref="StopAsync"/>. It does not delay that of other services, which must stop while the lease lasts.</summary>
+    /// <summary>
+    /// Called before <see cref="StopAsync"/>. It does not delay the stop of other services, which must stop while the lease lasts.
+    /// </summary>
     Task StoppingAsync(CancellationToken limit) => Task.CompletedTask;
 
     /// <summary>Called once all services have stopped.</summary>
@@ -52,7 +54,7 @@ internal sealed class HostedLeaderService(IHostedService service) : ILeaderWork
     /// <summary>The steps of an <see cref="IHostedLifecycleService"/> in the phases before and after the start.</summary>
     public ILeaderWork StepsIn(LeaderPhase phase) => new LifecycleSteps((IHostedLifecycleService)service, phase);
 
-    // Whatever StartingAsync has set up is left to StoppedAsync, even if the term ends before the start.
+    // StoppedAsync must get to clean up whatever StartingAsync has set up, even if the term ends before StartAsync is called.
     private sealed class LifecycleSteps(IHostedLifecycleService service, LeaderPhase phase) : ILeaderWork
     {
         public Task? Completion => null;

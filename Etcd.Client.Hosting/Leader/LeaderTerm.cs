@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// The services of one leadership. All user code runs on other threads, and each of its failures, foreign cancellations and delays is logged: the
-/// work has stopped on all instances then. Not safe for concurrent use.
+/// Runs the leader services for one period of leadership. All user code runs on other threads. Every failure, unexpected
+/// cancellation and delay of that code is logged, because no instance is doing the work meanwhile. Not safe for concurrent use.
 /// </summary>
 internal sealed class LeaderTerm : IDisposable
 {
@@ -20,16 +20,19 @@ internal sealed class LeaderTerm : IDisposable
     private readonly CancellationTokenRegistration _link;
     private readonly TaskCompletionSource _callbacks = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Create it before anything else waits for <paramref name="ending"/>: callbacks run last to first, and those of services may block.</summary>
+    /// <summary>
+    /// Create the term before anything else registers with <paramref name="ending"/>. Callbacks run in reverse order of
+    /// registration, and the services' callbacks may block.
+    /// </summary>
     public LeaderTerm(LeaderElectionService election, EtcdLeadership leadership, AsyncServiceScope scope, CancellationToken ending)
     {
         (_election, _leadership, _scope, _time, _log, _ending) = (election, leadership, scope, election.Time, election.Log, ending);
-        // On the cancelling thread, which needs no thread pool when the lease is lost.
+        // The services are canceled directly on the canceling thread, so a lost lease stops them even if the thread pool is starved.
         _link = ending.Register(CancelServices);
     }
 
     /// <summary>Starts the services in order, and waits until the term ends or one of them fails.</summary>
-    /// <returns>Whether no service has failed.</returns>
+    /// <returns>True unless a service has failed.</returns>
     public async Task<bool> RunAsync(IEnumerable<LeaderServiceFactory> factories)
     {
         var end = Task.Delay(Timeout.InfiniteTimeSpan, _ending);
@@ -94,7 +97,7 @@ internal sealed class LeaderTerm : IDisposable
             await Task.WhenAny([end, until, .. open.Select(static service => service.Ended)]).ConfigureAwait(false);
             if (_ending.IsCancellationRequested)
                 return true;
-            // A start that has failed shows in the service's end.
+            // If a service failed to start, its Ended task reports the failure.
             if (until is { IsCompleted: true, IsCompletedSuccessfully: false })
                 await open[^1].Ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (Running service in open.Where(static service => service.Ended.IsCompleted).ToArray())
@@ -122,7 +125,7 @@ internal sealed class LeaderTerm : IDisposable
         return null;
     }
 
-    // A service may see these tokens fire before the term ends.
+    // A service may see the loss of the leadership, or the application's shutdown, before the term's own token fires.
     private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost || _election.IsLeaving;
 
     private async Task StopAsync(Running service)
@@ -168,12 +171,12 @@ internal sealed class LeaderTerm : IDisposable
 
         public string Name => Type.Name;
 
-        /// <summary>Null if it could not be created. Valid once <see cref="Started"/> has completed.</summary>
+        /// <summary>The service; null if it could not be created. Valid once <see cref="Started"/> has completed.</summary>
         public ILeaderWork? Work { get; private set; }
 
         public Task Started { get; }
 
-        /// <summary>Completes with the start's failure, or else with the work.</summary>
+        /// <summary>Faults if the start fails, and otherwise completes when the service's work does.</summary>
         public Task Ended { get; }
 
         public bool IsReported { get; set; }

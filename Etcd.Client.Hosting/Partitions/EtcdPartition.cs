@@ -9,10 +9,10 @@ public sealed class EtcdPartition : EtcdClaim
     internal EtcdPartition(IClaim claim, string name, int index, int count)
         : base(claim) => (Name, Index, Count) = (name, index, count);
 
-    /// <summary>Its name. That of a numbered partition is its index.</summary>
+    /// <summary>The partition's name. For a numbered partition, this is its index.</summary>
     public string Name { get; }
 
-    /// <summary>Its position, from 0. Named partitions are in ordinal order.</summary>
+    /// <summary>The partition's zero-based index. Named partitions are numbered in the ordinal order of their names.</summary>
     public int Index { get; }
 
     /// <summary>The number of partitions in its group.</summary>

@@ -4,9 +4,10 @@ namespace Etcd.Client.Hosting;
 public sealed class EtcdPartitionOptions : EtcdWorkOptions
 {
     /// <summary>
-    /// How often in a row a failing service is restarted before its partition is given up, so that another instance can try. The only instance never
-    /// gives up. The delay doubles from <see cref="EtcdWorkOptions.RetryDelay"/> up to <see cref="EtcdWorkOptions.TimeToLive"/>. The count
-    /// starts again once a service has run for 25 times that long, which is five minutes by default. The default is 3.
+    /// How many times in a row a failing service is restarted before its partition is released, so that another instance can try.
+    /// An instance that runs alone never releases a partition for this reason. The delay between restarts doubles from
+    /// <see cref="EtcdWorkOptions.RetryDelay"/> up to <see cref="EtcdWorkOptions.TimeToLive"/>. The count resets once a service has
+    /// run for 25 times the time to live, which is five minutes by default. The default is 3.
     /// </summary>
     public int MaxRestarts { get; set; } = 3;
 

@@ -11,10 +11,12 @@ public static class EtcdPartitionsExtensions
     /// <c>Etcd.Partitions_NAME</c>, and <see cref="IEtcdPartitions"/> with the name as key; the first group is also available without a key.
     /// </summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The group's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>partitions/NAME/</c>.</param>
+    /// <param name="name">
+    /// The group's name, in which <c>[service]</c> stands for the service's name. Its keys are below <c>partitions/NAME/</c>.
+    /// </param>
     /// <param name="count">The number of partitions, at most 4,096. An instance waits while others run with a different count.</param>
     /// <param name="configure">Sets the options; null to keep the defaults.</param>
-    /// <returns>A builder for adding the services. The application does not start without one.</returns>
+    /// <returns>A builder for adding the partition services. The application fails to start unless at least one is added.</returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The count is not between 1 and 4,096.</exception>
     /// <exception cref="InvalidOperationException">The group was already added with other partitions.</exception>
@@ -37,11 +39,17 @@ public static class EtcdPartitionsExtensions
 
     /// <summary>Shares named partitions, such as regions, evenly among the running instances.</summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The group's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>partitions/NAME/</c>.</param>
-    /// <param name="partitions">Up to 4,096 distinct names of up to 128 bytes, in any order. An instance waits while others run with different names.</param>
+    /// <param name="name">
+    /// The group's name, in which <c>[service]</c> stands for the service's name. Its keys are below <c>partitions/NAME/</c>.
+    /// </param>
+    /// <param name="partitions">
+    /// Up to 4,096 distinct names of up to 128 bytes, in any order. An instance waits while others run with different names.
+    /// </param>
     /// <param name="configure">Sets the options; null to keep the defaults.</param>
-    /// <returns>A builder for adding the services. The application does not start without one.</returns>
-    /// <exception cref="ArgumentException">A name is null or empty, a partition name is too long or repeated, or the count is not 1 to 4,096.</exception>
+    /// <returns>A builder for adding the partition services. The application fails to start unless at least one is added.</returns>
+    /// <exception cref="ArgumentException">
+    /// A name is null or empty, a partition name is too long or repeated, or the count is not 1 to 4,096.
+    /// </exception>
     /// <exception cref="InvalidOperationException">The group was already added with other partitions.</exception>
     public static EtcdPartitionsBuilder AddEtcdPartitions(
         this IServiceCollection services, string name, IEnumerable<string> partitions, Action<EtcdPartitionOptions>? configure) =>

@@ -22,10 +22,10 @@ namespace Etcd.Client.Hosting;
 public interface IPartitionService
 {
     /// <summary>Does a partition's work until it is told to stop. If it throws or returns before that, it is logged and restarted.</summary>
-    /// <param name="partition">The partition, with its fence.</param>
+    /// <param name="partition">The partition, with its fencing token.</param>
     /// <param name="stoppingToken">
-    /// Fires when the partition moves, the application stops, or the partition is or may soon be lost. The next owner waits until this method has
-    /// returned, unless the partition is lost.
+    /// Fires when the partition moves, the application stops, or the partition is or may soon be lost. The next owner waits until
+    /// this method has returned, unless the partition is lost.
     /// </param>
     Task RunAsync(EtcdPartition partition, CancellationToken stoppingToken);
 }

@@ -2,10 +2,13 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Runs and restarts the services of a partition. Only <see cref="Start"/> runs under the gate.</summary>
+/// <summary>
+/// Runs and restarts the services of a partition. Only <see cref="Start"/> is called with the <c>Gate</c> lock held.
+/// </summary>
 internal sealed partial class PartitionGroup
 {
-    // Longer than the timeouts of database and HTTP clients, so that a service that fails slowly is given up too.
+    // A service counts as recovered once it has run for this many TTLs. That is longer than the timeouts of database and HTTP
+    // clients, so the partition of a service that fails slowly is released too.
     private const int RecoveryTimesToLive = 25;
 
     private void Start(Slot slot, EtcdKeyValue key)
@@ -35,7 +38,7 @@ internal sealed partial class PartitionGroup
 
             bool isInRow = IsWithin(started, Options.TimeToLive * RecoveryTimesToLive);
             failures = isInRow ? failures + 1 : 1;
-            // The next attempt proves nothing until it has outlasted this one.
+            // Keep reporting the failure until the next attempt has run well past the point where this one failed.
             shownFor = TimeSpan.FromTicks(Math.Max(Options.TimeToLive.Ticks, isInRow ? 2 * Time.GetElapsedTime(started).Ticks : 0));
             work.SetFailure(failure = $"{type.Name} failed with {error.GetType().Name}");
             _failures.Add(1, _tag);
@@ -69,7 +72,8 @@ internal sealed partial class PartitionGroup
     {
         lock (Gate)
         {
-            // If etcd refuses this instance's writes, as a full store does, nobody could claim the partition again.
+            // Keep the partition if no other instance can take it. If etcd rejects this instance's writes, as a full store does, nobody
+            // could claim it again either.
             if (_members.Length < 2 || work.IsEnding || IsHindered)
                 return;
             slot.GivenUpAt = Time.GetTimestamp();

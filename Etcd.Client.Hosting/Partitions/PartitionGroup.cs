@@ -3,8 +3,8 @@ using System.Diagnostics.Metrics;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Claims this instance's share of a group's partitions, and hands over what exceeds it. A partition's key is created only if it is absent, and
-/// deleted only after its services have stopped.
+/// Claims this instance's share of a group's partitions, and hands over the partitions that exceed that share. A partition's
+/// key is created only if it is absent, and deleted only after the partition's services have stopped.
 /// </summary>
 internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
 {
@@ -77,7 +77,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
         foreach (Slot slot in _slots.Where(slot => owners[slot.Index]?.Lease == Lease && WorkOf(slot) is null))
             Start(slot, owners[slot.Index]!);
 
-        // Leave first, so that the others' shares grow before the partitions become free.
+        // Delete the member key first, so that the other instances' shares grow before the partitions become free.
         if (IsLeaving)
             return self is null ? Release(owners) ?? Publish(owners) : WorkStep.Delete(self);
         if (!MayWork)
@@ -116,12 +116,13 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
         }
     }
 
-    // Partition 3 of 64 has other work than partition 3 of 128, so two sets must never have keys at the same time.
+    // Partition 3 of 64 covers different work than partition 3 of 128, so two partition sets must never have keys at the same time.
     private WorkStep Join()
     {
         var all = EtcdRange.Prefix(PartitionKeys.Of(Name));
         var own = EtcdRange.Prefix(_keys.Set);
-        // A key without a lease is no instance's. Refusing to join beside it would stop all work at the next deployment.
+        // A key without a lease belongs to no instance, so it is ignored. If it blocked the join, all work would stop at the next
+        // deployment.
         if (View.All.Where(key => !key.Lease.IsNone && !own.Contains(key.Key)).MinBy(static key => key.Key) is { } other)
         {
             throw new WorkBlockedException(other.Key.ToString().Split('/') is [_, _, var set, "members" or "owners", ..]
@@ -137,7 +138,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
         static EtcdCompare HasNoLeases(EtcdKey start, EtcdKey end) => EtcdCompare.Lease(EtcdRange.Between(start, end)).EqualTo(0);
     }
 
-    // The newest go first: in a rolling deployment, the same few partitions then absorb the moves.
+    // Stop the most recently claimed partitions first. In a rolling deployment, the same few partitions then absorb all the moves.
     private void StopSurplus(int quota)
     {
         IEnumerable<Work> kept = _slots
@@ -152,7 +153,8 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
             ? WorkStep.Delete(stopped!)
             : null;
 
-    // A partition that stays unowned is adopted by anyone: its assignee has given it up, is cut off, or is a version that computes other shares.
+    // Any instance adopts a partition that stays unowned. The instance that it was assigned to has released it after failures,
+    // cannot reach etcd, or runs a version that computes different shares.
     private WorkStep? Claim(PartitionShare share, EtcdKeyValue self)
     {
         EtcdValue value = OwnerValue(null);
@@ -176,7 +178,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
         bool MayClaim(Slot slot) => WorkOf(slot) is null && !IsWithin(slot.GivenUpAt, Options.TimeToLive);
     }
 
-    // Shows operators which partitions fail or do not stop. The key keeps its create revision, which is the fence.
+    // Shows operators which partitions fail or do not stop. The put keeps the key's create revision, which is the fencing token.
     private WorkStep? Publish(EtcdKeyValue?[] owners)
     {
         EtcdValue well = OwnerValue(null);
@@ -193,7 +195,10 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
             : new(new EtcdTxn().If([.. changed.Select(static c => c.Work.StillHeld)]).Then([.. changed.Select(c => PutLeased(c.Work.Key, c.Value))]));
     }
 
-    /// <summary>The first puts that fit into one transaction. After a failure they also fit the reserve, which may be all that is left.</summary>
+    /// <summary>
+    /// Returns the leading puts that fit into one transaction. After a failure, they must also fit into the reserve of a full
+    /// store, which may be the only space left.
+    /// </summary>
     private T[] Batch<T>(IEnumerable<T> puts, Func<T, int> bytesOf)
     {
         long room = IsHindered ? ReserveWriteBytes : long.MaxValue;
@@ -212,10 +217,10 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
         "{partition}",
         description);
 
-    /// <summary>What this instance remembers of a partition. Times are timestamps.</summary>
+    /// <summary>This instance's local state for one partition. Times are timestamps of the clock.</summary>
     private sealed record Slot(int Index, string Name, EtcdKey Key)
     {
-        /// <summary>The claim of its latest work.</summary>
+        /// <summary>The claim under which this instance last ran the partition.</summary>
         public EtcdPartition? Partition { get; set; }
 
         public long? UnownedSince { get; set; }

@@ -1,11 +1,11 @@
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// One instance's part of an even assignment that moves as few partitions as possible. Each instance computes its own from the same keys. Safety
-/// does not depend on their agreeing.
+/// One instance's share of an even assignment that moves as few partitions as possible. Each instance computes its own share
+/// from the same keys. Safety does not depend on the instances agreeing.
 /// </summary>
-/// <param name="Quota">How many partitions it should own.</param>
-/// <param name="Offered">The unowned partitions that it should claim.</param>
+/// <param name="Quota">How many partitions the instance should own.</param>
+/// <param name="Offered">The unowned partitions that the instance should claim.</param>
 internal sealed record PartitionShare(int Quota, int[] Offered)
 {
     /// <param name="self">This instance, which is a member.</param>
@@ -15,8 +15,8 @@ internal sealed record PartitionShare(int Quota, int[] Offered)
     {
         var owned = owners.OfType<EtcdLeaseId>().CountBy(static owner => owner).ToDictionary();
         (int even, int remainder) = Math.DivRem(owners.Length, members.Length);
-        // The remainder stays with those that have it. How far above the even share they are must not count, because that changes while they hand
-        // over, and the quotas would change with it.
+        // The remainder stays with the instances that already own more than the even share. How much more they own must not matter:
+        // that number changes during a handover, and the quotas would change with it.
         HashSet<EtcdLeaseId> larger = [.. members.OrderByDescending(member => owned.GetValueOrDefault(member) > even).Take(remainder)];
 
         int offeredToOlder = members.TakeWhile(member => member != self).Sum(Missing);

@@ -10,19 +10,24 @@ public sealed class EtcdOccurrence : EtcdClaim
     public string ScheduleName { get; }
 
     /// <summary>
-    /// When it was due, in the schedule's time zone; for a triggered run, when it was requested. Use it instead of the clock, and as an idempotency key.
+    /// When the occurrence was due, in the schedule's time zone; for a triggered run, when it was requested. Use this time instead
+    /// of the clock, and as an idempotency key.
     /// </summary>
     public DateTimeOffset Time { get; }
 
     /// <summary>Whether the run was triggered rather than scheduled.</summary>
     public bool IsTriggered { get; }
 
-    /// <summary>Whether an earlier run for it was interrupted (see <see cref="EtcdInterruptionPolicy.RunAgain"/>), or a restore brought it back.</summary>
+    /// <summary>
+    /// Whether this run repeats an earlier one, either because that run was interrupted (see
+    /// <see cref="EtcdInterruptionPolicy.RunAgain"/>) or because a restore brought the occurrence back.
+    /// </summary>
     public bool IsRepeat { get; }
 
     /// <summary>
-    /// False only if this is certainly its first run. Besides <see cref="IsRepeat"/>, it is true if this instance has not been watching since before
-    /// it was due: a restore may then have erased a run unnoticed. Check what has been done already, but do not just return.
+    /// Whether the job may have run for this occurrence before. It is true if <see cref="IsRepeat"/> is, and also if this instance
+    /// has not been watching the schedule since before the occurrence was due, because a restore may then have erased a run
+    /// unnoticed. If it is true, check which work is already done instead of returning immediately.
     /// </summary>
     public bool MayBeRepeat { get; }
 }

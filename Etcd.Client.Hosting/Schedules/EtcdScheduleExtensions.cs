@@ -15,7 +15,9 @@ public static class EtcdScheduleExtensions
     /// <c>Etcd.Schedule_NAME</c>, and <see cref="IEtcdSchedule"/> with the name as key; the first schedule is also available without a key.
     /// </summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The schedule's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>schedules/NAME/</c>.</param>
+    /// <param name="name">
+    /// The schedule's name, in which <c>[service]</c> stands for the service's name. Its keys are below <c>schedules/NAME/</c>.
+    /// </param>
     /// <param name="cron">Five fields, six with seconds first, or a macro such as <c>@daily</c>, as Cronos parses them.
     /// Weekday 1 is Monday, unlike in Quartz. A day must match both the day of month and the weekday.</param>
     /// <param name="timeZone">The time zone of the expression; null (the default) for UTC. On Linux, looking one up needs tzdata,
@@ -34,8 +36,12 @@ public static class EtcdScheduleExtensions
 
     /// <summary>Runs a job at an interval, each time on one of the running instances.</summary>
     /// <param name="services">The application's services.</param>
-    /// <param name="name">The schedule's name, in which <c>[service]</c> stands for the service's. Its keys are below <c>schedules/NAME/</c>.</param>
-    /// <param name="interval">From a second to 366 days. The occurrences are its multiples since 1970 UTC, so restarts do not shift them.</param>
+    /// <param name="name">
+    /// The schedule's name, in which <c>[service]</c> stands for the service's name. Its keys are below <c>schedules/NAME/</c>.
+    /// </param>
+    /// <param name="interval">
+    /// From a second to 366 days. The occurrences are its multiples since 1970 UTC, so restarts do not shift them.
+    /// </param>
     /// <param name="configure">Sets the options; null to keep the defaults.</param>
     public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
         this IServiceCollection services, string name, TimeSpan interval, Action<EtcdScheduleOptions>? configure)

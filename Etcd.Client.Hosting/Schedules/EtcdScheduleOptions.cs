@@ -1,6 +1,9 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>Options for a schedule. By default, runs neither overlap nor repeat, and an outage is made up for by one run.</summary>
+/// <summary>
+/// Options for a schedule. By default, runs neither overlap nor repeat, and a single run makes up for the occurrences missed
+/// during an outage.
+/// </summary>
 public sealed class EtcdScheduleOptions : EtcdWorkOptions
 {
     /// <summary>What to do about occurrences that no instance claimed in time. The default is <see cref="EtcdMissedPolicy.RunLatest"/>.</summary>
@@ -65,7 +68,10 @@ public enum EtcdOverlapPolicy
 /// <summary>What a schedule does after a run was interrupted.</summary>
 public enum EtcdInterruptionPolicy
 {
-    /// <summary>Record it and continue with the next occurrence, so that the job starts at most once for each, unless the store is restored.</summary>
+    /// <summary>
+    /// Record the interruption and continue with the next occurrence. The job then starts at most once per occurrence, unless the
+    /// store is restored.
+    /// </summary>
     Skip,
 
     /// <summary>Run the occurrence again, on any instance: once after a crash, and after each shutdown. The job must be idempotent.</summary>

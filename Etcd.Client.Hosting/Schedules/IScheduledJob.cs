@@ -17,11 +17,14 @@ namespace Etcd.Client.Hosting;
 /// </example>
 public interface IScheduledJob
 {
-    /// <summary>Runs the job. Returning counts as success, unless its token has fired. An exception is logged and recorded, and the run is not repeated.</summary>
-    /// <param name="occurrence">The occurrence, with its fence.</param>
+    /// <summary>
+    /// Runs the job. Returning counts as success, unless its token has fired. An exception is logged and recorded, and the run is
+    /// not repeated.
+    /// </summary>
+    /// <param name="occurrence">The occurrence, with its fencing token.</param>
     /// <param name="stoppingToken">
-    /// Fires when the application stops and <see cref="EtcdScheduleOptions.ShutdownGrace"/> has passed, the run times out or is cancelled, or the claim
-    /// is or may soon be lost. The run then does not count as a success.
+    /// Fires when the application stops and <see cref="EtcdScheduleOptions.ShutdownGrace"/> has passed, the run times out or is
+    /// cancelled, or the claim is or may soon be lost. The run then does not count as a success.
     /// </param>
     Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken);
 }

@@ -9,12 +9,13 @@ internal sealed partial class Schedule
 {
     private static readonly ActivitySource Source = new(EtcdTelemetry.ActivitySourceName);
 
-    // The results that the store may lack, each with the watch that its run began under. They outlive the session.
+    // Run results that may not be in the store yet, each with the identity of the watch under which its run began. They outlive the
+    // session.
     private readonly Dictionary<string, (RunReport Report, object? Watch)> _reports = [];
 
     private string[] _cancelled = [];
 
-    // The last attempt to claim, until its run starts.
+    // The most recent attempt to claim a run. It is cleared when that run starts.
     private (string Key, long TriggerRevision)? _claim;
 
     // Numbers the run keys. Invariant: a key is started at most once, even if an exact restore revives it.
@@ -25,7 +26,8 @@ internal sealed partial class Schedule
     private EtcdTxn Claim(ScheduleSnapshot found, StoredSchedule wanted, ScheduleDecision decision, EtcdScheduleRun run)
     {
         _claim = (NextRunKey, decision.TakesTrigger ? found.Trigger!.Value.Revision : 0);
-        // A restore can bring back the state's revision, so that alone does not prove that no run has started since the view.
+        // A restore can bring back the state key's old revision, so an unchanged state does not prove that no run has started since the
+        // view was read. Also require that there is no newer run key.
         long newest = View.All.Select(static known => known.CreateRevision).Max();
         return _store.Write(View, found, wanted.WithRunning(NextRunKey, run), decision)
             .If(EtcdCompare.CreateRevision(EtcdRange.Prefix(_keys.Runs)).LessThan(newest + 1))
@@ -41,7 +43,8 @@ internal sealed partial class Schedule
             (_claim, _started) = (null, _started + 1);
         }
 
-        // A key that went while this instance was watching was taken from it, so the fence may have refused the job's last writes.
+        // If a run's key disappeared while this instance was watching, the claim was taken away, and fencing may have rejected the
+        // job's last writes. Such a run does not count as a success.
         foreach ((string key, (RunReport report, object? watch)) in _reports.ToArray())
         {
             bool isRecorded = found.State?.LastRun == report.Run || found.History.Contains(report.Run);
@@ -55,7 +58,7 @@ internal sealed partial class Schedule
 
     private void StartAndCancel(ScheduleSnapshot found)
     {
-        // A restore can remove the request while the job is still stopping.
+        // Remember cancellations locally, because a restore can remove the request while the job is still stopping.
         _cancelled = [.. found.Cancelled.Union(_cancelled.Where(key => Works.ContainsKey(key)))];
         foreach (string key in _cancelled)
             Works.GetValueOrDefault(key)?.Stop();
@@ -63,7 +66,7 @@ internal sealed partial class Schedule
             return;
 
         StoredSchedule known = _memory.Known!;
-        // A claim that was on its way during a restore can succeed for an occurrence that has run meanwhile.
+        // A claim that was in flight during a restore can succeed for an occurrence that has run in the meantime.
         run = run with { IsRepeat = run.IsRepeat || known.OutcomeOf(run) is not null };
         Work work = Add(View.Find(NextRunKey)!, $"the run of '{Name}' for {run.Occurrence:u}");
         if (_cancelled.Contains(NextRunKey))
@@ -75,7 +78,7 @@ internal sealed partial class Schedule
         work.Start(() => RunAsync(work, run, occurrence, watch), endsByItself: true);
     }
 
-    // Not under the gate.
+    // Runs without holding the Gate lock.
     private async Task RunAsync(Work work, EtcdScheduleRun run, EtcdOccurrence occurrence, object watch)
     {
         using Activity? activity = Source.StartActivity($"schedule {Name}", ActivityKind.Internal, parentContext: default, [_metrics.Tag]);
@@ -90,11 +93,11 @@ internal sealed partial class Schedule
         {
             result = error switch
             {
-                // A job that returns after its cancellation may have left a loop halfway.
+                // A job that returns after it was canceled may have stopped halfway, so that is not a success.
                 null when !work.StoppingToken.IsCancellationRequested && !work.IsLost => EtcdRunResult.Succeeded,
                 _ when _cancelled.Contains(work.Key.ToString()) => EtcdRunResult.Cancelled,
                 _ when limit.IsCancellationRequested => EtcdRunResult.TimedOut,
-                // Libraries report a cancellation in their own ways.
+                // Libraries report a cancellation with various exceptions, so any exception counts as an interruption here.
                 _ when work.IsEnding => EtcdRunResult.Interrupted,
                 _ => EtcdRunResult.Failed,
             };

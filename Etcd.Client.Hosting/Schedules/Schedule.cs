@@ -1,12 +1,13 @@
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Carries out the decisions of <see cref="SchedulePlanner"/>. One transaction advances the state past an occurrence and creates the run's leased key,
-/// so each is claimed once.
+/// Runs one schedule on this instance by carrying out the decisions of <see cref="SchedulePlanner"/>. A single transaction
+/// advances the state past an occurrence and creates the run's leased key, so each occurrence is claimed once.
 /// </summary>
 internal sealed partial class Schedule : WorkService, IEtcdSchedule
 {
-    // An instance that has failed goes last, so it may never get the run that would clear its health.
+    // An instance on which the job has failed lets the others claim first, so it may never get the successful run that would make
+    // it healthy again. It therefore also recovers after this many successful runs per failure.
     private const int SuccessesPerFailure = 3;
 
     private readonly Timetable _timetable;
@@ -106,7 +107,8 @@ internal sealed partial class Schedule : WorkService, IEtcdSchedule
         return new(write, () => Announce(decision));
     }
 
-    // The vote of an instance that leaves, the cancellation of a run that has ended, or a run key that an exact restore has revived.
+    // Finds a key to delete: this instance's member key during shutdown, the cancellation request of a run that has ended, or a run
+    // key that an exact restore has revived.
     private EtcdKeyValue? FindLeftover(ScheduleSnapshot found) => (IsLeaving ? View.Find(_keys.Member(Lease)) : null)
         ?? found.Cancelled.Except(_memory.Known!.State.Running.Keys).Select(key => View.Find(_keys.Cancel(key))).FirstOrDefault()
         ?? View.Leased(_keys.Runs).FirstOrDefault(key => key.Lease == Lease && Works.GetValueOrDefault(key.Key)?.Holds(key) != true);

@@ -28,7 +28,7 @@ internal sealed class ScheduleMetrics
 
         double SecondsSince(DateTimeOffset due) => Math.Max(0, (time.GetUtcNow() - due).TotalSeconds);
 
-        // After a fast clock has claimed the future, nothing runs and nothing is due.
+        // If an instance with a fast clock has claimed a future occurrence, nothing runs and nothing is overdue until then.
         double SecondsClaimedAhead(StoredSchedule stored) => (stored.State.Last - time.GetUtcNow())?.TotalSeconds ?? 0;
 
         void Gauge(string instrument, string unit, string description, Func<StoredSchedule, double> measure) => meter.CreateObservableGauge(
@@ -47,12 +47,13 @@ internal sealed class ScheduleMetrics
 
     public void RecordDuration(TimeSpan duration, EtcdRunResult result) => _durations.Record(duration.TotalSeconds, Tag, ResultTag(result));
 
-    // A success that a fast clock has dated in the future would hide all failures until then.
+    // Ignore future times: a success recorded by a fast clock would otherwise hide all failures until that time.
     private static DateTimeOffset? LastSuccess(StoredSchedule stored, DateTimeOffset now) => stored.History
         .Where(static run => run.Result == EtcdRunResult.Succeeded).Select(run => run.Ended <= now ? run.Ended : run.Occurrence)
         .Append(stored.Summary.LastSuccess).Where(success => success <= now).Max();
 
-    // The records come first, because the timetable may have changed since. What a new timetable skips was not owed.
+    // Prefer the recorded runs, because the timetable may have changed since. Occurrences that were skipped because of a new
+    // timetable do not count as missed.
     private static DateTimeOffset FirstWithoutSuccess(StoredSchedule stored, DateTimeOffset? success, Timetable timetable)
     {
         DateTimeOffset first = stored.History.Concat(stored.Unfinished)

@@ -32,7 +32,10 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
                 : null);
     }
 
-    /// <summary>Writes what differs. The state is always written, because its revision guards the summary and the history too.</summary>
+    /// <summary>
+    /// Builds the transaction that stores the differences. The state is always written, because its revision also guards the
+    /// summary and the history.
+    /// </summary>
     public EtcdTxn Write(WorkView view, ScheduleSnapshot found, StoredSchedule wanted, ScheduleDecision decision)
     {
         WorkJson json = WorkJson.Default;
@@ -44,7 +47,7 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
         EtcdScheduleRun[] added = [.. wanted.History.Except(found.History)];
         foreach (EtcdScheduleRun outcome in added)
             write.Then(EtcdOp.Put(keys.Outcome(outcome), WorkJson.Write(outcome, json.EtcdScheduleRun)));
-        // Any more are deleted by the next write.
+        // Outcomes beyond the limit are deleted by the next write.
         foreach (string key in found.History.Select(keys.Outcome).Except(wanted.History.Select(keys.Outcome)).Take(HistoryWritesMax - added.Length))
             write.Then(EtcdOp.Delete(key));
         // A cancellation that arrives meanwhile must prevent the repeat.

@@ -1,6 +1,6 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>What the options of elections and of work have in common.</summary>
+/// <summary>The options that elections, schedules and partitions have in common.</summary>
 internal interface ISessionOptions
 {
     TimeSpan TimeToLive { get; }

@@ -5,7 +5,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>The service that a host belongs to. It is named as <c>WithEtcdService</c> names it for its grants.</summary>
+/// <summary>
+/// Finds the name of the service that a host belongs to. It is the name that <c>WithEtcdService</c> uses in the service's
+/// permissions.
+/// </summary>
 internal static class ServiceNames
 {
     // Etcd.Configuration.Hosting registers the keyed name, which may have been set in code.

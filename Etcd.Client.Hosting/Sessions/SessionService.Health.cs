@@ -9,7 +9,7 @@ internal abstract partial class SessionService : IHealthCheck
 {
     private const string Outage = "outage";
 
-    // Until then it is healthy, because the startup may be waiting for that.
+    // For this long, a service that waits for the startup reports itself as healthy, because the startup may be waiting for that.
     private static readonly TimeSpan LongStartup = TimeSpan.FromMinutes(5);
 
     private readonly long _created;
@@ -21,7 +21,7 @@ internal abstract partial class SessionService : IHealthCheck
     // The kind of the failure that was reported last, and its message; null while all is well.
     private (string Kind, string Message)? _hindrance;
 
-    /// <summary>Whether its last attempt to read or write its keys failed.</summary>
+    /// <summary>Whether the last attempt to read or write this service's keys failed.</summary>
     protected bool IsHindered => _hindrance is not null;
 
     protected bool IsStartupLong => Time.ForDeadlines.GetElapsedTime(_created) >= LongStartup;
@@ -40,7 +40,7 @@ internal abstract partial class SessionService : IHealthCheck
         return Task.FromResult(problems is "" ? HealthCheckResult.Healthy() : new(context.Registration.FailureStatus, problems));
     }
 
-    /// <summary>Further problems. Called under the gate.</summary>
+    /// <summary>Returns additional problems for the health check. Called with the <c>Gate</c> lock held.</summary>
     protected virtual IEnumerable<string> DescribeHealth() => [];
 
     /// <returns>The message for the health check.</returns>
@@ -54,7 +54,9 @@ internal abstract partial class SessionService : IHealthCheck
     protected T Stamp<T>(T member)
         where T : WorkMember => member with { Version = WorkMember.CurrentVersion, Service = _service, IsShared = _options.IsShared };
 
-    /// <summary>Call it under the gate, whenever the keys have changed.</summary>
+    /// <summary>
+    /// Checks whether other services use the same name. Call it with the <c>Gate</c> lock held, whenever the keys have changed.
+    /// </summary>
     protected void NoteClash(WorkView view)
     {
         // A member's value may list thousands of partitions, and most changes are to other keys.
@@ -71,16 +73,17 @@ internal abstract partial class SessionService : IHealthCheck
     protected void Report(Exception error)
     {
         bool isOutage = error is EtcdException { IsTransient: true } or EtcdSessionLostException;
-        // The message of a denial names a key, which differs with each lease.
+        // Compare error IDs instead of messages: a "permission denied" message names a key, which differs for each lease.
         string kind = isOutage ? Outage : (error as EtcdException)?.ErrorId?.ToString() ?? error.Message;
         lock (Gate)
             _hindrance = (kind, LogFailure(error, isOutage, isRepeat: kind == _hindrance?.Kind));
     }
 
-    /// <summary>Call it under the gate.</summary>
+    /// <summary>Records that the lease cannot be renewed. Call it with the <c>Gate</c> lock held.</summary>
     protected void ReportCutOff() => _hindrance = (Outage, "Its lease cannot be renewed.");
 
-    /// <returns>Whether that is news to log.</returns>
+    /// <summary>Clears the current failure.</summary>
+    /// <returns>Whether this is a recovery that should be logged.</returns>
     protected bool ReportSuccess()
     {
         lock (Gate)

@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Supervises an election, a schedule or a group of partitions: once the application has started, it takes part with one session after another.
-/// Work is told to stop before its lease can expire, and its keys are removed only after it has stopped or is lost.
+/// The base class of the hosted services for elections, schedules and partition groups. Once the application has started, it
+/// participates under a session, and continues with a new session whenever that one ends. Work is told to stop before its lease
+/// can expire, and its keys are removed only after it has stopped or is lost.
 /// </summary>
 internal abstract partial class SessionService : BackgroundService
 {
@@ -23,7 +24,7 @@ internal abstract partial class SessionService : BackgroundService
     private readonly SharedLease.Pool _leases;
     private readonly IHostApplicationLifetime? _lifetime;
 
-    /// <param name="title">Names it in log messages.</param>
+    /// <param name="title">The service's name in log messages.</param>
     /// <param name="options">The validated options.</param>
     /// <param name="services">The application's services.</param>
     protected SessionService(string title, ISessionOptions options, IServiceProvider services)
@@ -56,10 +57,10 @@ internal abstract partial class SessionService : BackgroundService
 
     protected Meter Meter { get; } = new(EtcdTelemetry.MeterName);
 
-    /// <summary>Fires when it is this service's turn to stop.</summary>
+    /// <summary>Fires when the host stops this hosted service.</summary>
     protected CancellationToken HostStopping { get; private set; }
 
-    /// <summary>Fires with <see cref="IsLeaving"/>.</summary>
+    /// <summary>Fires when <see cref="IsLeaving"/> becomes true.</summary>
     protected CancellationToken Leaving { get; private set; }
 
     protected TimeSpan TickInterval => SharedLease.IntervalOf(_options.TimeToLive);
@@ -70,7 +71,9 @@ internal abstract partial class SessionService : BackgroundService
         ? Time.Track(() => base.StartAsync(cancellationToken))
         : throw new InvalidOperationException($"Two names stand for {Title}. Write both the same way.");
 
-    /// <summary>Called by the lease's timer, so also while this service waits for a response.</summary>
+    /// <summary>
+    /// Checks the lease's remaining time. The lease's timer calls this, so it also runs while the service waits for a response.
+    /// </summary>
     /// <returns>How soon it must be called again.</returns>
     public TimeSpan Tick(TimeSpan remaining, DateTimeOffset now)
     {
@@ -104,21 +107,26 @@ internal abstract partial class SessionService : BackgroundService
             await AttemptAsync(leaving).ConfigureAwait(false);
     }
 
-    /// <summary>Returns or throws only once its work has stopped or is lost.</summary>
+    /// <summary>Participates under one session. Returns or throws only after its work has stopped or is lost.</summary>
     /// <returns>False to pause before the next attempt.</returns>
     protected abstract Task<bool> TakePartAsync(EtcdSession session);
 
-    /// <summary>Whether a key of the shared lease is this service's.</summary>
+    /// <summary>Whether a key on the shared lease belongs to this service.</summary>
     protected abstract bool Owns(EtcdKey key, EtcdLeaseId lease);
 
-    /// <summary>The lease may expire within the stop timeout, so the work must stop. Repeated while that lasts. Must not block.</summary>
+    /// <summary>
+    /// Called when the lease may expire within the stop timeout, so the work must stop. It is called repeatedly while that is the
+    /// case, and must not block.
+    /// </summary>
     protected abstract void OnCutOff(TimeSpan remaining);
 
     protected virtual void OnTick(DateTimeOffset now)
     {
     }
 
-    /// <summary>Every wait of the main loop for the clock goes through here. Never throws.</summary>
+    /// <summary>
+    /// Awaits a delay of the main loop. All of them go through here, so that a subclass knows when the loop is idle. Never throws.
+    /// </summary>
     protected virtual async Task IdleAsync(Task wait) => await wait.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     protected Task RetryDelayAsync(CancellationToken cancellation) => Task.Delay(_options.RetryDelay, Time, cancellation);
@@ -126,7 +134,7 @@ internal abstract partial class SessionService : BackgroundService
     /// <summary>Whether a slow startup may be waiting for this service, which must then join to avoid a deadlock. Never throws.</summary>
     protected abstract Task<bool> MayBlockStartupAsync(CancellationToken cancellation);
 
-    /// <summary>Takes part with one session, and pauses if that fails. Never throws.</summary>
+    /// <summary>Participates under one session, and waits for the retry delay if that fails. Never throws.</summary>
     protected async Task AttemptAsync(CancellationToken cancellation)
     {
         SharedLease lease = _leases.Join(this, Client, _options.TimeToLive);
@@ -143,7 +151,8 @@ internal abstract partial class SessionService : BackgroundService
                 Report(e);
         }
 
-        // The next attempt must not find these keys: a delete that is still on its way would take them from running work.
+        // Remove this service's keys before the next attempt. If that attempt reused them, a delete that is still in flight could take
+        // them away from running work.
         if (session is { IsLost: false } && lease.HasOtherUsers && !await TryRemoveKeysAsync(lease, session).ConfigureAwait(false))
             await IdleAsync(RemoveKeysLaterAsync(lease, session).WaitAsync(cancellation)).ConfigureAwait(false);
         await lease.LeaveAsync(this).ConfigureAwait(false);
@@ -151,7 +160,7 @@ internal abstract partial class SessionService : BackgroundService
             await IdleAsync(RetryDelayAsync(cancellation)).ConfigureAwait(false);
     }
 
-    // It continues after this service has stopped, since another one's job may keep the lease for a long time.
+    // This continues after the service has stopped, because another service's job may keep the shared lease alive for a long time.
     private async Task RemoveKeysLaterAsync(SharedLease lease, EtcdSession session)
     {
         do
@@ -190,7 +199,7 @@ internal abstract partial class SessionService : BackgroundService
         TimeSpan wait = _options.StartupWait ?? DefaultStartupWait;
         for (bool isFirst = true; wait != TimeSpan.Zero; isFirst = false)
         {
-            // Not by a fake clock, which a test would advance only after the start.
+            // Use the real clock: a test would advance a fake one only after the host has started.
             await IdleAsync(Task.Delay(isFirst ? wait : TimeSpan.FromSeconds(1), Time.ForDeadlines, over.Token)).ConfigureAwait(false);
             if (started.IsCancellationRequested || IsLeaving)
                 return;

@@ -5,14 +5,16 @@ using OpenTelemetry;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// One session, renewal loop and timer for all of a host's elections and work that have the same client and TTL. The lease is revoked when its last
-/// user has left, or after it is lost. No user waits for another. Safe for concurrent use, but not under a user's gate.
+/// One session, renewal loop and timer, shared by all of a host's elections, schedules and partition groups that have the same
+/// client and TTL. The lease is revoked when its last user has left, or after it is lost. Users never wait for each other. Safe
+/// for concurrent use, but do not call it while holding a user's <c>Gate</c> lock.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, and the last user disposes of the rest.")]
 internal sealed class SharedLease
 {
-    // A session renews after a third of its TTL, so an outage may begin with that much used up. With this many renewals,
-    // the default 12 s cover an 8 s outage, after 1 s since the last renewal, 1 s for clock drift and 2 s to stop the work.
+    // On its own, a session renews after a third of its TTL, so an outage could begin with that much already used up. With this
+    // many renewals per TTL, the default of 12 s covers an 8 s outage: 1 s has passed since the last renewal, 1 s is held back for
+    // clock drift, and 2 s are needed to stop the work.
     private const int TicksPerTimeToLive = 12;
 
     private readonly Lock _gate = new();
@@ -84,13 +86,14 @@ internal sealed class SharedLease
     {
         try
         {
-            // A cluster that comes back from an outage resets all TTLs, so the keys of a lost session would block their work for that long.
+            // Revoke the previous lease. A cluster resets all TTLs when it recovers from an outage, so the keys of the lost session would
+            // otherwise block their work for another TTL.
             if (_previous is not null)
                 await client.Leases.RevokeAsync(_previous.LeaseId, null, _closing.Token).ConfigureAwait(false);
         }
         catch (EtcdException e) when (!e.IsTransient)
         {
-            // It has ended already. If it must not be revoked, it expires.
+            // The lease has already ended. Or this user may not revoke it, in which case it expires.
         }
 
         _previous = null;
@@ -111,7 +114,7 @@ internal sealed class SharedLease
 
     private async Task RenewAsync(EtcdSession session)
     {
-        // One span per second would bury the application's own.
+        // Suppress tracing: one span per second would bury the application's own spans.
         using IDisposable quiet = SuppressInstrumentationScope.Begin();
         while (true)
         {
@@ -142,10 +145,14 @@ internal sealed class SharedLease
     {
         private readonly Dictionary<(IEtcdClient, TimeSpan), SharedLease> _leases = [];
 
-        /// <summary>The user of each name. Two with one lease would take each other's claims for their own.</summary>
+        /// <summary>
+        /// The service that uses each name. Two services with the same name and lease would mistake each other's claims for their own.
+        /// </summary>
         public ConcurrentDictionary<string, SessionService> Titles { get; } = [];
 
-        /// <summary>The user must open and leave the result.</summary>
+        /// <summary>
+        /// Adds a user to the lease for its client and TTL. The user must then open the returned lease, and finally leave it.
+        /// </summary>
         public SharedLease Join(SessionService user, IEtcdClient client, TimeSpan timeToLive)
         {
             lock (_leases)

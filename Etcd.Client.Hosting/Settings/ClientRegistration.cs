@@ -12,8 +12,9 @@ internal sealed record ClientRegistration(string Name, EtcdClientSettings Settin
         _connection.Value.Endpoints.Count != 0 && _connection.Value.Endpoints.All(options.Endpoints.Contains);
 
     /// <summary>
-    /// Whether one client can serve both, if their endpoints belong to the same cluster. One connection may get its namespace in just one of the
-    /// calls; two connections with different namespaces were meant to be apart.
+    /// Whether one client can serve both registrations, provided that their endpoints belong to the same cluster. A connection may
+    /// have its namespace set in only one of its registrations, but two connections with different namespaces are meant to be
+    /// separate.
     /// </summary>
     public bool MayShareWith(ClientRegistration other) =>
         other.Name == Name || other._connection.Value.Endpoints.Count == 0 || other._connection.Value.Namespace == _connection.Value.Namespace;

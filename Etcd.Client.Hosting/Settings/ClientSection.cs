@@ -5,8 +5,9 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Reads <c>Aspire:Etcd:Client</c>. Its keys are the properties of <see cref="EtcdClientSettings"/> and the keys of a connection string. The latter
-/// go through that parser, because the binder would take a timeout of "5" for five days.
+/// Reads the section <c>Aspire:Etcd:Client</c>. Its keys are the properties of <see cref="EtcdClientSettings"/> and the keys of
+/// a connection string. The latter go through the connection string parser, because the configuration binder would read a
+/// timeout of "5" as five days.
 /// </summary>
 internal static class ClientSection
 {
@@ -44,7 +45,7 @@ internal static class ClientSection
 
     private static void Read(IConfigurationSection section, EtcdClientSettings settings)
     {
-        // A subsection's way to sign in replaces that of the section.
+        // Credentials in the subsection replace those of the section, even if they are of another kind.
         if (Tokens.Any(token => section[token] is { Length: > 0 }))
             (settings.Username, settings.Password, settings.PasswordFile) = (null, null, null);
         if (Tokens.Append("Username").Append("User").Any(key => section[key] is { Length: > 0 }))
@@ -64,7 +65,7 @@ internal static class ClientSection
             IConfigurationSection setting = section[option] is null ? section.GetSection(NameOf(option)) : section.GetSection(option);
             if (setting.Value is null)
                 continue;
-            // An empty value, as from a variable of a template, unsets the option.
+            // An empty value, such as an unset variable in a deployment template, clears the option.
             settings.Options.Remove(NameOf(option));
             if (!string.IsNullOrWhiteSpace(setting.Value))
                 settings.Options.Add(NameOf(option), Checked(NameOf(option), setting));
@@ -75,7 +76,7 @@ internal static class ClientSection
     private static IList<string>? ListOf(IConfigurationSection parent, string key)
     {
         IConfigurationSection section = parent.GetSection(key);
-        // A variable overrides a file's array, although both then exist.
+        // A single value from an environment variable overrides an array from a file, although the section then has both.
         return !section.Exists() ? null
             : string.IsNullOrWhiteSpace(section.Value) ? [.. section.GetChildren().Select(static item => item.Value).OfType<string>()]
             : [.. section.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)];
@@ -90,7 +91,7 @@ internal static class ClientSection
         }
         catch (Exception e) when (e is FormatException or ArgumentException)
         {
-            // Neither the value nor the cause, which might quote it: it may be a token.
+            // Include neither the value nor the inner exception, which might quote it: the value may be a token.
             throw new InvalidOperationException($"The setting '{setting.Path}' has an invalid value.");
         }
     }

@@ -94,7 +94,8 @@ public sealed class EtcdClientSettings
 
         int before = options.Endpoints.Count;
         ApplyOptionsTo(options);
-        // Endpoints that the application has set itself take precedence. Those of another registration do not: the client then compares them.
+        // Endpoints that the application has set in code take precedence. Those of an earlier registration do not: these are added, so
+        // that the client can check that both name the same cluster.
         if (options.Endpoints.Count == before && (before == 0 || inUse.Length != 0))
         {
             foreach (string endpoint in Endpoints)

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Warns at startup of the keys in a section that nothing reads. Only then are all connections known, whose names are those of subsections.
-/// Etcd.Configuration.Hosting compiles this file too.
+/// Warns about keys in a configuration section that nothing reads. It runs at startup, because the subsections are named after
+/// connections, and only then are all connections known. Etcd.Configuration.Hosting compiles this file too.
 /// </summary>
 internal sealed partial class UnknownKeys
 {
@@ -17,7 +17,7 @@ internal sealed partial class UnknownKeys
     /// <param name="builder">The application.</param>
     /// <param name="section">The section's path.</param>
     /// <param name="connection">The name of a subsection that is read.</param>
-    /// <param name="keys">What is read in the section and in the subsection.</param>
+    /// <param name="keys">The keys that are read in the section and in the subsection.</param>
     /// <param name="category">The category of the warnings.</param>
     public static void Check(IHostApplicationBuilder builder, string section, string connection, IEnumerable<string> keys, string category)
     {

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Creates claims for unit tests of jobs and partition services, without a host or a cluster. On a test server, their
-/// <see cref="EtcdClaim.StillHeld"/> passes unless it was obtained after their lost token had fired.
+/// Creates claims for unit tests of jobs and partition services, without a host or a cluster. On a test server, a claim's
+/// <see cref="EtcdClaim.StillHeld"/> condition holds, unless the property was read after the lost token had fired.
 /// </summary>
 /// <example>
 /// <code>
@@ -58,7 +58,7 @@ public static class EtcdWorkFakes
         return new(new Claim(ScheduleKeys.Root, fencingRevision, lostToken), scheduleName, time, isTriggered, isRepeat, mayBeRepeat);
     }
 
-    // No create revision is negative, whatever keys the server has.
+    // The conditions compare with -1. Create revisions are never negative, so the result does not depend on the server's keys.
     private sealed record Claim(EtcdKey Key, long FencingRevision, CancellationToken LostToken) : IClaim
     {
         public EtcdCompare StillHeld => IsLost ? EtcdCompare.CreateRevision(Key).EqualTo(-1) : EtcdCompare.CreateRevision(Key).NotEqualTo(-1);

@@ -15,14 +15,15 @@ public abstract class EtcdWorkOptions : ISessionOptions
     public string Instance { get; set; } = $"{Environment.MachineName}/{Environment.ProcessId}";
 
     /// <summary>
-    /// How long the other instances wait for one that died. With the default <see cref="StopTimeout"/>, work continues through outages of etcd of up
-    /// to two thirds of it. In whole seconds, up to a day; the default is 12 seconds.
+    /// The lease's time to live: how long the other instances wait for an instance that has died. With the default
+    /// <see cref="StopTimeout"/>, work continues through etcd outages of up to two thirds of this time. In whole seconds, up to a
+    /// day; the default is 12 seconds.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(12);
 
     /// <summary>
-    /// How long work gets to stop before that is logged as an error. If renewals fail, it is told to stop this long before its claim can be lost.
-    /// The default is a sixth of <see cref="TimeToLive"/>, which is 2 seconds. At most half of it.
+    /// How long work may take to stop before an error is logged. If lease renewals fail, the work is told to stop this long before
+    /// its claim can be lost. The default is a sixth of <see cref="TimeToLive"/>, which is 2 seconds; the maximum is half of it.
     /// </summary>
     public TimeSpan StopTimeout
     {
@@ -36,7 +37,10 @@ public abstract class EtcdWorkOptions : ISessionOptions
     /// <summary>The service key of the client to use; null (the default) for the client without a key.</summary>
     public string? ClientKey { get; set; }
 
-    /// <summary>Whether other services use the same name on purpose. Unless all of them set this, logs, health and status report a clash.</summary>
+    /// <summary>
+    /// Whether other services use the same name on purpose. Unless all of them set this option, the logs, the health check and the
+    /// status report a name clash.
+    /// </summary>
     public bool IsShared { get; set; }
 
     /// <summary>

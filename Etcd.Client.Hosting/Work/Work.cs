@@ -4,13 +4,13 @@ using Etcd.Protocol.Testing;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// User code that runs under one leased key. The code and the callbacks of its tokens run on the thread pool, never on a caller's thread.
-/// Safe for concurrent use.
+/// A unit of user code that runs under one leased key: a partition's services, or one run of a job. The code and the callbacks
+/// of its tokens run on the thread pool, never on a caller's thread. Safe for concurrent use.
 /// </summary>
 /// <param name="key">The key, as it was created.</param>
-/// <param name="title">Names it in log messages.</param>
+/// <param name="title">The work's name in log messages.</param>
 /// <param name="session">The session of the key's lease.</param>
-/// <param name="owner">Is woken when the work stops or its problem changes.</param>
+/// <param name="owner">The service to wake when the work stops or its problem changes.</param>
 [SuppressMessage("Design", "CA1001", Justification = "User code may keep the tokens, and their sources have no timers.")]
 internal sealed class Work(EtcdKeyValue key, string title, EtcdSession session, WorkService owner) : IClaim
 {
@@ -45,11 +45,11 @@ internal sealed class Work(EtcdKeyValue key, string title, EtcdSession session, 
     /// <summary>Why the work is not being done; null if it is.</summary>
     public string? Problem => _isStuck && !HasStopped ? "does not stop" : Volatile.Read(ref _failure);
 
-    /// <summary>Whether this is still the key that was claimed.</summary>
+    /// <summary>Whether a stored key is still the key that this work claimed.</summary>
     public bool Holds(EtcdKeyValue? found) => found is not null && found.CreateRevision == key.CreateRevision && found.Lease == key.Lease;
 
-    /// <param name="body">Must not throw.</param>
-    /// <param name="endsByItself">Whether a test's clock should wait for it.</param>
+    /// <param name="body">The user code. It must not throw.</param>
+    /// <param name="endsByItself">Whether the code ends without being stopped, so that a test clock should wait for it.</param>
     public void Start(Func<Task> body, bool endsByItself = false) => _ = RunAsync(body, endsByItself);
 
     public void SetFailure(string failure)
@@ -73,7 +73,8 @@ internal sealed class Work(EtcdKeyValue key, string title, EtcdSession session, 
         _ = ReportIfStuckAsync();
     }
 
-    /// <returns>False if it had stopped or was lost before.</returns>
+    /// <summary>Marks the claim as lost, and stops the work.</summary>
+    /// <returns>False if the work had already stopped or been lost.</returns>
     public bool Lose()
     {
         if (HasStopped || _lost.IsCancellationRequested)

@@ -40,7 +40,7 @@ internal static class WorkRegistration
         // A container resolves the last registration, which must be the one that was added first.
         services.Insert(services.TakeWhile(static s => s.ServiceType != typeof(TView)).Count(), ServiceDescriptor.Singleton<TView>(Find));
         services.AddSingleton<IHostedService>(Find);
-        // Degraded, because all instances see the same trouble: Unhealthy would take them all out of their load balancer.
+        // Report Degraded, because all instances see the same problem. Unhealthy would take them all out of their load balancer.
         services.AddHealthChecks().Add(new HealthCheckRegistration($"{healthCheck}_{name}", Find, HealthStatus.Degraded, tags: null));
         return true;
 

@@ -2,19 +2,20 @@ using Etcd.Protocol.Testing;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>When a group plans again, and how a test's clock learns that it has nothing to do until time passes.</summary>
+/// <summary>Decides when the service plans again, and tells a test clock when the service is idle until time passes.</summary>
 internal abstract partial class WorkService
 {
     private IDisposable? _clockHold;
     private volatile Func<bool> _isBusy = static () => true;
 
-    // The times of day that the last plan holds for; null to plan at every tick. A timer would miss changes of the clock.
+    // The wall-clock period for which the last plan stays valid; null to plan at every tick. A timer would miss changes of the
+    // clock.
     private volatile Rest? _rest;
 
     /// <summary>How soon to plan again; <see cref="TimeSpan.MaxValue"/> for the next tick.</summary>
     protected virtual TimeSpan NextPlanIn => TimeSpan.MaxValue;
 
-    /// <summary>Whether the last plan depends on no time before <see cref="NextPlanIn"/>, so that ticks need not repeat it.</summary>
+    /// <summary>Whether the last plan stays valid until <see cref="NextPlanIn"/> has passed, so that ticks need not plan again.</summary>
     protected virtual bool IsIdle => false;
 
     public sealed override Task StartAsync(CancellationToken cancellationToken)
@@ -32,7 +33,9 @@ internal abstract partial class WorkService
 
     protected sealed override Task IdleAsync(Task wait) => IdleAsync(wait, null);
 
-    /// <summary>Call it under the gate, after a plan that began at this time.</summary>
+    /// <summary>
+    /// Records how long the plan that began at <paramref name="since"/> stays valid. Call it with the <c>Gate</c> lock held.
+    /// </summary>
     /// <returns>How long to wait for a change or a tick.</returns>
     private TimeSpan RestAfterPlan(DateTimeOffset since)
     {

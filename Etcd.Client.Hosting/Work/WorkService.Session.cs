@@ -1,6 +1,6 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>A group's time with one session: its view, and the end of its work when the lease or a key is lost.</summary>
+/// <summary>The service's lifetime under one session: it follows the keys, and stops work whose lease or key is lost.</summary>
 internal abstract partial class WorkService
 {
     private bool _wasCutOff;

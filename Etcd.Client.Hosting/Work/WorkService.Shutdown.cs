@@ -1,6 +1,8 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>How a group leaves: work may finish within its grace, and its results get one more TTL to be recorded.</summary>
+/// <summary>
+/// Shutdown: running work may finish within the grace period, and then its results get one more TTL to be recorded.
+/// </summary>
 internal abstract partial class WorkService
 {
     private readonly CancellationTokenSource _graceOver = new();
@@ -12,7 +14,9 @@ internal abstract partial class WorkService
     /// <summary>How long running work may continue once the application stops. The host's shutdown timeout ends it too.</summary>
     protected virtual TimeSpan ShutdownGrace => TimeSpan.Zero;
 
-    /// <summary>Whether <see cref="Plan"/> still has a result to write, with this session or a later one. Read under the gate.</summary>
+    /// <summary>
+    /// Whether <see cref="Plan"/> still has a result to write, in this session or a later one. Read with the <c>Gate</c> lock held.
+    /// </summary>
     protected virtual bool HasUnrecorded => false;
 
     private bool MustRecord
@@ -28,7 +32,7 @@ internal abstract partial class WorkService
     {
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
         await _graceOver.CancelAsync().ConfigureAwait(false);
-        // Work that was cancelled only now needs a moment to stop and to say so.
+        // Work that was canceled just now needs a moment to stop and to record its result.
         if (ShutdownGrace != TimeSpan.Zero && ExecuteTask is { } running)
             await running.WaitAsync(Options.StopTimeout, Time, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

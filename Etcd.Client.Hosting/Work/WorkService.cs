@@ -3,9 +3,10 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Takes part in a group of instances that share work. It keeps a view of the group's keys, and commits one transaction at a time, as
-/// <see cref="Plan"/> derives it from the view. Work starts only once the view shows its key, and is lost when the view no longer does. So a write
-/// whose outcome is unknown needs no special handling. All state, also that of subclasses, is guarded by <see cref="SessionService.Gate"/>.
+/// The base class of schedules and partition groups, whose instances share work through leased keys. It keeps a view of the
+/// group's keys and commits one transaction at a time, which <see cref="Plan"/> derives from that view. Work starts only once
+/// the view shows its key, and is lost when the key disappears from the view, so a write with an unknown outcome needs no
+/// special handling. All state, including that of subclasses, is guarded by <see cref="SessionService.Gate"/>.
 /// </summary>
 internal abstract partial class WorkService : SessionService
 {
@@ -48,7 +49,8 @@ internal abstract partial class WorkService : SessionService
     /// <summary>Notes that the application has asked for this work, so its startup may be waiting for it.</summary>
     protected void NoteUse() => _isUsed = true;
 
-    // A startup that waits for a signal from its job looks like a migration, so the wait must end at some point.
+    // A startup that waits for a signal from its own job cannot be told apart from a slow one, such as a migration. So after a long
+    // startup, the service joins anyway.
     protected sealed override Task<bool> MayBlockStartupAsync(CancellationToken cancellation) => Task.FromResult(_isUsed || IsStartupLong);
 
     protected sealed override IEnumerable<string> DescribeHealth() => (IsHindered ? [] : IsConnected ? FindProblems() : ["Not connected."]).Concat(
@@ -67,7 +69,7 @@ internal abstract partial class WorkService : SessionService
     /// <exception cref="WorkBlockedException">This instance cannot take part.</exception>
     protected abstract WorkStep? Plan();
 
-    /// <summary>What the health check reports about the group, as of the last plan.</summary>
+    /// <summary>The group's problems as of the last plan, for the health check.</summary>
     protected abstract IEnumerable<string> FindProblems();
 
     /// <summary>Adds the work for a key of this session, which the caller then starts. It is already cancelled unless <see cref="MayWork"/>.</summary>
@@ -84,7 +86,7 @@ internal abstract partial class WorkService : SessionService
 
     /// <summary>Plans and commits until this instance has left the group.</summary>
     /// <param name="session">The session.</param>
-    /// <param name="following">Ends only with a failure.</param>
+    /// <param name="following">The task that keeps the view current. It ends only with a failure.</param>
     private async Task StepAsync(EtcdSession session, Task following)
     {
         while (true)
@@ -106,7 +108,7 @@ internal abstract partial class WorkService : SessionService
                 (step, plannedAt) = (TryPlan(), View.Revision);
                 if (View.RereadIfStalled(Options.TimeToLive / 2, Time))
                     WorkLog.WatchStalled(Log, Title, Options.TimeToLive / 2);
-                // The keys that could not be released are removed afterwards. A view that is behind may hide a claim.
+                // Keys that could not be released here are removed after the session. A view that is behind may not show a claim yet.
                 bool isDone = IsHindered || IsCutOff ? _works.Values.All(static work => work.HasStopped) : _works.Count == 0 && !View.IsBehind;
                 if (IsLeaving && isDone && !MustRecord)
                     return;
@@ -170,13 +172,13 @@ internal abstract partial class WorkService : SessionService
         }
         catch (EtcdLeaseNotFoundException)
         {
-            // Tells the other users of the lease too.
+            // Ending the session also notifies the other users of the lease.
             await _session!.DisposeAsync().ConfigureAwait(false);
             throw;
         }
         catch (EtcdException e)
         {
-            // A full store refuses new claims, but the work that has its keys continues.
+            // A full store rejects new claims, but work that already has its key continues.
             Report(e);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, HostStopping);
             await IdleAsync(RetryDelayAsync(either.Token)).ConfigureAwait(false);

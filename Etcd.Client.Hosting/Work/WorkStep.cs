@@ -1,8 +1,11 @@
 namespace Etcd.Client.Hosting;
 
 /// <summary>The next write of a <see cref="WorkService"/>.</summary>
-/// <param name="Transaction">Its conditions must hold in the view. If it succeeds, it must change a key: the service waits to see that.</param>
-/// <param name="Committed">Called under the gate if it is known to have succeeded.</param>
+/// <param name="Transaction">
+/// The write. Its conditions must hold in the view. If it succeeds it must change a key, because the service waits to see that
+/// change.
+/// </param>
+/// <param name="Committed">Called with the <c>Gate</c> lock held if the transaction is known to have succeeded.</param>
 internal sealed record WorkStep(EtcdTxn Transaction, Action? Committed = null)
 {
     /// <summary>Deletes keys, unless one of them has been replaced.</summary>

@@ -1,8 +1,11 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>A copy of a group's keys at one revision, which one watch keeps current. Use it only under the gate.</summary>
+/// <summary>
+/// A local copy of a group's keys at one revision, kept current by one watch. Use it only while holding
+/// <paramref name="gate"/>.
+/// </summary>
 /// <param name="gate">Guards the copy.</param>
-/// <param name="changed">Called under the gate after each change, so that no change goes unseen.</param>
+/// <param name="changed">Called with the lock held after each change, so that no change is missed.</param>
 internal sealed class WorkView(Lock gate, Action<WorkView> changed)
 {
     private static readonly EtcdWatchOptions Changes = new() { ReportCreated = true };
@@ -18,7 +21,9 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
 
     public long Revision => _revision;
 
-    /// <summary>Identifies the last read. While it stays the same, no change has gone unseen.</summary>
+    /// <summary>
+    /// Identifies the last full read and the watch that follows it. While this object stays the same, no change has been missed.
+    /// </summary>
     public object Watch { get; private set; } = new();
 
     /// <summary>Whether the copy is loaded, but lacks this instance's last write.</summary>
@@ -27,13 +32,16 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
     /// <summary>Whether the copy is loaded, and includes this instance's last write.</summary>
     public bool IsCurrent => _revision != 0 && _revision >= _written;
 
-    /// <summary>Whether a read or an event is on its way.</summary>
+    /// <summary>Whether the view is waiting for a read or a watch event that must arrive.</summary>
     public bool ExpectsChange => (Failure ?? WatchFailure) is null && (!IsCurrent || _refutedAt == _revision);
 
     /// <summary>Why the keys cannot be read at present; null if they can.</summary>
     public EtcdException? Failure { get; private set; }
 
-    /// <summary>Why the keys can be read but not watched, as at a limit of watches; null if they can. The copy is then read again and again.</summary>
+    /// <summary>
+    /// Why the keys can be read but not watched, for example because of a limit on watches; null if the watch works. While it is
+    /// set, the keys are polled.
+    /// </summary>
     public EtcdException? WatchFailure { get; private set; }
 
     public IEnumerable<EtcdKeyValue> All => _keys.Values;
@@ -50,8 +58,11 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
     /// <summary>Notes that a condition failed which held in the copy at this revision.</summary>
     public void ExpectChangeSince(long revision) => _refutedAt = revision;
 
-    /// <summary>Reads the keys again if an expected change has not come for this long. A lagging member or proxy keeps a watch silent.</summary>
-    /// <returns>Whether it does.</returns>
+    /// <summary>
+    /// Reads the keys again if an expected change has not arrived within <paramref name="patience"/>. A lagging member or proxy can
+    /// keep a watch silent.
+    /// </summary>
+    /// <returns>Whether a new read was started.</returns>
     public bool RereadIfStalled(TimeSpan patience, TimeProvider time)
     {
         bool isWaiting = _reread is not null && (IsBehind || _refutedAt == _revision);
@@ -104,7 +115,8 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
         int connections = 0;
         await foreach (EtcdWatchBatch batch in client.Watch.GetThenWatchAsync(range, Changes, reread.Token).ConfigureAwait(false))
         {
-            // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
+            // Read again after a reconnect: a resumed watch cannot detect a restored cluster that has the same ID and has passed the old
+            // revision.
             if (batch.Kind == EtcdWatchBatchKind.Created && ++connections > 1)
                 return;
             lock (gate)

@@ -15,7 +15,7 @@ public sealed record EtcdMember(ulong Id, string Name, IReadOnlyList<string> Pee
 }
 
 /// <summary>The status that a member reports about itself.</summary>
-/// <param name="Header">The member that answered, and the revision of its store.</param>
+/// <param name="Header">The member that responded, and the revision of its store.</param>
 /// <param name="Version">The version of the server program.</param>
 /// <param name="Leader">The id of the leader that it follows; 0 for none.</param>
 /// <param name="IsLearner">Whether it is a learner, which does not vote.</param>

@@ -4,13 +4,13 @@ using Etcd.Protocol.Threading;
 namespace Etcd.Client;
 
 /// <summary>
-/// A local copy of a range, kept up to date by a watch, so that reads need no request. Each view shows the range at exactly one revision. Safe for
-/// concurrent use.
+/// A local copy of a range, kept up to date by a watch, so that reads need no request. Each view shows the range at exactly one
+/// revision. Safe for concurrent use.
 /// </summary>
 /// <remarks>
-/// While the cluster cannot be reached, the copy stays as it was and then catches up. It lists the range again if the history was compacted meanwhile
-/// or another cluster answers. It also keeps recent changes, so any number of readers can watch it (<see cref="WatchAsync"/>) at the cost of one
-/// watch on the cluster.
+/// While the cluster cannot be reached, the copy stays as it was and then catches up. It lists the range again if the history
+/// was compacted meanwhile or another cluster responds. It also keeps recent changes, so any number of readers can watch it
+/// (<see cref="WatchAsync"/>) at the cost of one watch on the cluster.
 /// </remarks>
 /// <example>
 /// <code>

@@ -23,7 +23,7 @@ public sealed class EtcdMirror
     private readonly EtcdKey _fence;
     private long _revision;
 
-    // The destination's revision at the last answer.
+    // The destination's revision at the last response.
     private long _written;
 
     // Whether a write is unanswered, possibly one by an earlier mirror.
@@ -45,7 +45,10 @@ public sealed class EtcdMirror
     /// <summary>The source revision up to which everything is copied; 0 until the first copy is complete.</summary>
     public long Revision => Volatile.Read(ref _revision);
 
-    /// <summary>Copies until the token is cancelled. It survives lost connections: for the destination, as long as one call may take.</summary>
+    /// <summary>
+    /// Copies keys until the token is canceled. It survives lost connections, but waits for the destination only as long as the
+    /// timeout of one call.
+    /// </summary>
     /// <exception cref="EtcdException">The source cannot be read or the destination cannot be written.</exception>
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
     public async Task RunAsync(CancellationToken cancellationToken = default)
@@ -109,8 +112,9 @@ public sealed class EtcdMirror
             await CommitAsync(part, cancellation).ConfigureAwait(false);
     }
 
-    // A write whose answer was lost may still land later. It must not overwrite newer writes or restore deleted keys. So each write is conditional
-    // on the fence key not having changed since the last answer, and after a lost answer the fence is changed before anything else is written.
+    // A write whose response was lost may still be applied later, and must not overwrite newer writes or restore deleted keys. So
+    // each write requires the fence key to be unchanged since the last response, and after a lost response the fence key is changed
+    // before anything else is written.
     private async ValueTask CommitAsync(List<EtcdOp> part, CancellationToken cancellation)
     {
         bool done = false;

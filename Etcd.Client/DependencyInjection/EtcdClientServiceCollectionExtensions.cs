@@ -90,7 +90,7 @@ public static class EtcdClientServiceCollectionExtensions
         services.AddOptions<EtcdClientOptions>(key ?? Options.Options.DefaultName)
             .Configure<IServiceProvider>((options, provider) =>
             {
-                // Only a clock that the server follows too. By any other fake clock, the client would stop renewing real leases.
+                // Adopt only a test clock that also controls the server. With any other fake clock, the client would stop renewing real leases.
                 if (options.TimeProvider == TimeProvider.System && SharedClock(services, provider) is { Control: not null } clock)
                     options.TimeProvider = clock;
                 if (isFirst)
@@ -99,7 +99,7 @@ public static class EtcdClientServiceCollectionExtensions
                     SharedClient.Configure(options, key, own => configure(provider, own));
             });
 
-        // Creating the client validates its options. Those of a client that a test has replaced are never read.
+        // Creating the client validates its options. If a test has replaced the client, the options are never read.
         services.AddOptions<StartupCheck>(key).Configure<IServiceProvider>((_, provider) => CreateAtStartup(services, provider, key)).ValidateOnStart();
     }
 

@@ -6,15 +6,17 @@ using Google.Protobuf;
 
 namespace Etcd.Client;
 
-/// <summary>Adds the operation, the user and the keys to etcd's "permission denied", which names none of them.</summary>
+/// <summary>Adds the operation, the user and the keys to etcd's "permission denied" error, which names none of them.</summary>
 internal static class Denials
 {
     private const int RangesMax = 5;
     private const int TextCharsMax = 200;
 
-    /// <param name="failure">Any failure. Others than a denial are returned as they are.</param>
+    /// <param name="failure">Any failure. A failure other than "permission denied" is returned unchanged.</param>
     /// <param name="operation">The operation's name in spans.</param>
-    /// <param name="request">The request as it was sent, so with the namespace that a grant must cover; null if it has no keys.</param>
+    /// <param name="request">
+    /// The request as it was sent, including the namespace that a permission must cover; null if it has no keys.
+    /// </param>
     /// <param name="options">The client's options.</param>
     /// <param name="token">The current token.</param>
     public static EtcdException Explain(EtcdException failure, string operation, object? request, EtcdClientOptions options, string? token)
@@ -61,7 +63,7 @@ internal static class Denials
         : options.Tls?.CertFile is { } file ? $"certificate {Quote(file)}"
         : "no user";
 
-    // Messages end up in logs and terminals.
+    // Sanitize the text, because messages end up in logs and terminals.
     private static string Quote(string text) =>
         "'" + string.Concat(text.Take(TextCharsMax).Select(static c => char.IsControl(c) ? "\\x" + ((int)c).ToString("x2", CultureInfo.InvariantCulture) : $"{c}"))
         + (text.Length > TextCharsMax ? "...'" : "'");

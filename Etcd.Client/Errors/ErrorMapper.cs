@@ -17,13 +17,16 @@ internal static class ErrorMapper
     // Not in etcd's table. Its code is Unavailable so that etcd's clients resume, but the member is healthy.
     private const string SignedOut = "etcdserver: credentials have changed; sign in again";
 
-    // Messages with the code ResourceExhausted. The first two are about requests that no server has processed, the others about answers.
+    // Messages with the code ResourceExhausted. The first two are about requests that no server has processed, the others about
+    // responses.
     private const string RequestTooLongForServer = "grpc: received message larger than max";
     private const string RequestTooLongForClient = "Sending message exceeds the maximum configured message size.";
     private const string AnswerTooLongForServer = "grpc: trying to send message larger than max";
     private const string AnswerTooLongForClient = "Received message exceeds the maximum configured message size.";
 
-    /// <summary>Whether an answer failed because it was longer than this client or a proxy takes. A part of it may be short enough.</summary>
+    /// <summary>
+    /// Whether a call failed because its response exceeded the size limit of this client or a proxy. A smaller page may succeed.
+    /// </summary>
     public static bool IsAnswerTooLong(EtcdException failure) => failure.InnerException is RpcException { Status.Detail: var detail }
         && (detail == AnswerTooLongForClient || detail.StartsWith(AnswerTooLongForServer, StringComparison.Ordinal));
 
@@ -58,7 +61,7 @@ internal static class ErrorMapper
         if (!EtcdErrors.TryFromText(text, out EtcdError? error))
             return Make(new Failure { Message = text, Code = StatusCode.Unknown, Endpoint = endpoint });
 
-        // Retrying a refused watch would reopen its whole stream, and a pause frees no watches.
+        // Do not retry: retrying a refused watch would reopen its whole stream, and waiting does not free any watches.
         EtcdException failure = FromTable(error, null, endpoint, changes: false);
         return failure.Advice == RetryAdvice.AfterPause ? Make(Naming(failure, limit) with { Advice = RetryAdvice.No }) : failure;
     }
@@ -144,7 +147,7 @@ internal static class ErrorMapper
         Message = limit is null or "request_size" ? failure.Message : $"{EtcdErrors.All.First(e => e.Id == failure.ErrorId).Text} (limit: {limit})",
     };
 
-    // It derives from IOException, so gRPC reports it as a lost connection.
+    // InvalidProtocolBufferException derives from IOException, so gRPC reports a malformed response as a lost connection.
     private static EtcdException Unreadable(RpcException exception, InvalidProtocolBufferException cause, string? endpoint, bool changes) =>
         Make(new Failure
         {
@@ -160,7 +163,8 @@ internal static class ErrorMapper
         bool notSent = TransportFailure.IsBeforeSending(cause);
         bool isDistrust = TransportFailure.IsDistrust(cause);
         Exception seen = Innermost(cause);
-        // The HTTP handler may notice that a connection ended before its reader reports it, and then says so in words of its own.
+        // The HTTP handler may notice that a connection has ended before the connection's reader reports it, and then throws its own
+        // exception.
         bool hasEndedEarly = notSent && seen is HttpRequestException { HttpRequestError: HttpRequestError.Unknown };
         string reason = hasEndedEarly ? NoHandshakeException.Closed : seen.Message;
         string hint = hasEndedEarly && endpoint?.StartsWith("https", StringComparison.Ordinal) == true ? NoHandshakeException.CertificateHint : "";
@@ -212,8 +216,8 @@ internal static class ErrorMapper
         _ => "",
     };
 
-    // A member answers "no leader", "stalled" or "too many requests" before it proposes anything. Other Unavailable errors, and the end of a
-    // request's time, may follow after the request went into the log. A learner refuses until somebody promotes it.
+    // A member returns "no leader", "stalled" or "too many requests" before it proposes anything. Other Unavailable errors and
+    // timeouts can occur after the request has entered the log. A learner refuses requests until it is promoted.
     private static RetryAdvice AdviceFor(EtcdError error) => error.Id switch
     {
         EtcdErrorId.InvalidAuthToken or EtcdErrorId.AuthOldRevision or EtcdErrorId.UserEmpty => RetryAdvice.WithNewToken,

@@ -77,8 +77,8 @@ public class EtcdException : Exception
     public string? Endpoint { get; }
 
     /// <summary>
-    /// The limit at which a member refused the request, such as <c>fair_share</c>, <c>user_write_bytes</c> or <c>reserve</c>; null if it named none.
-    /// etcd never does.
+    /// The name of the limit at which a member refused the request, such as <c>fair_share</c>, <c>user_write_bytes</c> or
+    /// <c>reserve</c>; null if the member did not name a limit. etcd never does.
     /// </summary>
     public string? Limit { get; }
 

@@ -7,13 +7,13 @@ public sealed class EtcdCompactedException : EtcdException
         : base(failure) => CompactRevision = compactRevision;
 
     /// <summary>
-    /// The compact revision, where the remaining history starts. Set for watches; null for other requests, whose answers do not contain it.
+    /// The compact revision, where the remaining history starts. Set for watches; null for other requests, whose responses do not contain it.
     /// </summary>
     public long? CompactRevision { get; }
 }
 
 /// <summary>
-/// The answer came from a different cluster than the one where the watch or listing began: the data was replaced, or the endpoints now lead
+/// The response came from a different cluster than the one where the watch or listing began: the data was replaced, or the endpoints now lead
 /// elsewhere. Revisions of one cluster mean nothing in another.
 /// </summary>
 public sealed class EtcdClusterChangedException : EtcdException
@@ -45,7 +45,7 @@ public sealed class EtcdClusterChangedException : EtcdException
     public ulong ExpectedClusterId { get; }
 
     /// <summary>
-    /// The id of the cluster that answered. It is the same id if the cluster was recreated with the same members and token, and its revision is lower
+    /// The id of the cluster that responded. It is the same id if the cluster was recreated with the same members and token, and its revision is lower
     /// than before.
     /// </summary>
     public ulong ClusterId { get; }

@@ -3,7 +3,9 @@ using Grpc.Core;
 
 namespace Etcd.Client;
 
-/// <summary>What is known about a failed attempt; see <see cref="EtcdException"/> for the meaning.</summary>
+/// <summary>
+/// The details of a failed attempt, from which an <see cref="EtcdException"/> is created. That type documents the properties.
+/// </summary>
 internal readonly record struct Failure
 {
     public required string Message { get; init; }

@@ -1,6 +1,6 @@
 namespace Etcd.Client;
 
-/// <summary>A connection failed before the server answered on it, so it carried no request. Users see this exception only as a cause.</summary>
+/// <summary>A connection failed before the server responded on it, so it carried no request. Users see this exception only as a cause.</summary>
 internal sealed class NoHandshakeException : IOException
 {
     /// <summary>The message when a connection ends before the server has said anything.</summary>

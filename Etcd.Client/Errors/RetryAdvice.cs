@@ -3,21 +3,21 @@ namespace Etcd.Client;
 /// <summary>Which requests may be retried after a failure.</summary>
 internal enum RetryAdvice
 {
-    /// <summary>None: the answer would be the same.</summary>
+    /// <summary>Do not retry: the response would be the same.</summary>
     No,
 
-    /// <summary>Only idempotent ones: this attempt may have been carried out.</summary>
+    /// <summary>Retry only idempotent requests: this attempt may have been applied.</summary>
     IfRepeatable,
 
-    /// <summary>All: this attempt was certainly not carried out, or the cluster will recognize the retry.</summary>
+    /// <summary>Retry any request: this attempt was certainly not applied, or the cluster will recognize the retry.</summary>
     Always,
 
-    /// <summary>All, after a pause: the member has refused this attempt at a limit.</summary>
+    /// <summary>Retry any request after a delay: the member refused this attempt because of a limit.</summary>
     AfterPause,
 
-    /// <summary>All, but only at other endpoints: this one would refuse again.</summary>
+    /// <summary>Retry any request, but only at other endpoints: this endpoint would refuse it again.</summary>
     Elsewhere,
 
-    /// <summary>All, with a new token.</summary>
+    /// <summary>Retry any request with a new token.</summary>
     WithNewToken,
 }

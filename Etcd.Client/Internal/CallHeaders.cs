@@ -2,7 +2,7 @@ using Grpc.Core;
 
 namespace Etcd.Client;
 
-/// <summary>The headers for one token, created once and shared by all calls. Safe for concurrent use.</summary>
+/// <summary>The gRPC headers for one token, created once and shared by all calls. Safe for concurrent use.</summary>
 internal sealed class CallHeaders
 {
     private const string TokenKey = "token";
@@ -25,7 +25,7 @@ internal sealed class CallHeaders
 
     public string? Token { get; }
 
-    /// <summary>Null unless the token is an issuer's.</summary>
+    /// <summary>The token's lifetime; null unless the token comes from an external issuer.</summary>
     public TokenLife? Life { get; }
 
     /// <summary>Completes when calls use a newer token.</summary>
@@ -33,7 +33,9 @@ internal sealed class CallHeaders
 
     public void MarkReplaced() => _replaced.TrySetResult();
 
-    /// <summary>Tells a stream when to move to the next token, if it would end with this one.</summary>
+    /// <summary>
+    /// Calls <paramref name="move"/> when an external token is replaced, because a stream that uses such a token ends at its expiry.
+    /// </summary>
     public void WhenReplaced(Action move, CancellationToken ended)
     {
         if (Life is not null)
@@ -45,7 +47,7 @@ internal sealed class CallHeaders
     private Metadata Create()
     {
         var headers = new Metadata { { ApiVersionKey, ApiVersion } };
-        // An issuer's token has about a kilobyte, and Kestrel reuses the strings only of headers that it knows.
+        // An external token is about a kilobyte long, so it goes into a well-known header, whose string Kestrel reuses.
         if (Token is not null)
             headers.Add(Life is null ? TokenKey : AuthorizationKey, Token);
         return headers;

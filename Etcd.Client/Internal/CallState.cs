@@ -11,7 +11,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     // A member that keeps refusing fresh tokens will not accept the next one either.
     private const int NewTokensMax = 3;
 
-    // They would refuse again.
+    // The endpoints that have refused this call, and would refuse it again.
     private List<Endpoint>? _refusing;
 
     private int _newTokens;
@@ -40,7 +40,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
 
     public int Pauses { get; set; }
 
-    /// <summary>Whether the pause that a refusal needs would outlast the deadline.</summary>
+    /// <summary>Whether the delay required after a refusal would exceed the deadline.</summary>
     public bool IsOutOfTime { get; set; }
 
     public EtcdException? LastFailure { get; private set; }
@@ -48,7 +48,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     /// <summary>Whether a member may have carried out an attempt that failed.</summary>
     protected bool MayHaveArrived { get; private set; }
 
-    /// <summary>Whether an endpoint has refused the call for good.</summary>
+    /// <summary>Whether an endpoint has refused the call permanently.</summary>
     protected bool WasRefused => _refusing is not null;
 
     public Endpoint? LastEndpoint { get; set; }
@@ -93,7 +93,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
         return end < Deadline ? end : Deadline;
     }
 
-    /// <summary>What an attempt's failure means for the whole call.</summary>
+    /// <summary>Converts an attempt's failure into the failure of the whole call.</summary>
     protected virtual EtcdException Interpret(EtcdException failure) => failure;
 
     // AuthOldRevision can also hit a client with a certificate and no token: users changed meanwhile, so repeat the same request.

@@ -9,8 +9,9 @@ using Polly.Retry;
 namespace Etcd.Client;
 
 /// <summary>
-/// Runs calls: picks endpoints, retries by clientv3's rules, renews the token, enforces the deadline, maps failures and records metrics. The first
-/// attempt bypasses Polly, since nearly all calls need no retry. Safe for concurrent use.
+/// Executes calls: picks endpoints, retries by the rules of Go's clientv3, renews the token, enforces the deadline, maps
+/// failures and records metrics. The first attempt bypasses Polly, because nearly all calls need no retry. Safe for concurrent
+/// use.
 /// </summary>
 internal sealed class Caller
 {
@@ -49,8 +50,8 @@ internal sealed class Caller
         where TResponse : class => CallAsync(rpc, request, options, 0, static (response, _) => response, cancellation);
 
     /// <summary>
-    /// Runs a unary call and converts the response here, in the same async method: another one in between would cost each call an allocation and a
-    /// step.
+    /// Runs a unary call and converts its response in the same async method. A second async method would cost each call an
+    /// allocation and a continuation.
     /// </summary>
     /// <param name="rpc">The method.</param>
     /// <param name="request">The request.</param>
@@ -169,7 +170,7 @@ internal sealed class Caller
         }
     }
 
-    /// <summary>Prepares a stream to an endpoint that the caller has entered.</summary>
+    /// <summary>Prepares the headers and options for a stream. The caller enters the endpoint.</summary>
     public async ValueTask<(CallHeaders Headers, CallOptions Options)> StreamOptionsAsync(bool requireLeader, CancellationToken cancellation)
     {
         CallHeaders headers = await _tokens.GetAsync(cancellation).ConfigureAwait(false);
@@ -190,9 +191,9 @@ internal sealed class Caller
     public EtcdException Explain(EtcdException failure, string operation, object? request) =>
         Denials.Explain(failure, operation, request, _options, _tokens.Current?.Token);
 
-    /// <summary>Records that an endpoint has answered.</summary>
+    /// <summary>Records that an endpoint has responded.</summary>
     /// <param name="endpoint">The endpoint.</param>
-    /// <param name="hasLeader">Whether the answer proves that the cluster has a leader, as that to a write does.</param>
+    /// <param name="hasLeader">Whether the response proves that the cluster has a leader, as the response to a write does.</param>
     public void NoteSuccess(Endpoint endpoint, bool hasLeader)
     {
         endpoint.Succeeded();
@@ -258,7 +259,8 @@ internal sealed class Caller
         _ => false,
     };
 
-    // A connection may end under a call because it was idle or old. Whether the cluster is unavailable shows with the next one.
+    // A connection may be closed during a call just because it was idle or old. The next attempt shows whether the cluster is
+    // unavailable.
     private static bool EndedConnection(EtcdException failure) =>
         failure is { Advice: RetryAdvice.IfRepeatable, InnerException: RpcException { Status.DebugException: not null } };
 
@@ -379,7 +381,8 @@ internal sealed class Caller
             })
             .Build();
 
-    // Not Polly's delay, which the first retry lacks. It applies with untried endpoints too: they share the overloaded leader.
+    // Waits here because Polly does not delay the first retry. The delay also applies while endpoints are untried, because they all
+    // share the overloaded leader.
     private Task BackOffAsync(CallState state, EtcdException refusal, CancellationToken cancellation)
     {
         TimeSpan pause = (refusal.RetryAfter ?? TimeSpan.Zero) + Backoff.Jittered(_options.Retry, _options.TimeProvider, state.Pauses++);

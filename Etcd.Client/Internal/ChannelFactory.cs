@@ -26,7 +26,8 @@ internal sealed class ChannelFactory(EtcdClientOptions options, ILogger log)
         var traffic = new InboundTraffic();
         SocketsHttpHandler handler = CreateHandler(address, traffic);
         GrpcChannel calls = Create(address, handler, ownsHandler: true, options.MaxSendMessageSize);
-        // Streams have no limit: their requests are small, and the call of a request that is too long would go on without it and never get an answer.
+        // Streams have no send limit. Their requests are small, and a stream would drop an oversized request and continue, so that the
+        // request would never get a response.
         GrpcChannel streams = Create(address, new SentOnceHandler(handler), ownsHandler: false, maxSendSize: null);
         var sockets = new EndpointChannel(calls.CreateCallInvoker(), streams.CreateCallInvoker(), traffic, (Action)streams.Dispose + calls.Dispose);
         if (options.TimeProvider.Control is not { } control)

@@ -4,8 +4,8 @@ using Grpc.Core;
 namespace Etcd.Client;
 
 /// <summary>
-/// Runs the calls of generated gRPC clients over the connections of an <see cref="EtcdClient"/>. Calls with one answer are retried by its rules; a
-/// stream ends with its connection. Headers are the client's own.
+/// Runs the calls of generated gRPC clients over the connections of an <see cref="EtcdClient"/>. Unary calls are retried by
+/// that client's rules, and a stream ends with its connection. The client's own headers are sent.
 /// </summary>
 /// <param name="connection">The connections.</param>
 /// <param name="endpoint">The endpoint to call; null for any.</param>
@@ -18,7 +18,8 @@ internal sealed class ClientCallInvoker(EtcdConnection connection, string? endpo
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
-        // It has neither a timer nor a wait handle, so nobody needs to dispose of it; most callers do not dispose of the call either.
+        // The source has neither a timer nor a wait handle, so it need not be disposed of. Most callers do not dispose of the call
+        // either.
         var disposal = new CancellationTokenSource();
         Task<TResponse> response = CallAsync(method, options, request, disposal);
         return new AsyncUnaryCall<TResponse>(
@@ -48,7 +49,7 @@ internal sealed class ClientCallInvoker(EtcdConnection connection, string? endpo
             stream, stream, _ => stream.WaitForOpeningAsync(), _ => stream.Status, static _ => [], _ => stream.Dispose(), stream);
     }
 
-    /// <summary>etcd has no such method.</summary>
+    /// <summary>Not supported: etcd has no client-streaming method.</summary>
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options) =>
         throw new NotSupportedException("No method of etcd takes a stream and returns a single response.");
@@ -65,7 +66,7 @@ internal sealed class ClientCallInvoker(EtcdConnection connection, string? endpo
         }
         catch (OperationCanceledException e) when (options.CancellationToken.IsCancellationRequested)
         {
-            // Callers tell by the token who has cancelled.
+            // Rethrow with the caller's token, because callers use the token to tell who has canceled.
             throw new OperationCanceledException(e.Message, e, options.CancellationToken);
         }
         finally

@@ -87,7 +87,7 @@ internal sealed class ClientCallStream<TRequest, TResponse> : IAsyncStreamReader
         _ = CloseAsync();
     }
 
-    /// <summary>Completes once the call is under way. It has no headers to tell of.</summary>
+    /// <summary>Completes once the call has started. The result contains no headers.</summary>
     public async Task<Metadata> WaitForOpeningAsync()
     {
         await _opening.ConfigureAwait(false);

@@ -35,7 +35,7 @@ internal sealed class ClientView : IEtcdClient, IDisposable
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    // A container that is disposed of synchronously refuses a service without this.
+    // A service container that is disposed of synchronously throws for a service that is only IAsyncDisposable.
     public void Dispose()
     {
     }

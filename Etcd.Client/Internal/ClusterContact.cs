@@ -28,7 +28,10 @@ internal sealed class ClusterContact(ILogger log)
             ClientLog.ClusterLost(log, reason.Message);
     }
 
-    /// <summary>Notes an answer. A stalled or leaderless member still answers some calls, so they do not end that state.</summary>
+    /// <summary>
+    /// Records a response. A stalled or leaderless member still serves some calls, so an outage of that kind ends only with a
+    /// response that proves that there is a leader.
+    /// </summary>
     public void Answered(Endpoint endpoint, bool hasLeader)
     {
         int state = Volatile.Read(ref _state);

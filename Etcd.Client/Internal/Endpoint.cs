@@ -79,8 +79,8 @@ internal sealed class Endpoint
     }
 
     /// <summary>
-    /// Whether a call was cancelled here, or failed transiently, since the last success. That is no proof against the member, but it must not get
-    /// every retry.
+    /// Whether a call to this endpoint was canceled or failed transiently since the last success. That does not prove that the
+    /// member is unhealthy, but it must not get every retry.
     /// </summary>
     public bool IsSuspect
     {
@@ -131,7 +131,7 @@ internal sealed class Endpoint
     public void MarkResponsive()
     {
         _hung = new CancellationTokenSource();
-        // The bytes of a member that is still starting are only its handshake.
+        // A member that is still starting sends only its handshake, so receiving bytes does not prove that it serves requests.
         if (IsDown)
             Volatile.Write(ref _avoidUntil, 0);
         else
@@ -170,7 +170,10 @@ internal sealed class Endpoint
         return until <= now && (!HasFailed || Interlocked.CompareExchange(ref _avoidUntil, Time.TimestampAfter(LongestPenalty), until) == until);
     }
 
-    /// <summary>Takes the place of the call that <see cref="TryAdmit"/> has admitted. After a response, it admits the next one.</summary>
+    /// <summary>
+    /// Probes the endpoint instead of the call that <see cref="TryAdmit"/> has admitted. After a response, the next call is
+    /// admitted.
+    /// </summary>
     public async Task ProbeAsync()
     {
         if (await EndpointProbe.RespondsAsync(this).ConfigureAwait(false))

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client;
 
 /// <summary>
-/// The endpoints in use. Calls are spread over the nearest healthy ones. If none is healthy, calls go to the one whose penalty ends first.
-/// An endpoint that hangs gets none. Safe for concurrent use.
+/// The endpoints in use. Calls are spread over the nearest healthy endpoints. If no endpoint is healthy, calls go to the one
+/// whose penalty ends first. A hung endpoint gets no calls. Safe for concurrent use.
 /// </summary>
 internal sealed class EndpointPool : IDisposable
 {
@@ -34,7 +34,7 @@ internal sealed class EndpointPool : IDisposable
         _isRoundRobin = options.LoadBalancing == EtcdLoadBalancing.RoundRobin;
         _latencies = _sendsProbes && !_isRoundRobin ? new LatencyMonitor(this, options.TimeProvider, log) : null;
         _endpoints = [.. options.Endpoints.Distinct(StringComparer.Ordinal).Select(Create)];
-        // Without CaData, TLS may end at a proxy in front of plaintext members.
+        // Only CaData shows that the members themselves use TLS. Without it, TLS may end at a proxy in front of plaintext members.
         _expectsTls = options.Tls?.CaData is not null && _endpoints.All(static endpoint => endpoint.Address.IsTls);
         _turn = _writeTurn = (uint)_time.Random.Next(_endpoints.Length);
     }
@@ -136,7 +136,10 @@ internal sealed class EndpointPool : IDisposable
         return new Endpoint(address, _channels.Create(address), _time);
     }
 
-    /// <summary>A restarted member accepts connections before it serves. No call should wait there while another endpoint is healthy.</summary>
+    /// <summary>
+    /// Probes an endpoint that was down instead of sending it the call. A restarted member accepts connections before it serves
+    /// requests, and no call should wait there while another endpoint is healthy.
+    /// </summary>
     private bool TryProbeInstead(Endpoint endpoint, Endpoint[] endpoints, List<Endpoint>? tried)
     {
         if (!endpoint.IsDown || !_sendsProbes || endpoints.Except(tried ?? []).All(static other => other.HasFailed || other.IsHung))
@@ -154,11 +157,15 @@ internal sealed class EndpointPool : IDisposable
         long now = _time.GetTimestamp();
         _latencies?.OnCall(now);
         Endpoint next = NextInRotation(endpoints, tried, Interlocked.Increment(ref prefersLeader ? ref _writeTurn : ref _turn), now);
-        // An endpoint in doubt keeps its place in the rotation even if it is far, since only a call can clear it.
+        // An endpoint whose health is in doubt stays in the rotation even if it is far away, because only a successful call can clear
+        // the doubt.
         return IsInDoubt(next) ? next : BestInsteadOf(next, endpoints, tried, prefersLeader);
     }
 
-    /// <summary>Picks one of the best healthy endpoints at random, unless this one is as good. Equals thus get equal shares.</summary>
+    /// <summary>
+    /// Picks one of the best healthy endpoints at random, unless <paramref name="next"/> is just as good. Equally good endpoints
+    /// thus get equal shares of the calls.
+    /// </summary>
     private Endpoint BestInsteadOf(Endpoint next, Endpoint[] endpoints, List<Endpoint>? tried, bool prefersLeader)
     {
         (Endpoint best, int bestRank, int equals) = (next, RankOf(next, prefersLeader), 0);

@@ -70,7 +70,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
 
     public bool IsDisposed => Volatile.Read(ref _disposed) != 0;
 
-    /// <summary>For code that is given any implementation of the client.</summary>
+    /// <summary>The clock for deadlines, for code that accepts any implementation of the client.</summary>
     public static TimeProvider DeadlineClockOf(IEtcdClient client) => (client.Leases as LeaseClient)?.Connection.Time.ForDeadlines ?? TimeProvider.System;
 
     /// <inheritdoc cref="IControlledClock.TryRenew"/>
@@ -94,7 +94,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
     {
         MemberListResponse list = await Caller.CallAsync(
             Methods.MemberList, new MemberListRequest { Linearizable = true }, null, cancellation).ConfigureAwait(false);
-        // A member without a name has not started, and a learner answers few requests.
+        // A member without a name has not started, and a learner serves only a few kinds of requests.
         Member[] voters = [.. list.Members.Where(m => m.Name.Length != 0 && !m.IsLearner)];
         // A cluster that moves to TLS advertises plaintext URLs until the end. Following them would expose the password.
         bool needsTls = Options.Endpoints.All(IsTls);
@@ -152,7 +152,8 @@ internal sealed class EtcdConnection : IAsyncDisposable
             });
     }
 
-    // All calls wait for the provider, so it must not take longer than a call. Its own cancellations must not pass for the caller's.
+    // All calls wait for the token provider, so it gets no more than the timeout of a call. A cancellation inside the provider must
+    // not be mistaken for the caller's.
     private async ValueTask<string?> AskAsync(Func<CancellationToken, ValueTask<string>> provider, CancellationToken cancellation)
     {
         using var timeout = new CancellationTokenSource(Options.Timeout < LongestTokenWait ? Options.Timeout : LongestTokenWait, Time.ForDeadlines);
@@ -214,7 +215,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
             }
             catch (EtcdException e)
             {
-                // An unavailable cluster has its own message.
+                // Log a transient failure only at the Debug level, because an unavailable cluster has its own warning.
                 ClientLog.EndpointSyncFailed(Log, fails || e.IsTransient ? LogLevel.Debug : LogLevel.Warning, e.Message);
                 fails = true;
             }

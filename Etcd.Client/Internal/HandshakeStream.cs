@@ -4,13 +4,14 @@ using System.Runtime.CompilerServices;
 namespace Etcd.Client;
 
 /// <summary>
-/// A connection that holds requests back until the server has answered HTTP/2's preface, as Go's gRPC does. A failure before that has certainly
-/// carried no request: a proxy with a dead target accepts connections and closes them, the kernel accepts connections for a suspended process, and
-/// with TLS 1.3 a server refuses a client certificate only after the handshake. For one reader and one writer.
+/// A connection that holds requests back until the server has responded to HTTP/2's preface, as Go's gRPC does. A failure
+/// before that has certainly carried no request: a proxy with a dead target accepts connections and closes them, the kernel
+/// accepts connections for a suspended process, and with TLS 1.3 a server refuses a client certificate only after the
+/// handshake. For one reader and one writer.
 /// </summary>
 /// <param name="inner">The connection, after the TLS handshake if the endpoint uses TLS.</param>
-/// <param name="patience">How long requests wait for the server's answer.</param>
-/// <param name="traffic">Counts the bytes from the server's answer on.</param>
+/// <param name="patience">How long requests wait for the server's response.</param>
+/// <param name="traffic">Counts the received bytes, starting with that response.</param>
 internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTraffic traffic) : Stream
 {
     private const int FrameTypeAt = 3;

@@ -5,10 +5,10 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client;
 
 /// <summary>
-/// Sets and clears <see cref="Endpoint.IsHung"/>. An endpoint hangs if it has open calls but sends no byte, not even to a probe, while
-/// another endpoint does. So neither a slow call nor a problem on the client's side counts, and a single endpoint never hangs.
-/// It counts ticks instead of time, because this process may be paused too. Runs only while there is something to observe. Safe for
-/// concurrent use.
+/// Sets and clears <see cref="Endpoint.IsHung"/>. An endpoint counts as hung if it has open calls but sends no bytes, not even
+/// in response to a probe, while another endpoint does. So neither a slow call nor a client-side problem counts, and a client's
+/// only endpoint is never hung. The detector counts ticks instead of time, because this process may be paused too. It runs only
+/// while there is something to observe. Safe for concurrent use.
 /// </summary>
 internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options, ILogger log)
 {
@@ -85,7 +85,9 @@ internal sealed class HangDetector(EndpointPool pool, EtcdClientOptions options,
 
         public long TicksSinceBytes { get; private set; } = ProbeTicks;
 
-        /// <summary>Ticks without bytes since it had an open call. Keeps counting if that call gives up.</summary>
+        /// <summary>
+        /// The ticks without received bytes since the endpoint had an open call. It keeps counting if that call is canceled.
+        /// </summary>
         public long SilentTicks { get; private set; }
 
         public void Tick()

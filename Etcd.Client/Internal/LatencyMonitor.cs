@@ -47,8 +47,9 @@ internal sealed class LatencyMonitor(EndpointPool pool, TimeProvider time, ILogg
     }
 
     /// <summary>
-    /// An endpoint becomes far only if its best round trip is well above another's typical one, so noise, which raises the latter, excludes nobody.
-    /// It is near again once it is close to the best round trip of all.
+    /// Marks endpoints as near or far. An endpoint becomes far only if its fastest round trip is well above another endpoint's
+    /// median. Noise raises the median, so it never excludes an endpoint. An endpoint is near again once it is close to the fastest
+    /// round trip of all.
     /// </summary>
     private void Classify(Sample[] samples)
     {

@@ -35,7 +35,7 @@ internal static class Methods
     /// <summary>A read-only transaction.</summary>
     public static Rpc<TxnRequest, TxnResponse> ReadTxn => field ??= Txn.Plain with { Repeatable = true };
 
-    /// <summary>Not etcd's: see once.proto.</summary>
+    /// <summary>An extension of this project's server; see once.proto.</summary>
     public static Method<PositionRequest, PositionResponse> Position => field ??=
         Rpc.Create(MethodType.Unary, "oncepb.KV", "Position", PositionRequest.Parser, PositionResponse.Parser);
 
@@ -46,11 +46,11 @@ internal static class Methods
     public static Rpc<CompactionRequest, CompactionResponse> Compact => field ??=
         Rpc.Unary("KV", "Compact", CompactionRequest.Parser, CompactionResponse.Parser);
 
-    /// <summary>Not etcd's: other servers answer Unimplemented.</summary>
+    /// <summary>An extension of this project's server. Other servers return Unimplemented.</summary>
     public static Rpc<RevisionAtRequest, RevisionAtResponse> RevisionAt => field ??=
         Rpc.Unary("historypb.History", "RevisionAt", RevisionAtRequest.Parser, RevisionAtResponse.Parser);
 
-    /// <summary>Not etcd's: other servers, and release 0.3.0, answer Unimplemented.</summary>
+    /// <summary>An extension of this project's server. Other servers, and release 0.3.0, return Unimplemented.</summary>
     public static Rpc<TokenUsersRequest, TokenUsersResponse> TokenUsers => field ??=
         Rpc.Unary("usagepb.Usage", "TokenUsers", TokenUsersRequest.Parser, TokenUsersResponse.Parser);
 
@@ -61,11 +61,14 @@ internal static class Methods
     public static Method<WatchRequest, WatchResponseFields> Watch(WatchResponseReader reader) =>
         Rpc.Create(MethodType.DuplexStreaming, "Watch", "Watch", WatchRequest.Parser, reader.Read);
 
-    /// <summary>With an id that the caller has chosen: a retry would find the lease that the first attempt has created.</summary>
+    /// <summary>
+    /// A grant with an ID that the caller has chosen. It is not repeatable: a retry would find the lease that the first attempt has
+    /// created.
+    /// </summary>
     public static Rpc<LeaseGrantRequest, LeaseGrantResponse> LeaseGrantWithId => field ??=
         Rpc.Unary("Lease", "LeaseGrant", LeaseGrantRequest.Parser, LeaseGrantResponse.Parser);
 
-    /// <summary>A retry may leave an unused lease behind, which expires.</summary>
+    /// <summary>A grant with an ID that the server chooses. A retry may leave an unused lease behind, which expires.</summary>
     public static Rpc<LeaseGrantRequest, LeaseGrantResponse> LeaseGrant => field ??= LeaseGrantWithId with { Repeatable = true };
 
     public static Rpc<LeaseRevokeRequest, LeaseRevokeResponse> LeaseRevoke => field ??=
@@ -119,7 +122,7 @@ internal static class Methods
     public static Method<SnapshotRequest, SnapshotResponse> Snapshot => field ??=
         Rpc.Create(MethodType.ServerStreaming, "Maintenance", "Snapshot", SnapshotRequest.Parser, SnapshotResponse.Parser);
 
-    /// <summary>Not etcd's, like the two after it: other servers answer Unimplemented.</summary>
+    /// <summary>An extension of this project's server, like the next two methods. Other servers return Unimplemented.</summary>
     public static Method<PrepareRequest, PrepareResponse> PrepareRestore => field ??=
         Rpc.Create(MethodType.ClientStreaming, "restorepb.Restore", "Prepare", PrepareRequest.Parser, PrepareResponse.Parser);
 

@@ -13,7 +13,7 @@ namespace Etcd.Client;
 /// <param name="log">The logger.</param>
 internal sealed class PasswordFileSignIn(string path, Func<string, CancellationToken, ValueTask<string?>> authenticate, ILogger log)
 {
-    // Servers accept 72 bytes.
+    // A generous limit: servers accept passwords of up to 72 bytes.
     private readonly SecretFile _file = new(path, charsMax: 1024);
     private string? _accepted;
     private string? _reported;

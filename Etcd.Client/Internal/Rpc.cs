@@ -25,7 +25,9 @@ internal static class Rpc
         where TResponse : class, IMessage<TResponse> =>
         Of(Create(MethodType.Unary, service, method, requests, responses));
 
-    /// <summary>Adds what the client knows of a method by its name. Callers of generated clients bring their own methods.</summary>
+    /// <summary>
+    /// Adds the client's metadata to a method, based on its name. Generated gRPC clients bring their own method objects.
+    /// </summary>
     public static Rpc<TRequest, TResponse> Of<TRequest, TResponse>(Method<TRequest, TResponse> method)
         where TRequest : class
         where TResponse : class =>
@@ -67,7 +69,8 @@ internal static class Rpc
     }
 
     /// <summary>
-    /// Whether a method may be resent whatever it is asked, as in clientv3. Of some others that depends on the request: see <see cref="Methods"/>.
+    /// Whether a method may be resent regardless of its request, as in clientv3. For some other methods that depends on the
+    /// request; see <see cref="Methods"/>.
     /// </summary>
     private static bool IsRepeatable(string method) => method
         is nameof(KV.KVClient.Range)

@@ -2,9 +2,11 @@ using System.Diagnostics;
 
 namespace Etcd.Client;
 
-/// <summary>A file with a password or a token. It is opened for each read, so it may be replaced, as may a symbolic link in its path.</summary>
+/// <summary>
+/// A file with a password or a token. It is opened for each read, so it may be replaced, as may a symbolic link in its path.
+/// </summary>
 /// <param name="path">The file.</param>
-/// <param name="charsMax">Bounds the cost of a wrong path.</param>
+/// <param name="charsMax">The maximum number of characters to read, in case the path names the wrong file.</param>
 internal sealed class SecretFile(string path, int charsMax)
 {
     /// <summary>How long a file may be missing or empty while it is rewritten.</summary>

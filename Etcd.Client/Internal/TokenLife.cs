@@ -3,16 +3,22 @@ using System.Text.Json;
 
 namespace Etcd.Client;
 
-/// <summary>The times in an issuer's JWT. They only schedule its renewal: the members decide whether it is valid.</summary>
+/// <summary>
+/// The issue and expiry times in an external issuer's JWT. They are used only to schedule its renewal; the members decide
+/// whether the token is valid.
+/// </summary>
 internal sealed record TokenLife(DateTimeOffset? Issued, DateTimeOffset Expires)
 {
-    /// <summary>Null for any other token. etcd's own JWTs have an auth revision, and streams outlast them.</summary>
+    /// <summary>
+    /// Reads the times of an external JWT; null for any other token. etcd's own JWTs, recognized by their auth revision, are
+    /// excluded because streams outlive them.
+    /// </summary>
     public static TokenLife? Of(string? token) => Read(token, static claims =>
         claims.TryGetProperty("iss", out _) && !claims.TryGetProperty("revision", out _) && TimeOf(claims, "exp") is { } expires
             ? new TokenLife(TimeOf(claims, "iat"), expires)
             : null);
 
-    /// <summary>Whom a JWT claims to stand for, for messages; null for any other token.</summary>
+    /// <summary>The subject that a JWT claims, for messages; null for any other token.</summary>
     public static string? SubjectOf(string? token) => Read(token, static claims =>
         claims.TryGetProperty("sub", out JsonElement name) || claims.TryGetProperty("username", out name) ? name.GetString() : null);
 

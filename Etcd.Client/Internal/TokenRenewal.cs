@@ -5,7 +5,9 @@ using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
-/// <summary>Replaces an issuer's token before it expires. The token stays in use until the members accept the next.</summary>
+/// <summary>
+/// Replaces an external issuer's token before it expires. The old token stays in use until the members accept the new one.
+/// </summary>
 internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken ending)
 {
     private static readonly TimeSpan IntervalMin = TimeSpan.FromMilliseconds(100);
@@ -20,7 +22,7 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
 
     private bool IsFile => connection.Options.TokenFile is not null;
 
-    /// <summary>Whether the successor of a refused token is still awaited.</summary>
+    /// <summary>Whether the replacement of a refused token is still in progress.</summary>
     public bool IsHurrying => !_hurried.IsCompleted;
 
     public bool IsValid(CallHeaders headers) => headers.Life?.Expires > Clock.GetUtcNow();
@@ -39,7 +41,7 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
             double partLeft = (life.Expires - Clock.GetUtcNow()) / whole;
             if (!IsFile && partLeft > 0.5)
                 continue;
-            // The kubelet renews when a fifth of the life is left, and some providers' caches only in the last five minutes.
+            // The kubelet renews a token when a fifth of its lifetime is left, and some providers' caches only in the last five minutes.
             bool isOverdue = partLeft < (IsFile ? 0.1 : 0.04);
             string? problem = await TryRenewAsync(held, isOverdue, isUrgent: partLeft <= 2 * interval / whole).ConfigureAwait(false);
             if (problem is not null && problem != reported && !ending.IsCancellationRequested)
@@ -77,7 +79,7 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
     }
 
     /// <summary>Tries a token at each endpoint: its issuer may have failed before all members got a new signing key.</summary>
-    /// <returns>Null if one accepts it, and none refuses it.</returns>
+    /// <returns>Null if at least one endpoint accepts the token and no endpoint rejects it; otherwise the failure.</returns>
     private async Task<EtcdException?> ProbeAsync(CallHeaders next, bool isOneEnough)
     {
         using var candidate = new TokenSource(next, null);

@@ -4,8 +4,8 @@ using Etcd.Protocol.Threading;
 namespace Etcd.Client;
 
 /// <summary>
-/// The token for calls: none, a fixed one, or one that is requested before the first call and again after a member refuses it. Concurrent callers
-/// share one request for a new token. Safe for concurrent use.
+/// Supplies the token for calls: no token, a fixed token, or a token that is requested before the first call and again after a
+/// member refuses it. Concurrent callers share one request for a new token. Safe for concurrent use.
 /// </summary>
 /// <param name="fixedHeaders">The headers if the token never changes; otherwise null.</param>
 /// <param name="ask">Requests a token; returns null if the cluster needs none.</param>
@@ -15,7 +15,7 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     private readonly Lock _gate = new();
     private CallHeaders? _current = fixedHeaders;
 
-    // Unlike the current headers, it stays after a refusal.
+    // The headers that were used last. Unlike _current, they are kept after a refusal.
     private volatile CallHeaders? _last = fixedHeaders;
 
     /// <summary>Whether a refused token can be replaced by a new one.</summary>
@@ -24,13 +24,18 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     /// <summary>The headers, if known.</summary>
     public CallHeaders? Current => Volatile.Read(ref _current);
 
-    /// <summary>Whether tokens come from the cluster, and so are current when they are issued. An application's own may never be.</summary>
+    /// <summary>
+    /// Whether tokens come from the cluster, and are therefore up to date when issued. A token from the application may never be.
+    /// </summary>
     public bool SignsIn { get; init; }
 
-    /// <summary>Renews the tokens of an issuer early; null if there can be none.</summary>
+    /// <summary>Renews an external issuer's tokens before they expire; null if the client cannot have such tokens.</summary>
     public TokenRenewal? Renewal { get; init; }
 
-    /// <summary>Whether a refusal only means that users or roles changed again, as in provisioning, or that the next token is on its way.</summary>
+    /// <summary>
+    /// Whether a refusal is temporary: users or roles have changed again, as they do during provisioning, or the next token is
+    /// being fetched.
+    /// </summary>
     public bool Outlasts(EtcdException refusal) => refusal.ErrorId == EtcdErrorId.AuthOldRevision
         ? SignsIn || _last?.Life is not null
         : Renewal is { IsHurrying: true };
@@ -99,7 +104,7 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     /// <summary>Discards headers that a member refused. No effect if newer ones are known.</summary>
     public void Refused(CallHeaders headers, EtcdException refusal)
     {
-        // An issuer's token outlasts changes of users and roles, and the issuer may be down.
+        // Keep a valid external token: changes of users and roles do not invalidate it, and its issuer may be down.
         if (CanRenew && (Renewal?.IsValid(headers) != true || refusal.ErrorId == EtcdErrorId.InvalidAuthToken))
             Interlocked.CompareExchange(ref _current, null, headers);
     }

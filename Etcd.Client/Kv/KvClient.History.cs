@@ -53,7 +53,7 @@ internal sealed partial class KvClient
                 }
                 catch (EtcdException)
                 {
-                    // Another one may know.
+                    // Another member may know the time.
                 }
             }
 

@@ -13,9 +13,10 @@ internal sealed partial class KvClient
         return ListAsync(Below(range), options, cancellationToken);
     }
 
-    // The first page is a request of its own, to learn the revision: a stream reports it only at the end, and without it the listing could not resume
-    // after a lost connection. After a broken stream, the next page is again a request, because requests try other endpoints and know when to give
-    // up. The members choose the size of a stream's chunks, so whoever cannot take one reads pages instead.
+    // The first page is a unary request, to learn the revision. A stream reports the revision only at its end, and without it the
+    // listing could not resume after a lost connection. After a broken stream, the next page is again a unary request, because
+    // those try other endpoints and know when to give up. Members choose the size of a stream's chunks, so the client falls back to
+    // pages if a chunk exceeds its size limit.
     private async IAsyncEnumerable<EtcdPage> ListAsync(
         EtcdRange range, EtcdListOptions options, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
@@ -54,7 +55,7 @@ internal sealed partial class KvClient
             mayStream = step == RangeStep.Broken;
         }
 
-        // The rest of the range after an answer, whose keys must still have the namespace.
+        // The rest of the range after a response, whose keys must still have the namespace.
         EtcdRange Behind(RangeAnswer answer) => range.After(answer.Items[^1].Key);
     }
 

@@ -7,7 +7,7 @@ public record EtcdGetOptions : EtcdCallOptions
     public long Revision { get; init; }
 
     /// <summary>
-    /// Whether the member may answer from its own, possibly outdated, data. Cheaper, and works without a leader. False by default: a read then sees
+    /// Whether the member may respond from its own, possibly outdated, data. Cheaper, and works without a leader. False by default: a read then sees
     /// every write that was acknowledged before it began.
     /// </summary>
     public bool Serializable { get; init; }

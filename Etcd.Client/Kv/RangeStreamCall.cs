@@ -21,7 +21,7 @@ internal enum RangeStep
     /// <summary>The member lacks this call: it is older than v3.7, or a proxy.</summary>
     NotSupported,
 
-    /// <summary>The next chunk is longer than this client or a proxy takes.</summary>
+    /// <summary>The next chunk exceeds the size limit of this client or a proxy.</summary>
     TooLong,
 }
 

@@ -24,7 +24,7 @@ public sealed class EtcdRangeResult
     internal EtcdRangeResult(EtcdHeader header, EtcdKeyValue[] items, bool more, long count) =>
         (Header, Items, More, Count) = (header, items, more, count);
 
-    /// <summary>The member that answered, and the revision of its store.</summary>
+    /// <summary>The member that responded, and the revision of its store.</summary>
     public EtcdHeader Header { get; }
 
     /// <summary>The keys with their values, in the requested order.</summary>
@@ -62,7 +62,7 @@ public sealed class EtcdPage
 }
 
 /// <summary>The result of a put.</summary>
-/// <param name="Header">The member that answered; its revision is the put's.</param>
+/// <param name="Header">The member that responded; its revision is the put's.</param>
 /// <param name="Previous">The previous key and value if requested; null if the key did not exist.</param>
 public readonly record struct EtcdPutResult(EtcdHeader Header, EtcdKeyValue? Previous)
 {
@@ -71,7 +71,7 @@ public readonly record struct EtcdPutResult(EtcdHeader Header, EtcdKeyValue? Pre
 }
 
 /// <summary>The result of a delete.</summary>
-/// <param name="Header">The member that answered; its revision is the delete's, if any key was deleted.</param>
+/// <param name="Header">The member that responded; its revision is the delete's, if any key was deleted.</param>
 /// <param name="Deleted">The number of deleted keys.</param>
 /// <param name="Previous">The deleted keys with their values, if requested.</param>
 public readonly record struct EtcdDeleteResult(EtcdHeader Header, long Deleted, IReadOnlyList<EtcdKeyValue> Previous)

@@ -46,7 +46,8 @@ public static class EtcdLeaseExtensions
         }
         catch (EtcdException e) when (!e.OutcomeUnknown && e is not (EtcdUnavailableException or EtcdTimeoutException))
         {
-            // Only after a refusal: a revoke would delete a key that was written after all, and in an outage it would only delay the caller.
+            // Revoke only if the put was certainly rejected. Otherwise the revoke could delete a key that was written after all, and during
+            // an outage it would only delay the caller.
             await client.Leases.RevokeAsync(lease.Id, call, cancellationToken).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw;
         }

@@ -1,14 +1,15 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// Keeps a lease alive, and tracks by the local clock until when it is guaranteed to last. Disposal stops the renewals and lets the lease expire.
-/// Safe for concurrent use.
+/// Keeps a lease alive, and tracks by the local clock until when it is guaranteed to last. Disposal stops the renewals and lets
+/// the lease expire. Safe for concurrent use.
 /// </summary>
 /// <remarks>
-/// A renewal counts from when it was sent, and a tenth of the time to live (at most one second) is held back for clock drift. So
-/// <see cref="LostToken"/> fires before any server can have expired the lease, unless a client revoked it. That holds even with a starved thread
-/// pool. After a process was suspended, <see cref="IsLost"/> is right at once and the token fires a moment later; after the machine slept, the token
-/// may take up to a third of the time to live, unless <see cref="IsLost"/> is read before.
+/// A renewal counts from when it was sent, and a tenth of the time to live (at most one second) is held back for clock drift.
+/// So <see cref="LostToken"/> fires before any server can have expired the lease, unless a client revoked it. That holds even
+/// with a starved thread pool. After a process was suspended, <see cref="IsLost"/> is accurate immediately and the token fires
+/// a moment later; after the machine slept, the token may take up to a third of the time to live, unless <see cref="IsLost"/>
+/// is read before.
 /// </remarks>
 /// <example>
 /// <code>

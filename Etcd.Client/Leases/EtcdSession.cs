@@ -63,7 +63,7 @@ public sealed class EtcdSession : IAsyncDisposable
     /// <summary>Fires when the client is disposed of.</summary>
     internal CancellationToken ClientEnding { get; }
 
-    /// <summary>Whether the session was disposed of, or left to another one.</summary>
+    /// <summary>Whether the session was disposed of or orphaned.</summary>
     internal bool HasEnded => Volatile.Read(ref _ended) != 0;
 
     internal EtcdConnection Connection => _connection ?? throw new NotSupportedException(
@@ -103,11 +103,11 @@ public sealed class EtcdSession : IAsyncDisposable
     }
 
     /// <summary>The value for a lock's key.</summary>
-    /// <param name="places">The places of a semaphore; 0 for other locks.</param>
+    /// <param name="places">The number of slots of a semaphore; 0 for other locks.</param>
     internal EtcdValue DescribeHolder(int places = 0) =>
         Connection.Options.LockHolder is { } text ? text : LockHolder.OfThisProcess(Time.GetUtcNow(), places);
 
-    /// <summary>Waits until the key is at the front of the line.</summary>
+    /// <summary>Waits until the key is at the front of the queue.</summary>
     internal ValueTask WaitInLineAsync(Line line, LineKey own, CancellationToken cancellation) =>
         Connection.Lines.WaitAsync(_prefix, line, own, cancellation);
 

@@ -5,9 +5,9 @@ using Grpc.Core;
 namespace Etcd.Client;
 
 /// <summary>
-/// Sends late renewals to all endpoints at once. Silence does not tell whether a member hangs or waits for a leader that does, and a short
-/// TTL leaves no time to try the members in turn. Unless a member hangs, each endpoint gets one such call at a time, which bounds the extra
-/// load on a cluster that is merely slow. Guarded by the hub's lock.
+/// Sends late lease renewals to all endpoints in parallel. A missing response does not show whether a member is hung or waits
+/// for a hung leader, and a short TTL leaves no time to try the members one by one. Unless a member is hung, each endpoint gets
+/// one such call at a time, which bounds the extra load on a cluster that is merely slow. Guarded by the hub's lock.
 /// </summary>
 /// <param name="connection">The endpoints.</param>
 /// <param name="take">Gets each lease, its response and the time of its request, on the thread pool.</param>

@@ -9,9 +9,10 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client;
 
 /// <summary>
-/// Renews all kept leases over one LeaseKeepAlive call, to one endpoint at a time. If a renewal is not answered within a third of the time to live,
-/// the call moves to another endpoint. From half of the TTL on, renewals are also hedged (<see cref="HedgedRenewals"/>). Detecting a lost
-/// lease needs only the timer, no running call or loop, and no pool thread. Safe for concurrent use.
+/// Renews all kept leases over one LeaseKeepAlive call, to one endpoint at a time. If a renewal gets no response within a third
+/// of the time to live, the call moves to another endpoint. From half of the TTL on, renewals are also hedged
+/// (<see cref="HedgedRenewals"/>). Detecting a lost lease needs only the timer, no running call or loop, and no pool thread.
+/// Safe for concurrent use.
 /// </summary>
 internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 {
@@ -21,7 +22,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     // Timers are limited to about 49 days, but a lease may last for years.
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
 
-    // The longest pause is the shortest time to live divided by this, so at least that many attempts fit, however long calls have been failing.
+    // The longest delay between attempts is the shortest TTL divided by this number. So at least that many attempts fit into a TTL,
+    // however long calls have been failing.
     private const int PauseMaxPart = 20;
 
     private readonly EtcdConnection _connection;
@@ -30,9 +32,11 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private readonly Dictionary<long, KeptLease> _leases = [];
     private readonly PriorityQueue<KeptLease, long> _due = new();
 
-    // Leases dropped while a renewal was under way: the next answer for such a lease does not belong to its current keeper's request.
+    // Leases that were dropped while a renewal was in flight. The next response for such a lease does not belong to its current
+    // keeper.
     private readonly List<long> _unawaited = [];
-    // Where the stream has broken since it last worked. The nearest endpoint must not get every attempt.
+    // The endpoints at which the stream has failed since it last worked. Without this, the nearest endpoint would get every
+    // attempt.
     private readonly List<Endpoint> _tried = [];
     private readonly ITimer _timer;
     private readonly HedgedRenewals _hedges;
@@ -209,7 +213,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             if (_connection.IsDisposed)
                 return;
             Moment now = Now;
-            // A lease that waits for a call is always due. Handling each of its entries would multiply them.
+            // Handle each lease once. A lease that waits for a call is always due, so handling each of its queue entries would multiply
+            // them.
             HashSet<KeptLease> handled = [];
             while (_due.TryPeek(out KeptLease? lease, out long at) && at <= now.Timestamp)
             {
@@ -336,7 +341,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         }
         catch (Exception) when (ending.IsCancellationRequested)
         {
-            // It was closed because the endpoint did not answer, so avoid that endpoint; or because no lease needs it, or for a newer token.
+            // The hub closed the call. If the endpoint did not respond, avoid it. Otherwise no lease needed the call, or there is a newer
+            // token.
             if (_isCutOff)
                 endpoint?.Failed(isStalled: true);
             return null;
@@ -429,7 +435,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     {
         lock (_gate)
         {
-            // A call's answers arrive in the order of its requests.
+            // A call's responses arrive in the order of its requests.
             if (_unawaited.Remove(response.ID) || !_leases.TryGetValue(response.ID, out KeptLease? lease))
                 return;
             if (response.TTL <= 0)
@@ -446,12 +452,12 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         }
     }
 
-    // The renewal on the main call stays pending, so that a silent endpoint is still left.
+    // The renewal on the main call stays pending, so that the hub still moves away from a silent endpoint.
     private void TakeHedged(KeptLease lease, LeaseKeepAliveResponse response, Moment sentAt)
     {
         lock (_gate)
         {
-            // By reference: the id may have been revoked and granted again, with a shorter TTL.
+            // Compare by reference: the same ID may have been revoked and granted again, with a shorter TTL.
             if (response.TTL > 0 && _leases.GetValueOrDefault(response.ID) == lease)
                 Extend(lease, sentAt, response);
         }

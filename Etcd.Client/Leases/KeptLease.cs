@@ -6,7 +6,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
     private const int RenewalsPerTimeToLive = 3;
     private const int MarginPart = 10;
 
-    // Five rounds fit between half of the TTL and the margin.
+    // The hedge interval is the TTL divided by this number, so five rounds fit between half of the TTL and the safety margin.
     private const int HedgeIntervalPart = 12;
 
     private static readonly TimeSpan MarginMax = TimeSpan.FromSeconds(1);
@@ -50,7 +50,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
         TimeSpan margin = timeToLive / MarginPart;
         if (margin > MarginMax)
             margin = MarginMax;
-        // Answers may arrive out of order; never shorten the lease because of that.
+        // Responses may arrive out of order; never shorten the lease because of that.
         long lostAt = sentAt.Timestamp + Ticks(timeToLive - margin);
         if (lostAt > LostAt)
             (LostAt, LostAtUtc, HedgeAt) = (lostAt, sentAt.Utc + (timeToLive - margin), sentAt.Timestamp + Ticks(timeToLive / 2));
@@ -72,7 +72,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
         return less > TimeSpan.Zero ? less : TimeSpan.Zero;
     }
 
-    /// <summary>Whether the pending renewal should have been answered by now.</summary>
+    /// <summary>Whether the pending renewal should have had a response by now.</summary>
     public bool IsOverdue(long now) => SentAt is { } sent && now >= sent.Timestamp + Third(TimeToLive);
 
     private long Third(TimeSpan timeToLive) => Ticks(timeToLive / RenewalsPerTimeToLive);

@@ -50,7 +50,7 @@ internal sealed class LossSignal : IDisposable
                     return false;
             }
 
-            // Brief: LossThreads never lets a cancellation wait for a callback.
+            // This wait is brief, because a cancellation never waits for another token's callback.
             SpinWait.SpinUntil(() => _source.IsCancellationRequested);
             return true;
         }

@@ -11,7 +11,8 @@ internal static class LossThreads
     private static readonly Lock Gate = new();
     private static readonly Queue<Loss> Pending = new();
 
-    // Invariant: while anything is pending, a thread is starting. The running ones may all be stuck in callbacks.
+    // Invariant: while any cancellation is pending, a new thread is starting, because all running threads may be stuck in
+    // callbacks.
     private static bool _isStarting;
 
     public static void Cancel(CancellationTokenSource source, ILogger log)

@@ -1,8 +1,9 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// A snapshot that all members hold beside their own state, ready to replace it. It takes disk space and memory on each of them, so disposing discards
-/// it unless the cluster has switched to it. The members themselves discard it after half an hour, and when another one is prepared.
+/// A snapshot that all members have loaded alongside their current state, ready to replace it. It uses disk space and memory on
+/// each member, so disposing of this object discards it, unless the cluster has switched to it. The members also discard it
+/// after half an hour, or when another restore is prepared.
 /// <para>The schedules of Etcd.Client.Hosting keep their state: this client writes it back right after the switch.</para>
 /// </summary>
 /// <example>
@@ -20,7 +21,7 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     internal EtcdPreparedRestore(IStagedRestore staged, EtcdHeader header, long revision, long keyCount) =>
         (_staged, Header, Revision, KeyCount) = (staged, header, revision, keyCount);
 
-    /// <summary>The member that answered, and the revision of the present state.</summary>
+    /// <summary>The member that responded, and the revision of the present state.</summary>
     public EtcdHeader Header { get; }
 
     /// <summary>The last revision in the snapshot.</summary>
@@ -30,15 +31,17 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     public long KeyCount { get; }
 
     /// <summary>
-    /// Replaces the keys and leases of all members by those of the snapshot, in one step. Members, users, roles and alarms stay. The revision goes on
-    /// upwards and the history before it is gone, so watches end with <see cref="EtcdCompactedException"/> or list again.
-    /// <para>This evicts the holders of locks and revives released ones. <see cref="SwitchKeepingLeasesAsync"/> does neither.</para>
+    /// Atomically replaces the keys and leases of all members with those of the snapshot. Members, users, roles and alarms are
+    /// kept. The revision keeps increasing and the earlier history is gone, so watches end with
+    /// <see cref="EtcdCompactedException"/> or list their range again.
+    /// <para>This evicts the holders of locks and revives released locks. <see cref="SwitchKeepingLeasesAsync"/> does
+    /// neither.</para>
     /// </summary>
     /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one.</param>
-    /// <param name="cancellationToken">Cancels the call. The cluster may have switched all the same.</param>
+    /// <param name="cancellationToken">Cancels the call. The cluster may have switched anyway.</param>
     /// <exception cref="EtcdException">
-    /// The cluster has not switched; or, if <see cref="EtcdException.OutcomeUnknown"/> is true, it may have. Then dispose of this object before you look
-    /// at the keys, and they will not change any more.
+    /// The cluster has not switched, unless <see cref="EtcdException.OutcomeUnknown"/> is true. In that case, dispose of this
+    /// object before you check the keys; after that, the switch can no longer happen.
     /// </exception>
     public ValueTask<EtcdRestoreResult> SwitchAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
         _staged.SwitchAsync(keepsLeases: false, options, cancellationToken);
@@ -48,10 +51,10 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// snapshot's are omitted: no lock changes hands, and no old fencing token becomes valid. Watches end as after a compaction.
     /// </summary>
     /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one.</param>
-    /// <param name="cancellationToken">Cancels the call. The cluster may have switched all the same.</param>
+    /// <param name="cancellationToken">Cancels the call. The cluster may have switched anyway.</param>
     /// <exception cref="EtcdException">
-    /// The cluster has not switched, unless <see cref="EtcdException.OutcomeUnknown"/> is true. The code is FailedPrecondition or Unimplemented
-    /// while a member runs a version without this mode.
+    /// The cluster has not switched, unless <see cref="EtcdException.OutcomeUnknown"/> is true. The code is FailedPrecondition or
+    /// Unimplemented while a member runs a version without this mode.
     /// </exception>
     public ValueTask<EtcdRestoreResult> SwitchKeepingLeasesAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
         _staged.SwitchAsync(keepsLeases: true, options, cancellationToken);
@@ -60,8 +63,8 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     public ValueTask DisposeAsync() => _staged.DisposeAsync();
 }
 
-/// <summary>What a restore into the running cluster has done.</summary>
-/// <param name="Header">The member that answered. Its revision is the first one of the restored state, above all earlier ones.</param>
+/// <summary>The result of a restore into a running cluster.</summary>
+/// <param name="Header">The member that responded. Its revision is the first one of the restored state, above all earlier ones.</param>
 /// <param name="ReplacedRevision">The last revision of the state that was replaced.</param>
 public sealed record EtcdRestoreResult(EtcdHeader Header, long ReplacedRevision)
 {
@@ -77,6 +80,8 @@ public sealed record EtcdRestoreResult(EtcdHeader Header, long ReplacedRevision)
     /// <summary>The prefixes of the schedules that kept their state, so that no job runs again and no pause is lifted.</summary>
     public IReadOnlyList<EtcdKey> KeptSchedules { get; internal init; } = [];
 
-    /// <summary>For the operator: the schedules that were not kept, because only the snapshot had their state or a request failed.</summary>
+    /// <summary>
+    /// Warnings for the operator about schedules that were not kept, because only the snapshot had their state or a request failed.
+    /// </summary>
     public IReadOnlyList<string> Warnings { get; internal init; } = [];
 }

@@ -39,7 +39,9 @@ public sealed class EtcdSnapshotStream : Stream
     /// <summary>The version of the member's storage, such as 3.6.0; empty if the member does not report it (before v3.6).</summary>
     public string Version { get; private set; } = "";
 
-    /// <summary>How many bytes are left to read, as far as the member has said. With <see cref="Position"/>, it tells the progress.</summary>
+    /// <summary>
+    /// The number of bytes left to read, as last reported by the member. Use it with <see cref="Position"/> to show progress.
+    /// </summary>
     public long RemainingBytes => _chunk.Length + _notReceived;
 
     /// <inheritdoc/>

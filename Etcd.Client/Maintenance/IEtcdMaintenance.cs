@@ -69,13 +69,17 @@ public interface IEtcdMaintenance
     ValueTask<EtcdSnapshotStream> SnapshotAsync(string? endpoint = null, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>
-    /// Brings a snapshot to all members of the running cluster, which check and load it beside their own state. Clients notice nothing until
-    /// <see cref="EtcdPreparedRestore.SwitchAsync"/>. All members must be up and run this project's server, and the user must be root.
+    /// Uploads a snapshot to all members of the running cluster, which verify it and load it alongside their current state. Clients
+    /// notice nothing until <see cref="EtcdPreparedRestore.SwitchAsync"/> is called. All members must be up and run this project's
+    /// server, and the user must be root.
     /// </summary>
     /// <param name="snapshot">
-    /// What <see cref="SnapshotAsync"/> and <c>etcdctl snapshot save</c> give: the database, then its hash. It is read from its position to its end.
+    /// The output of <see cref="SnapshotAsync"/> or <c>etcdctl snapshot save</c>: the database followed by its hash. It is read
+    /// from its current position to its end.
     /// </param>
-    /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one, and it covers the whole upload.</param>
+    /// <param name="options">
+    /// Options for the call; null for the defaults. There is a timeout only if they set one, and it covers the whole upload.
+    /// </param>
     /// <param name="cancellationToken">Cancels the call. The members then discard what they have.</param>
     /// <returns>The prepared restore. Switch to it, or dispose of it to discard it.</returns>
     /// <exception cref="ArgumentException"><paramref name="snapshot"/> is null or not readable.</exception>

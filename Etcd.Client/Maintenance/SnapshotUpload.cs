@@ -6,8 +6,8 @@ using Grpc.Core;
 namespace Etcd.Client;
 
 /// <summary>
-/// Sends a snapshot to a member. If the connection is lost, the upload fails: the member may still be busy with it. If it was refused or never arrived,
-/// it begins again, provided that the stream can go back.
+/// Sends a snapshot to a member. If the connection is lost, the upload fails, because the member may still be processing it. If
+/// the request was refused or never arrived, the upload restarts, provided that the stream can be rewound.
 /// </summary>
 internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallState<PrepareResponse?>("prepare_restore", repeatable: false, deadline)
 {
@@ -18,7 +18,9 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
     private int _pieceBytes;
     private int _piecesRead;
 
-    /// <summary>Why the stream could not be read to its end; there is no answer then. It says nothing about the member.</summary>
+    /// <summary>
+    /// The exception from reading the snapshot stream, if any. There is no response in that case, and the member is not at fault.
+    /// </summary>
     public ExceptionDispatchInfo? Unread { get; private set; }
 
     /// <inheritdoc/>
@@ -32,7 +34,7 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
         while (_pieceBytes > 0)
         {
             request.Blob = UnsafeByteOperations.UnsafeWrap(_piece.AsMemory(0, _pieceBytes));
-            // If the member does not take it, its answer says why.
+            // If the member does not accept the chunk, its response explains why.
             if (!await call.RequestStream.TryWriteAsync(request, options.CancellationToken).ConfigureAwait(false))
                 return await call.ResponseAsync.ConfigureAwait(false);
             if (!await TryReadAsync(ReadAsync, options.CancellationToken).ConfigureAwait(false))
@@ -61,7 +63,7 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
 
     private ValueTask BeginAsync(CancellationToken cancellation)
     {
-        // The first piece is still there.
+        // The first chunk is still in the buffer.
         if (_piecesRead == 1)
             return ValueTask.CompletedTask;
         if (_piecesRead > 1)

@@ -27,7 +27,7 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         }
         catch (Exception e) when (e is EtcdException or ObjectDisposedException)
         {
-            // It was used or replaced, or nobody can be reached. Then the members discard it by themselves.
+            // The snapshot was already used or replaced, or no member is reachable. In the latter case, the members discard it themselves.
         }
 
         if (_mayHaveSwitched)
@@ -50,7 +50,10 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         }
     }
 
-    /// <summary>The time of these calls depends on the size of the store, so there is a limit only if the caller sets one.</summary>
+    /// <summary>
+    /// Removes the default timeout. The duration of these calls depends on the size of the store, so only the caller can set a
+    /// limit.
+    /// </summary>
     public static EtcdCallOptions WithoutTimeout(EtcdCallOptions? options) =>
         options is null ? new EtcdCallOptions { Timeout = Timeout.InfiniteTimeSpan } : options with { Timeout = options.Timeout ?? Timeout.InfiniteTimeSpan };
 
@@ -62,7 +65,7 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         if (!keepsLeases)
             ClientLog.LeasedKeysReplaced(connection.Log, "The restore", nameof(EtcdPreparedRestore.SwitchKeepingLeasesAsync));
 
-        // After a lost response, the keys may already be the snapshot's.
+        // Do not save the schedules again after a lost response, because the keys may already be the snapshot's.
         if (!_mayHaveSwitched)
             await _schedules.SaveAsync(cancellation).ConfigureAwait(false);
         Rpc<SwitchRequest, SwitchResponse> method = keepsLeases ? Methods.SwitchRestoreKeepingLeases : Methods.SwitchRestore;

@@ -3,7 +3,8 @@ using System.ComponentModel;
 namespace Etcd.Client;
 
 /// <summary>
-/// <see cref="IEtcdLocks"/> as a class, for NSubstitute: with Castle.Core 5.2, it cannot stub an interface's methods that have a default.
+/// An abstract class that implements <see cref="IEtcdLocks"/>, for mocking with NSubstitute. With Castle.Core 5.2, NSubstitute
+/// cannot stub default interface methods.
 /// </summary>
 public abstract class EtcdLocksBase : IEtcdLocks
 {

@@ -1,7 +1,8 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// <see cref="IEtcdMaintenance"/> as a class, for NSubstitute: with Castle.Core 5.2, it cannot stub an interface's methods that have a default.
+/// An abstract class that implements <see cref="IEtcdMaintenance"/>, for mocking with NSubstitute. With Castle.Core 5.2,
+/// NSubstitute cannot stub default interface methods.
 /// </summary>
 public abstract class EtcdMaintenanceBase : IEtcdMaintenance
 {

@@ -3,7 +3,8 @@ using Etcd.Protocol.Etcdserverpb;
 namespace Etcd.Client;
 
 /// <summary>
-/// Creates what mocks of the client's interfaces return or throw, without a cluster. Types that are missing here have public constructors.
+/// Creates the results and exceptions that mocks of the client's interfaces return or throw, without a cluster. Types that are
+/// not covered here have public constructors.
 /// </summary>
 /// <example>
 /// <code>

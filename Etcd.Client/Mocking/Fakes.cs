@@ -2,7 +2,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Client;
 
-/// <summary>Something that a test can lose until it is released. It uses the real signal, so callbacks run as they do in production.</summary>
+/// <summary>
+/// The base class of fake locks and leases, which a test can lose until they are released. It uses the real loss signal, so
+/// callbacks run as they do in production.
+/// </summary>
 internal abstract class FakeHold : IAsyncDisposable
 {
     private readonly CancellationTokenRegistration _losing;
@@ -41,7 +44,7 @@ internal sealed class FakeKey(EtcdKey key, long revision, Action<EtcdValue>? onP
 
     public long Revision => revision;
 
-    // No create revision is negative, whatever keys a test server has.
+    // Create revisions are never negative, so the result does not depend on a test server's keys.
     public EtcdCompare Exists => IsLost || IsReleased ? EtcdCompare.CreateRevision(key).EqualTo(-1) : EtcdCompare.CreateRevision(key).NotEqualTo(-1);
 
     public CancellationToken LostToken => Loss.Token;

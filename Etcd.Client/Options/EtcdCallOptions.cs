@@ -15,6 +15,6 @@ public record EtcdCallOptions
     /// </summary>
     public bool? RequireLeader { get; init; }
 
-    /// <summary>For reads that are repeated after an outdated answer: the endpoints that were asked, so that each repeat goes to another one.</summary>
+    /// <summary>For reads that are repeated after an outdated response: the endpoints that were asked, so that each repeat goes to another one.</summary>
     internal List<Endpoint>? Asked { get; init; }
 }

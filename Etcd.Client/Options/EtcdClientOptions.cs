@@ -30,8 +30,9 @@ public sealed class EtcdClientOptions
     public EtcdLoadBalancing LoadBalancing { get; set; }
 
     /// <summary>
-    /// The user name. With <see cref="Password"/> or <see cref="PasswordFile"/>, the client signs in and renews its token when it expires.
-    /// With an external token instead, it acts as this user, whom a rule that matches the token must name. Members of 0.3.0 refuse that.
+    /// The user name. With <see cref="Password"/> or <see cref="PasswordFile"/>, the client signs in, and renews its token when it
+    /// expires. With an external token, the client acts as this user, who must be named by a rule that matches the token. Members
+    /// of release 0.3.0 refuse that.
     /// </summary>
     public string? Username { get; set; }
 
@@ -68,7 +69,7 @@ public sealed class EtcdClientOptions
     /// </summary>
     public string? Namespace { get; set; }
 
-    /// <summary>TLS options for https endpoints; null (the default) to trust the system's authorities and send no client certificate.</summary>
+    /// <summary>TLS options for https endpoints; null (the default) to trust the system's CAs and send no client certificate.</summary>
     public EtcdTlsOptions? Tls { get; set; }
 
     /// <summary>The default timeout for a call, including all retries. The default is 15 seconds.</summary>
@@ -224,7 +225,7 @@ public sealed class EtcdClientOptions
             problems.Add("Username is empty.");
         if (TokenFile is { Length: 0 })
             problems.Add("TokenFile is empty.");
-        // Errors name the file.
+        // A token passed as the file's path would leak, because error messages name the file.
         if (TokenLife.Of(TokenFile) is not null)
             problems.Add("TokenFile must be a path, not the token itself.");
         if (ways > 1)

@@ -1,9 +1,10 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// Options for retries. Reads are retried after any lost connection and while the cluster has no leader; writes only if that cannot
-/// apply them twice. The first attempt at each other endpoint follows without a delay. A call that a member refuses with "too many
-/// requests" is always retried after one: the delay that the member names, and then that of these options.
+/// Options for retries. Reads are retried after any lost connection and while the cluster has no leader. Writes are retried
+/// only if that cannot apply them twice. The first attempt at each other endpoint follows without a delay. A call that a member
+/// refuses with "too many requests" is always retried after a delay: the one that the member asks for, plus the backoff of
+/// these options.
 /// </summary>
 public sealed class EtcdRetryOptions
 {

@@ -3,7 +3,7 @@ using Etcd.Protocol.Wire;
 
 namespace Etcd.Client;
 
-/// <summary>The header of every answer: the member that gave it, and its state.</summary>
+/// <summary>The header of every response: the member that sent it, and that member's state.</summary>
 /// <param name="ClusterId">The id of the cluster.</param>
 /// <param name="MemberId">The id of the member.</param>
 /// <param name="Revision">The store's revision when the request was carried out.</param>

@@ -3,8 +3,9 @@ using Etcd.Protocol.Historypb;
 namespace Etcd.Client;
 
 /// <summary>
-/// A point in the history of a store: a revision, a time, or a time ago. Revisions work with every server; times only with servers that remember
-/// them, which etcd does not. Times count in whole seconds, rounded down: what was written in that second is later.
+/// A point in a store's history: a revision, a time, or a duration before now. Revisions work with every server. Times work
+/// only with servers that record them, which etcd does not. Times are rounded down to whole seconds, so writes during that
+/// second count as later.
 /// </summary>
 /// <example>
 /// <code>
@@ -43,7 +44,7 @@ public readonly record struct EtcdPointInTime
         return new(0, Math.Max(1, time.ToUnixTimeSeconds()), default);
     }
 
-    /// <summary>The state so long ago, by the clock of the member that is asked.</summary>
+    /// <summary>The state this long ago, by the clock of the member that handles the request.</summary>
     public static EtcdPointInTime Ago(TimeSpan time)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);

@@ -1,6 +1,6 @@
 namespace Etcd.Client;
 
-/// <summary>A key that differs between now and the time to which keys are rolled back.</summary>
+/// <summary>A key whose current state differs from its state at the rollback's target.</summary>
 /// <param name="Action">What the rollback does with it.</param>
 /// <param name="Then">The key as it was; null if it did not exist.</param>
 /// <param name="Now">The key as it is; null if it does not exist.</param>
@@ -13,18 +13,21 @@ public sealed record EtcdRollbackChange(EtcdRollbackAction Action, EtcdKeyValue?
 /// <summary>What a rollback does with a key.</summary>
 public enum EtcdRollbackAction
 {
-    /// <summary>Write it as it was.</summary>
+    /// <summary>Restore the key's earlier value.</summary>
     Restore,
 
-    /// <summary>Delete it, because it did not exist.</summary>
+    /// <summary>Delete the key, because it did not exist at the target.</summary>
     Delete,
 
-    /// <summary>Keep it, because somebody has written it since the rollback began.</summary>
+    /// <summary>Keep the key, because another client has written it since the rollback began.</summary>
     Keep,
 
-    /// <summary>Leave it as it is, because its lease has ended, or it had one and <see cref="EtcdRollbackOptions.KeepLeases"/> is set.</summary>
+    /// <summary>
+    /// Leave the key unchanged, because its earlier lease has ended, or because it had a lease and
+    /// <see cref="EtcdRollbackOptions.KeepLeases"/> is set.
+    /// </summary>
     LeaveOut,
 
-    /// <summary>Leave it as it is, because it has a lease now and <see cref="EtcdRollbackOptions.KeepLeases"/> is set.</summary>
+    /// <summary>Leave the key unchanged, because it has a lease now and <see cref="EtcdRollbackOptions.KeepLeases"/> is set.</summary>
     KeepLeased,
 }

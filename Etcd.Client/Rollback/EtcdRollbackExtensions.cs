@@ -1,27 +1,31 @@
 namespace Etcd.Client;
 
-/// <summary>Brings keys back to an earlier state.</summary>
+/// <summary>Rolls keys back to an earlier state.</summary>
 public static class EtcdRollbackExtensions
 {
     /// <summary>
-    /// Makes the keys of a range what they were: their values, and whether they exist. It is written with ordinary transactions, so watchers see
-    /// ordinary events, and a rollback can be rolled back.
-    /// <para>Several transactions are not one: with more than about a hundred changed keys, others see some keys rolled back before the rest. A key that
-    /// somebody else writes after the rollback has begun is kept and reported. Keys that are as they were are not written.</para>
-    /// <para>Before the first write, the rollback reads all it needs, and checks that the user may write the keys and that there is space. Keys get back
-    /// their lease if it still lives; <see cref="EtcdRollbackOptions.EndedLeases"/> says what happens to the others. If the range may contain
-    /// locks or elections, set <see cref="EtcdRollbackOptions.KeepLeases"/>.</para>
+    /// Restores the keys of a range to an earlier state: their values, and whether they exist. It uses ordinary transactions, so
+    /// watchers see ordinary events, and a rollback can itself be rolled back.
+    /// <para>A rollback is not atomic: with more than about a hundred changed keys, other clients see some keys rolled back before
+    /// the rest. A key that another client writes after the rollback has begun is kept and reported. Unchanged keys are not
+    /// written.</para>
+    /// <para>Before the first write, the rollback reads everything it needs, and checks that the user may write the keys and that
+    /// there is enough space. A key gets its lease back if that lease still exists; <see cref="EtcdRollbackOptions.EndedLeases"/>
+    /// decides what happens otherwise. If the range may contain locks or elections, set
+    /// <see cref="EtcdRollbackOptions.KeepLeases"/>.</para>
     /// <para>The schedules of Etcd.Client.Hosting keep their state, unless the range lies within <c>schedules/</c>.</para>
     /// </summary>
     /// <param name="client">The client. Its namespace applies.</param>
     /// <param name="range">The keys.</param>
-    /// <param name="to">The revision or time whose state comes back.</param>
+    /// <param name="to">The revision or time to roll back to.</param>
     /// <param name="options">Options; null for the defaults.</param>
-    /// <param name="cancellationToken">Stops the rollback. What was written stays; see <see cref="EtcdRollbackOptions.BeforeFirstWrite"/>.</param>
+    /// <param name="cancellationToken">
+    /// Stops the rollback. What was written stays; see <see cref="EtcdRollbackOptions.BeforeFirstWrite"/>.
+    /// </param>
     /// <returns>What was restored, deleted and kept.</returns>
     /// <exception cref="EtcdCompactedException">The history does not reach back that far. Nothing was written.</exception>
-    /// <exception cref="EtcdRollbackStoppedException">It failed after the first write.</exception>
-    /// <exception cref="EtcdException">It cannot be done. Nothing was written.</exception>
+    /// <exception cref="EtcdRollbackStoppedException">The rollback failed after its first write.</exception>
+    /// <exception cref="EtcdException">A permission or space is missing, or a request failed. Nothing was written.</exception>
     /// <example>
     /// <code>
     /// EtcdRollbackResult result = await client.RollbackAsync(EtcdRange.Prefix("config/"), EtcdPointInTime.Ago(TimeSpan.FromMinutes(10)));
@@ -42,7 +46,7 @@ public static class EtcdRollbackExtensions
     /// <summary>Lists what <see cref="RollbackAsync"/> would do now, in the order of the keys. Changes nothing.</summary>
     /// <param name="client">The client. Its namespace applies.</param>
     /// <param name="range">The keys.</param>
-    /// <param name="to">The revision or time whose state would come back.</param>
+    /// <param name="to">The revision or time to roll back to.</param>
     /// <param name="options">Options; null for the defaults.</param>
     /// <param name="cancellationToken">Ends the listing.</param>
     /// <example>

@@ -1,15 +1,16 @@
 namespace Etcd.Client;
 
-/// <summary>Options for <see cref="EtcdRollbackExtensions.RollbackAsync"/>. A timeout is that of each call.</summary>
+/// <summary>Options for <see cref="EtcdRollbackExtensions.RollbackAsync"/>. The timeout applies to each request.</summary>
 public sealed record EtcdRollbackOptions : EtcdCallOptions
 {
-    /// <summary>What to do with keys whose lease has ended since. By default they are left as they are.</summary>
+    /// <summary>What to do with keys whose earlier lease has ended. By default they are left unchanged.</summary>
     public EtcdEndedLeasePolicy EndedLeases { get; init; }
 
     /// <summary>
-    /// Whether to leave alone every key that has a lease now or had one then, so that no lock changes hands and no released one is revived.
-    /// <see cref="EtcdRollbackResult.Leased"/> and <see cref="EtcdRollbackResult.LeftOut"/> report those that differ. The one exception is
-    /// <see cref="EtcdEndedLeasePolicy.RestoreWithoutLease"/>, which still applies to keys that have no lease now. False by default.
+    /// Whether to leave every key unchanged that has a lease now or had one at the target, so that no lock changes hands and no
+    /// released lock is revived. <see cref="EtcdRollbackResult.Leased"/> and <see cref="EtcdRollbackResult.LeftOut"/> report such
+    /// keys if they differ. The one exception is <see cref="EtcdEndedLeasePolicy.RestoreWithoutLease"/>, which still applies to
+    /// keys that have no lease now. False by default.
     /// </summary>
     public bool KeepLeases { get; init; }
 
@@ -22,7 +23,7 @@ public sealed record EtcdRollbackOptions : EtcdCallOptions
     /// </summary>
     public Action<EtcdRollbackResult>? BeforeFirstWrite { get; init; }
 
-    /// <summary>Is told of each key right after it was written or kept, in the order of the keys. Called one at a time.</summary>
+    /// <summary>Receives each key right after it was written or kept, in key order. Calls never overlap.</summary>
     public IProgress<EtcdRollbackChange>? Progress { get; init; }
 
     /// <summary>
@@ -38,7 +39,7 @@ public sealed record EtcdRollbackOptions : EtcdCallOptions
 /// <summary>What a rollback does with keys whose lease has ended since.</summary>
 public enum EtcdEndedLeasePolicy
 {
-    /// <summary>Leave them as they are, which usually means deleted: whoever held the lease is gone.</summary>
+    /// <summary>Leave the keys unchanged, which usually means that they stay deleted, because the lease's holder is gone.</summary>
     LeaveOut,
 
     /// <summary>Restore them without a lease, so that they stay until somebody deletes them.</summary>

@@ -1,6 +1,6 @@
 namespace Etcd.Client;
 
-/// <summary>What a rollback has done.</summary>
+/// <summary>The result of a rollback.</summary>
 public sealed class EtcdRollbackResult
 {
     private readonly List<EtcdKey> _restored = [];
@@ -21,13 +21,13 @@ public sealed class EtcdRollbackResult
     /// <summary>The newest revision before the rollback. Roll back to it to undo the rollback.</summary>
     public long RevisionBefore { get; }
 
-    /// <summary>How many keys were written as they were.</summary>
+    /// <summary>The number of keys that were restored to their earlier values.</summary>
     public long RestoredCount { get; private set; }
 
     /// <summary>How many keys were deleted.</summary>
     public long DeletedCount { get; private set; }
 
-    /// <summary>The keys that were written as they were.</summary>
+    /// <summary>The keys that were restored to their earlier values.</summary>
     public IReadOnlyList<EtcdKey> Restored => _restored;
 
     /// <summary>The keys that were deleted.</summary>
@@ -36,7 +36,7 @@ public sealed class EtcdRollbackResult
     /// <summary>The keys that were kept, because somebody had written them since the rollback began.</summary>
     public IReadOnlyList<EtcdKey> Kept => _kept;
 
-    /// <summary>The keys that had a lease then and were not revived; see <see cref="EtcdRollbackAction.LeaveOut"/>.</summary>
+    /// <summary>The keys that had a lease at the target and were not restored; see <see cref="EtcdRollbackAction.LeaveOut"/>.</summary>
     public IReadOnlyList<EtcdKey> LeftOut => _leftOut;
 
     /// <summary>The keys that differ but were kept, because they have a live lease; see <see cref="EtcdRollbackOptions.KeepLeases"/>.</summary>

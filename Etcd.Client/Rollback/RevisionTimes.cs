@@ -3,27 +3,29 @@ using Etcd.Protocol.Historypb;
 namespace Etcd.Client;
 
 /// <summary>
-/// Finds when revisions were written. A store tells only which revision was the newest at a time, so this narrows the time down question by question. What one
-/// search has learnt helps the others, also those that run beside it. Used from one thread at a time, so it stays on
-/// the caller's context. The key browser compiles this file too.
+/// Finds when revisions were written. A store only reports which revision was the newest at a given time, so this class
+/// searches over time with repeated queries. Results are cached and shared by all searches, including interleaved ones. It is
+/// not thread-safe, so it resumes on the caller's synchronization context. The key browser compiles this file too.
 /// </summary>
-/// <param name="ask">Asks the store for the beginning of a second; 0 for now. Null if it knows no times.</param>
+/// <param name="ask">
+/// Queries the revision at the start of a Unix second, or now for 0. Returns null if the store does not record times.
+/// </param>
 internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
 {
-    // A page may be open for days, beside a store that is written all the time.
+    // Bounds the cache: a browser page may stay open for days while the store is written constantly.
     private const int KnownMax = 10_000;
 
-    // "3 h ago" is the same some minutes earlier or later.
+    // A rough search is accurate to this fraction of the age: "3 h ago" reads the same a few minutes earlier or later.
     private const int RoughParts = 50;
 
-    // Invariant: the revisions grow with the seconds.
+    // The newest revision at the start of each queried second. Invariant: later seconds never have lower revisions.
     private readonly SortedList<long, long> _known = [];
     private readonly Dictionary<long, Task<RevisionAtResponse?>> _open = [];
     private RevisionAtResponse? _now;
 
     /// <summary>Finds when a revision was written; null if that is not known.</summary>
     /// <param name="revision">The revision.</param>
-    /// <param name="isRough">Whether a fiftieth of its age more or less does not matter. That takes half as many questions.</param>
+    /// <param name="isRough">Whether an error of a fiftieth of the revision's age is acceptable. That takes half as many queries.</param>
     /// <param name="cancellationToken">Ends the search.</param>
     public async Task<DateTimeOffset?> FindAsync(long revision, bool isRough, CancellationToken cancellationToken)
     {
@@ -33,7 +35,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
         }
         catch (EtcdException)
         {
-            // It is an ornament. What matters on the page is asked for elsewhere, and fails there.
+            // The time is only supplementary. The page requests its essential data elsewhere, and reports failures there.
             return null;
         }
     }
@@ -52,7 +54,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
             if (_now is not { OldestTime: > 0 } now)
                 return null;
 
-            // It was written in the second before which it was not there, and after which it was.
+            // The revision was written between the last second that began without it and the first second that began with it.
             (long? before, long after) = Narrow(revision, now.Time + 1);
             if (before is not { } start)
             {
@@ -65,7 +67,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
             if (after - start <= (isRough ? Math.Max(1, (now.Time - after) / RoughParts) : 1))
                 return (start + after) / 2;
 
-            // Most of what people look at was written lately. So the middle is that of the ages' sizes.
+            // Most revisions that people look at are recent, so bisect at the geometric mean of the ages.
             long end = now.Time + 2;
             long middle = end - (long)Math.Round(Math.Sqrt((double)(end - after) * (end - start)));
             if (!Learn(await AskAsync(Math.Clamp(middle, start + 1, after - 1), cancellationToken).ConfigureAwait(true)))
@@ -89,7 +91,7 @@ internal sealed class RevisionTimes(Func<long, Task<RevisionAtResponse?>> ask)
 
     private bool Learn(RevisionAtResponse? answer)
     {
-        // The store may have forgotten its oldest times meanwhile. Then what was known of them leads nowhere.
+        // The store may have dropped its oldest times in the meantime, which makes the cached results useless.
         if (answer is not { Revision: > 0 })
         {
             _known.Clear();

@@ -46,7 +46,9 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
         }
     }
 
-    /// <summary>The change again, if its lease may have ended since it was found. Null if there is nothing to do any more.</summary>
+    /// <summary>
+    /// Decides a change again, because its lease may have ended since. Returns null if nothing needs to be done anymore.
+    /// </summary>
     public ValueTask<EtcdRollbackChange?> DecideAgainAsync(EtcdRollbackChange change, CancellationToken cancellation)
     {
         if (change.Then is { } then)
@@ -54,7 +56,10 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
         return DecideAsync(change.Then, change.Now, cancellation);
     }
 
-    /// <summary>The lease that a key gets back. It may have ended since the change was found; then the write is refused, and the change has to be decided again.</summary>
+    /// <summary>
+    /// The lease that a restored key gets. If the lease has ended since the change was found, the write is rejected, and the change
+    /// must be decided again.
+    /// </summary>
     public EtcdLeaseId LeaseOf(EtcdKeyValue then) =>
         options.EndedLeases == EtcdEndedLeasePolicy.RestoreWithoutLease && !_leases.GetValueOrDefault(then.Lease) ? EtcdLeaseId.None : then.Lease;
 
@@ -64,7 +69,7 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
     /// </summary>
     public bool KeepsForLease(EtcdKeyValue? now) => options.KeepLeases && now is { Lease.IsNone: false };
 
-    /// <summary>Whether a key is as a change would make it.</summary>
+    /// <summary>Whether a key is already in the state that a change would produce.</summary>
     public bool IsDone(EtcdRollbackChange change, EtcdKeyValue? now) => change.Action == EtcdRollbackAction.Delete
         ? now is null
         : now is not null && now.Lease == LeaseOf(change.Then!) && now.Value == change.Then!.Value;

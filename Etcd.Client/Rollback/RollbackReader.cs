@@ -3,9 +3,10 @@ using System.Runtime.CompilerServices;
 namespace Etcd.Client;
 
 /// <summary>
-/// Reads a range at a revision with little memory, however large the values are. Members that stream a range choose the size of its parts themselves; from
-/// others, each page is as long as the values of the page before allow. No answer tells how large the next values are, so what certainly bounds a page is
-/// <see cref="EtcdClientOptions.MaxReceiveMessageSize"/>: a page that exceeds it is read again in shorter ones.
+/// Reads a range at a revision with bounded memory, however large the values are. Members that stream a range choose the chunk
+/// size themselves. For other members, the size of each page is derived from the values in the previous page. No response
+/// reveals the size of the next values, so the only hard limit is <see cref="EtcdClientOptions.MaxReceiveMessageSize"/>: a page
+/// that exceeds it is read again as smaller pages.
 /// </summary>
 internal sealed class RollbackReader(IEtcdClient client, EtcdRange range, EtcdRollbackOptions options)
 {
@@ -52,7 +53,7 @@ internal sealed class RollbackReader(IEtcdClient client, EtcdRange range, EtcdRo
                     yield return item;
 
                 rest = page.IsLast ? rest : range.After(page.Items[^1].Key);
-                // The first page is always as long as it was asked to be. If the next one is too, the member does not stream.
+                // The first page always has the requested size. If a later page does too, the member is not streaming.
                 if (!isFirst && !page.IsLast && page.Items.Count == size)
                     fitting = FittingSize(page, pageBytes);
             }
@@ -61,7 +62,10 @@ internal sealed class RollbackReader(IEtcdClient client, EtcdRange range, EtcdRo
         }
     }
 
-    /// <summary>The next page, null at the end; or that it is longer than the client takes, and a shorter one may not be.</summary>
+    /// <summary>
+    /// Reads the next page, which is null at the end. Reports instead if the page exceeds the client's size limit and could be
+    /// smaller.
+    /// </summary>
     private static async ValueTask<(EtcdPage? Page, bool IsTooLong)> NextAsync(IAsyncEnumerator<EtcdPage> pages, int size)
     {
         try
@@ -79,7 +83,7 @@ internal sealed class RollbackReader(IEtcdClient client, EtcdRange range, EtcdRo
         int size = page.Items.Count;
         long bytes = page.Items.Sum(static item => (long)item.Key.Length + item.Value.Length);
         long fitting = Math.Clamp(size * pageBytes / Math.Max(bytes, 1), 1, Math.Min((long)size * GrowthMax, options.PageSize));
-        // A little more or less is not worth another listing.
+        // A small change of the page size is not worth restarting the listing.
         return fitting >= 2 * size || 2 * fitting <= size || fitting == options.PageSize ? (int)fitting : size;
     }
 }

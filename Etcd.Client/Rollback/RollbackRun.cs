@@ -3,12 +3,12 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Client;
 
 /// <summary>
-/// Writes what a comparison finds. It compares the whole range first, so that whatever can be refused is refused before the first write. If the
-/// changes are too many to be held until then, it compares again while it writes.
+/// Executes a rollback by writing the changes that a comparison finds. It compares the whole range first, so that foreseeable
+/// failures happen before the first write. If the changes do not fit into memory, it compares again while it writes.
 /// </summary>
 internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollbackOptions options, CancellationToken cancellation)
 {
-    // As many as etcd allows, with one for the nested transactions.
+    // etcd's limit of 128 operations, less one for the operation inside each nested transaction.
     private const int OperationsMax = 127;
 
     // Well below a request's limit (--max-request-bytes, 1.5 MiB).
@@ -16,7 +16,7 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
 
     private const int HeldBytesMax = 16 * 1024 * 1024;
 
-    // What a record takes beside key and value.
+    // The overhead of a record in addition to its key and value.
     private const int RecordBytes = 64;
 
     private const int TriesMax = 5;
@@ -26,11 +26,11 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
     private readonly RollbackComparison _comparison = new(client, range, options);
     private int _operationsMax = OperationsMax;
 
-    // Of the newest answer. What is written after it has a later one.
+    // The revision of the newest response. Any later write has a higher revision.
     private long _revision;
     private long _revisionsWritten;
 
-    // Whether an answer was lost, so that no failure may claim that nothing was written.
+    // Whether a response was lost. After that, no failure may claim that nothing was written.
     private bool _mayHaveWritten;
     private bool _hasWarnedOfLeases;
     private Action<EtcdRollbackResult>? _beforeFirstWrite = options.BeforeFirstWrite;
@@ -67,8 +67,8 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
 
     private static bool Writes(EtcdRollbackChange change) => change.Action is EtcdRollbackAction.Restore or EtcdRollbackAction.Delete;
 
-    /// <summary>Reads everything, and asks whether it may be written.</summary>
-    /// <returns>The changes; null if they are too many to be held.</returns>
+    /// <summary>Reads all changes, and checks the permissions and space for writing them.</summary>
+    /// <returns>The changes; null if they are too large to keep in memory.</returns>
     private async ValueTask<List<EtcdRollbackChange>?> CheckAsync(long revision, long now)
     {
         List<EtcdRollbackChange>? held = [];
@@ -89,11 +89,14 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
         return held;
     }
 
-    /// <summary>Reports the keys that somebody else has written and the rollback has not met: those that it had no reason to write, or had written before.</summary>
+    /// <summary>
+    /// Reports keys that another client has written without causing a conflict, because the rollback did not need to write them or
+    /// had already written them.
+    /// </summary>
     private async ValueTask FindOthersAsync(long revision, long end, EtcdRollbackResult result)
     {
         HashSet<EtcdKey> known = [.. result.Kept];
-        // Another comparison, because leases may have ended.
+        // Use a new comparison, because the first one caches leases that may have ended.
         var comparison = new RollbackComparison(client, range, options);
         try
         {
@@ -105,7 +108,7 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
         }
         catch (EtcdCompactedException)
         {
-            // The rollback is done. Only what it would compare with is gone.
+            // The rollback has succeeded. Only the history for this final comparison is gone.
         }
     }
 
@@ -132,8 +135,8 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
     }
 
     /// <summary>
-    /// Sends a transaction that would write the keys if an impossible condition held. The server checks the user's rights to them all the same, and
-    /// refuses it while it takes no writes for want of space.
+    /// Sends a dry run: a transaction that would write the keys if an impossible condition held. The server still checks the user's
+    /// permissions for them, and rejects the transaction while it is out of space.
     /// </summary>
     private async ValueTask AskAsync(EtcdRollbackChange[] part, int tries = 1)
     {
@@ -154,12 +157,12 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
         }
         catch (EtcdException e) when (e.OutcomeUnknown && tries < TriesMax)
         {
-            // It changes nothing, so it can be asked again.
+            // A dry run changes nothing, so it can be repeated.
             await AskAsync(part, tries + 1).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Fails if a member that tells its quota has less space left. Members that cannot be reached are not asked.</summary>
+    /// <summary>Fails if a member that reports its quota has less than this much space left. Unreachable members are skipped.</summary>
     private async ValueTask RequireSpaceAsync(long bytes)
     {
         var brief = new EtcdCallOptions { Timeout = StatusTimeout };
@@ -236,10 +239,13 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
         }
     }
 
-    /// <summary>After a lost answer: the keys that the transaction has written; null if it was not carried out, or may be sent again anyway.</summary>
+    /// <summary>
+    /// After a lost response, finds the keys that the transaction has written. Returns null if it was not applied, or is safe to
+    /// resend.
+    /// </summary>
     private async ValueTask<IReadOnlySet<EtcdKey>?> FindWrittenAsync(EtcdRollbackChange[] writes, EtcdException lost)
     {
-        // A key that existed never has its old revision again, so its condition holds only once.
+        // Resending is safe if all keys existed: a key never gets its old mod revision back, so its condition holds only once.
         if (writes.All(static change => change.Now is not null))
             return null;
 
@@ -263,7 +269,7 @@ internal sealed class RollbackRun(IEtcdClient client, EtcdRange range, EtcdRollb
             ClientLog.LeasedKeysReplaced(leases.Connection.Log, "The rollback", nameof(EtcdRollbackOptions.KeepLeases));
         }
 
-        // Each key has its own condition, so one that somebody has written keeps no other from being rolled back.
+        // Each key has its own condition, so a concurrent write to one key does not prevent the rollback of the others.
         EtcdOp<EtcdRangeResult>[] reads = [.. writes.Select(change => EtcdOp.Get(change.Key))];
         EtcdTxn[] each = [.. writes.Select((change, i) => new EtcdTxn()
             .If(EtcdCompare.ModRevision(change.Key).EqualTo(change.Now?.ModRevision ?? 0))

@@ -1,24 +1,25 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// Finds out what became of a transaction whose answer was lost. It must not be sent again if it was carried out: a key that it has created, and somebody has
-/// deleted since, would be there again. The history of the keys tells, because it shows for each revision which keys the transaction would have written then.
+/// Finds out whether a rollback transaction whose response was lost has been applied. If so, it must not be resent: it would
+/// recreate a key that it had created and that another client has deleted since. The history of the keys decides, because it
+/// shows for each revision which keys the transaction would have written at that point.
 /// </summary>
 internal sealed class RollbackTrace(IEtcdClient client, RollbackComparison comparison, EtcdRollbackOptions options)
 {
-    // Members answer within milliseconds; etcd's grpc-proxy does not answer at all.
+    // Members respond to a progress request within milliseconds; etcd's grpc-proxy does not respond at all.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan AskPause = TimeSpan.FromMilliseconds(50);
 
     private readonly TimeProvider _time = EtcdConnection.DeadlineClockOf(client);
 
-    /// <summary>Finds what the transaction has written. One that is still on its way to the members counts as not carried out.</summary>
-    /// <param name="writes">What it was to write, in the order of the keys.</param>
+    /// <summary>Finds the keys that the transaction has written. A transaction that is still in flight counts as not applied.</summary>
+    /// <param name="writes">The transaction's changes, in key order.</param>
     /// <param name="before">A revision that was the newest before it was sent.</param>
     /// <param name="cancellation">Ends the search.</param>
     /// <returns>The keys that it has written; null if it was not carried out.</returns>
-    /// <exception cref="EtcdException">It cannot be found out.</exception>
+    /// <exception cref="EtcdException">The history cannot be read, or the members do not report their progress.</exception>
     public async ValueTask<IReadOnlySet<EtcdKey>?> FindAsync(EtcdRollbackChange[] writes, long before, CancellationToken cancellation)
     {
         long end = await comparison.FindNowAsync(cancellation).ConfigureAwait(false);
@@ -57,7 +58,9 @@ internal sealed class RollbackTrace(IEtcdClient client, RollbackComparison compa
         }
     }
 
-    /// <summary>Whether a revision has changed exactly the keys that the transaction would have changed then, and as it would have.</summary>
+    /// <summary>
+    /// Whether a revision changed exactly the keys that the transaction would have changed at that point, and in the same way.
+    /// </summary>
     private bool IsOwn(EtcdWatchBatch batch, EtcdRollbackChange[] writes, Dictionary<EtcdKey, long> revisions)
     {
         var expected = writes.Where(change => revisions.GetValueOrDefault(change.Key) == (change.Now?.ModRevision ?? 0)).ToDictionary(static change => change.Key);

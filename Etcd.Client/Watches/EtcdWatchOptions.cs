@@ -8,7 +8,7 @@ public sealed record EtcdWatchOptions
 
     /// <summary>
     /// The id of the cluster that <see cref="StartRevision"/> belongs to (<see cref="EtcdHeader.ClusterId"/>). The watch does not start on another
-    /// cluster; see <see cref="OnCompaction"/>. 0 (the default) for the first cluster that answers.
+    /// cluster; see <see cref="OnCompaction"/>. 0 (the default) for the first cluster that responds.
     /// </summary>
     public ulong ClusterId { get; init; }
 

@@ -85,7 +85,7 @@ public interface IEtcdWatch
     /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <remarks>
-    /// Members before 3.4.25 and 3.5.8 answer immediately, even if they still have events to send: changes up to the reported revision may follow.
+    /// Members before 3.4.25 and 3.5.8 respond immediately, even if they still have events to send: changes up to the reported revision may follow.
     /// </remarks>
     ValueTask RequestProgressAsync(CancellationToken cancellationToken = default);
 }

@@ -3,11 +3,12 @@ using System.Collections.Concurrent;
 namespace Etcd.Client;
 
 /// <summary>
-/// Resumes the readers of many watches on the thread pool. One put may concern thousands of watches, and a work item for each would cost more than
-/// the event itself. So one work item resumes all ready readers, and the stream's reader calls <see cref="Start"/> once it has drained what arrived.
-/// Another work item joins if readers have been waiting for some time: up to one per processor under load, and more only if nothing progresses at
-/// all, since readers run application code that may block. Adding work items immediately was tried and rejected: the pool's threads woke, found
-/// nothing and slept again, which tripled the processor time per event at a thousand watches.
+/// Resumes the readers of many watches on the thread pool. One put may concern thousands of watches, and a work item for each
+/// would cost more than the event itself. So one work item resumes all ready readers, and the stream's reader calls
+/// <see cref="Start"/> once it has drained the responses that have arrived.
+/// <para>More work items are added if readers have been waiting for some time: up to one per processor under load, and beyond
+/// that only if there is no progress at all, because readers run application code that may block. Adding them immediately would
+/// wake pool threads that find nothing to do, which triples the CPU time per event at a thousand watches.</para>
 /// </summary>
 internal sealed class ReaderWakes(TimeProvider time) : IThreadPoolWorkItem
 {

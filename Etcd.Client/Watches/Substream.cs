@@ -5,12 +5,12 @@ using Google.Protobuf;
 namespace Etcd.Client;
 
 /// <summary>
-/// One watch on a shared stream: where it resumes, and what its reader has not taken yet. The hub passes responses to it under the hub's lock; the
-/// reader takes batches from any thread.
+/// One watch on a shared stream: the revision at which it resumes, and the batches that its reader has not taken yet. The hub
+/// passes responses to it under the hub's lock; the reader takes batches from any thread.
 /// </summary>
 /// <remarks>
-/// Invariant: the queued batches cover every revision from the start up to but not including <see cref="NextRevision"/>, once and in order. So the
-/// watch can be restarted at that revision at any time, however its stream ended.
+/// Invariant: the queued batches cover every revision from the start up to but not including <see cref="NextRevision"/>, once
+/// and in order. So the watch can be restarted at that revision at any time, however its stream ended.
 /// </remarks>
 internal sealed class Substream
 {
@@ -64,7 +64,7 @@ internal sealed class Substream
 
     public void Start() => _hub.Add(this);
 
-    /// <summary>Ends the watch for good; the reader still gets the queued batches.</summary>
+    /// <summary>Ends the watch permanently; the reader still gets the queued batches.</summary>
     public void Stop()
     {
         _hub.Remove(this);
@@ -118,7 +118,7 @@ internal sealed class Substream
             ClusterId = cluster;
         if (NextRevision == 0)
             NextRevision = revision + 1;
-        // A proxy that already has the same watch answers without a cluster id, and with the revision that was asked for.
+        // A proxy that already has the same watch responds without a cluster id, and with the revision that was asked for.
         if (cluster != 0)
             Known = Math.Max(Known, revision);
         _created.TrySetResult(NextRevision);

@@ -35,7 +35,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     // Endpoints that would refuse again.
     private readonly List<Endpoint> _refusing = [];
 
-    // Where the stream has broken since it last worked. The nearest endpoint must not get every attempt.
+    // The endpoints at which the stream has failed since it last worked. Without this, the nearest endpoint would get every
+    // attempt.
     private readonly List<Endpoint> _tried = [];
     private int _refusedTokens;
     private int _responsesTaken;
@@ -127,7 +128,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         }
     }
 
-    // No member will accept them. The others wait, as for any connection that is lost: the certificate may be replaced.
+    // Ends the watches that no member has accepted yet, because no member will. Established watches keep waiting, as after any lost
+    // connection, because the certificate may be replaced.
     private void EndNew(EtcdException failure)
     {
         lock (_gate)
@@ -177,7 +179,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         }
     }
 
-    // As clientv3, which resumes after Unavailable and Internal.
+    // Follows clientv3, which resumes after Unavailable and Internal.
     private bool MayGoOn(EtcdException failure)
     {
         if (failure.Advice == RetryAdvice.WithNewToken)
@@ -382,8 +384,9 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         substream.OnCreated(news.ClusterId, news.Revision);
     }
 
-    // Either the member lags behind and will report once it has caught up, or its data was replaced and it would stay silent until the new data has
-    // reached the old revision.
+    // The watch knows a higher revision than the member has. Either the member lags and will report events once it has caught up,
+    // or its data was replaced and it would stay silent until the new data reaches the old revision. A linearizable read decides
+    // which.
     private void Doubt(WatchSession session, Substream substream)
     {
         session.Doubted.Add((substream, substream.Known));
@@ -396,7 +399,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private async Task AskAsync(WatchSession session, CancellationToken ending)
     {
         var backoff = new Backoff(connection.Options.Retry, connection.Time);
-        // Take the known revisions before asking: events that arrive meanwhile may be newer than the answer.
+        // Take the known revisions before asking: events that arrive meanwhile may be newer than the response.
         (Substream Substream, long Known)[] doubted = Settle(session, [], default);
         while (doubted.Length != 0 && !ending.IsCancellationRequested)
         {
@@ -419,8 +422,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         }
     }
 
-    /// <summary>Ends the doubted substreams that know a higher revision than the cluster has.</summary>
-    /// <returns>The substreams doubted since then; none if the stream has ended.</returns>
+    /// <summary>Ends the checked substreams that know a higher revision than the cluster has.</summary>
+    /// <returns>The substreams that have been added for checking since; empty if the stream has ended.</returns>
     private (Substream Substream, long Known)[] Settle(WatchSession session, (Substream Substream, long Known)[] asked, EtcdHeader found)
     {
         lock (_gate)
@@ -439,7 +442,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         }
     }
 
-    // Its revisions belong to data that is gone.
+    // Ends a substream whose revisions belong to data that no longer exists.
     private void Strand(WatchSession session, Substream substream, EtcdClusterChangedException reason)
     {
         session.Cancel(substream);
@@ -450,7 +453,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
 
     private void TakeCanceled(WatchSession session, WatchResponseFields news, string endpoint)
     {
-        // No substream is found if this answers a cancel request.
+        // No substream is found if this is the response to a cancel request.
         if (session.Find(news.WatchId) is not { } substream)
             return;
         EtcdException reason = ReasonOf(news, endpoint);

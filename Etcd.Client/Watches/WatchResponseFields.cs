@@ -17,7 +17,7 @@ internal sealed class WatchResponseFields
     private const uint CancelReasonField = (6 << 3) | 2;
     private const uint FragmentField = 7 << 3;
 
-    /// <summary>The store's revision when the member answered.</summary>
+    /// <summary>The store's revision when the member responded.</summary>
     public long Revision { get; private set; }
 
     /// <summary>The id of the member's cluster; 0 if a proxy omits it.</summary>

@@ -32,7 +32,7 @@ internal sealed class WatchResponseReader
         (int start, int count, bool othersFollow) = news.ReadFields(message);
         if (count == 0)
         {
-            // Members report progress while nothing happens.
+            // A progress report means that the stream is idle, so release the buffer.
             if (news is { Created: false, Canceled: false })
                 Forget();
             return news;

@@ -19,7 +19,8 @@ internal sealed class WatchSession(CancellationTokenSource ending)
     private bool _isLeaving;
 
     /// <summary>
-    /// Watches that know a higher revision than the member has, with the revision that each knew at the time. The hub checks how far the cluster is.
+    /// The watches that know a higher revision than the member has, each with the revision that it knew at the time. The hub
+    /// compares these with the cluster's revision.
     /// </summary>
     public List<(Substream Substream, long Known)> Doubted { get; } = [];
 
@@ -45,7 +46,7 @@ internal sealed class WatchSession(CancellationTokenSource ending)
             Cancel(substream.Id);
         }
 
-        // If the request is not answered yet, the answer brings the id to cancel.
+        // If the request has no response yet, that response will bring the ID to cancel.
         substream.Request = 0;
     }
 
@@ -65,7 +66,7 @@ internal sealed class WatchSession(CancellationTokenSource ending)
         foreach (Substream substream in _running.Values)
         {
             substream.OnProgress(revision);
-            // Members that accept an issuer's tokens send it only after all events.
+            // Members that accept external tokens send this report only after all events.
             if (_isLeaving)
                 substream.Pass(revision);
         }
@@ -76,7 +77,7 @@ internal sealed class WatchSession(CancellationTokenSource ending)
 
     /// <summary>Finds the substream whose request was accepted; null if the substream is gone.</summary>
     /// <param name="id">
-    /// The watch's id. etcd's grpc-proxy and members before v3.4 choose it themselves, and the proxy answers in any order.
+    /// The watch's id. etcd's grpc-proxy and members before v3.4 choose it themselves, and the proxy responds in any order.
     /// </param>
     public Substream? TakeCreated(long id)
     {
@@ -100,7 +101,7 @@ internal sealed class WatchSession(CancellationTokenSource ending)
         return substream;
     }
 
-    /// <summary>Notes the refusal of a request. It does not say which one: see <see cref="TryTakeRefused"/>.</summary>
+    /// <summary>Records that a request was refused. The response does not say which request; see <see cref="TryTakeRefused"/>.</summary>
     public void Refused(EtcdException reason)
     {
         if (_refusals.Count == _unanswered.Count)
@@ -109,8 +110,8 @@ internal sealed class WatchSession(CancellationTokenSource ending)
     }
 
     /// <summary>
-    /// Finds a substream whose request was refused. Refusals arrive in the order of their requests, but the grpc-proxy may answer other requests
-    /// later. So the refused requests are known once all others were answered.
+    /// Finds a substream whose request was refused. Refusals arrive in the order of their requests, but the grpc-proxy may respond
+    /// to other requests later. So the refused requests are known once all others have had a response.
     /// </summary>
     public bool TryTakeRefused(out Substream? substream, out EtcdException? reason)
     {
@@ -124,8 +125,8 @@ internal sealed class WatchSession(CancellationTokenSource ending)
     }
 
     /// <summary>
-    /// Sends the create requests that need not wait. Until a member has used an id that it was asked for, only one request at a time can be matched
-    /// with its answer.
+    /// Sends the create requests that need not wait. Until a member has shown that it uses the requested watch IDs, responses can
+    /// be matched to requests only one at a time.
     /// </summary>
     public void SendWaiting()
     {

@@ -4,7 +4,7 @@ namespace Etcd.Client;
 public static class EtcdElectionExtensions
 {
     /// <summary>Gets an election's leader, and any clash between services; null if there is no candidate.</summary>
-    /// <remarks>The name is the expanded one. One with <c>[service]</c> throws, unless it exists literally.</remarks>
+    /// <remarks>Pass the expanded name. A name that contains <c>[service]</c> throws, unless an election has that literal name.</remarks>
     public static async ValueTask<EtcdElectionStatus?> GetElectionAsync(
         this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
@@ -25,7 +25,7 @@ public static class EtcdElectionExtensions
         }
         catch (EtcdAuthException)
         {
-            // A role may cover only the election's folder.
+            // The user's role may cover only the election's own prefix, and not the member keys.
         }
 
         return new EtcdElectionStatus { Name = name, Leader = leader.Value.ToString(), Clash = clash };

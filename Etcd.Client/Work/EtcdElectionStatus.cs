@@ -9,6 +9,9 @@ public sealed class EtcdElectionStatus
     /// <summary>What the leader proclaims.</summary>
     public required string Leader { get; init; }
 
-    /// <summary>Which services use this name without all declaring it shared; null if none do, or <c>NAME@hosted/</c> may not be read.</summary>
+    /// <summary>
+    /// Describes the services that use this name without all of them declaring it shared. Null if there is no such clash, or if the
+    /// user may not read <c>NAME@hosted/</c>.
+    /// </summary>
     public string? Clash { get; init; }
 }

@@ -9,7 +9,9 @@ public sealed class EtcdPartitionGroupStatus
     /// <summary>The instances that share the partitions, oldest first.</summary>
     public IReadOnlyList<string> Instances { get; init; } = [];
 
-    /// <summary>Which services use this name without all declaring it shared; null if none do.</summary>
+    /// <summary>
+    /// Describes the services that use this name without all of them declaring it shared; null if there is no such clash.
+    /// </summary>
     public string? Clash { get; init; }
 
     /// <summary>All partitions, in order.</summary>

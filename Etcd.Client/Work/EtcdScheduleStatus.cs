@@ -33,7 +33,10 @@ public sealed class EtcdScheduleStatus
     /// <summary>The interrupted runs that wait to start again, oldest first.</summary>
     public IReadOnlyList<EtcdScheduleRun> Repeats { get; init; } = [];
 
-    /// <summary>The latest occurrence that was claimed or skipped; null if none was. It is in the future if a fast clock has claimed it.</summary>
+    /// <summary>
+    /// The latest occurrence that was claimed or skipped; null before the first. It lies in the future if an instance with a fast
+    /// clock has claimed it.
+    /// </summary>
     public DateTimeOffset? LastOccurrence { get; init; }
 
     /// <summary>The run that ended last; null if none has. An unknown result shows as interrupted here.</summary>
@@ -48,7 +51,9 @@ public sealed class EtcdScheduleStatus
     /// <summary>Whether a triggered run is waiting to start.</summary>
     public bool IsTriggered { get; init; }
 
-    /// <summary>Says which services use this name without having declared that they share it; null if none do.</summary>
+    /// <summary>
+    /// Describes the services that use this name without all of them declaring it shared; null if there is no such clash.
+    /// </summary>
     public string? Clash { get; init; }
 
     /// <summary>Why the stored state cannot be read; null if it can.</summary>
@@ -80,8 +85,8 @@ public sealed record EtcdScheduleRun(DateTimeOffset Occurrence, string Instance,
     public DateTimeOffset? SkippedUntil { get; init; }
 
     /// <summary>
-    /// Why the span was skipped: <c>missed</c>, <c>overlap</c>, <c>paused</c> or <c>redefined</c>; <c>restored</c> if its result is unknown;
-    /// <c>expired</c> for a trigger that has waited too long; null for a run.
+    /// Why the span was skipped: <c>missed</c>, <c>overlap</c>, <c>paused</c> or <c>redefined</c>; <c>restored</c> if a restore has
+    /// left its result unknown; or <c>expired</c> for a trigger that has waited too long. Null for a run.
     /// </summary>
     public string? SkipReason { get; init; }
 }
@@ -107,7 +112,9 @@ public enum EtcdRunResult
     /// <summary>An operator cancelled it. It is not repeated.</summary>
     Cancelled,
 
-    /// <summary>Its instance has not reported a result. If it still does, that replaces this one. Only in a history.</summary>
+    /// <summary>
+    /// The run's instance has not reported a result. A result that arrives later replaces this one. Occurs only in the history.
+    /// </summary>
     Unknown,
 
     /// <summary>The job was not started. Only in a history.</summary>

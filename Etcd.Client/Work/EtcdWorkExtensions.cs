@@ -1,7 +1,9 @@
 namespace Etcd.Client;
 
 /// <summary>Shows and controls the schedules and partitions that Etcd.Client.Hosting runs, from any client.</summary>
-/// <remarks>Names are the expanded ones, such as <c>Orders/report</c>. One with <c>[service]</c> throws, unless it exists literally.</remarks>
+/// <remarks>
+/// Pass expanded names, such as <c>Orders/report</c>. A name that contains <c>[service]</c> throws, unless it exists literally.
+/// </remarks>
 public static class EtcdWorkExtensions
 {
     /// <summary>Gets the owners of a group's partitions; null if no instance takes part.</summary>
@@ -51,8 +53,9 @@ public static class EtcdWorkExtensions
     }
 
     /// <summary>
-    /// Requests an extra run of a schedule's job, and returns without waiting for it. The request waits for an instance and, unless runs may overlap,
-    /// for the current run. Requests that wait together cause one run. One that has waited for a week when an instance starts expires.
+    /// Requests an extra run of a schedule's job, and returns without waiting for it. The request waits for an instance and, unless
+    /// runs may overlap, for the end of the current run. Requests that are pending at the same time cause a single run. A request
+    /// expires if it is a week old when an instance starts.
     /// </summary>
     /// <returns>False if there is no such schedule.</returns>
     /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
@@ -73,7 +76,9 @@ public static class EtcdWorkExtensions
         return StoredNames.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: true, cancellationToken));
     }
 
-    /// <summary>Ends a pause. What is due by this client's clock stays skipped, even if no instance was running.</summary>
+    /// <summary>
+    /// Ends a pause. Occurrences that are already due by this client's clock stay skipped, even if no instance was running.
+    /// </summary>
     /// <returns>Null if there is no such schedule.</returns>
     /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
     public static ValueTask<EtcdScheduleChange?> ResumeScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
@@ -83,7 +88,10 @@ public static class EtcdWorkExtensions
         return StoredNames.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: false, cancellationToken));
     }
 
-    /// <summary>Fires the tokens of a schedule's runs in progress, without waiting for them, and drops waiting repeats. None is repeated.</summary>
+    /// <summary>
+    /// Cancels a schedule's runs in progress by firing their tokens, without waiting for them, and drops pending repeats. Canceled
+    /// runs are not repeated.
+    /// </summary>
     /// <param name="client">The client.</param>
     /// <param name="name">The schedule's name.</param>
     /// <param name="occurrence">The run's occurrence, to the second; null (the default) for all runs.</param>

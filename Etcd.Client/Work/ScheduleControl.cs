@@ -5,7 +5,7 @@ namespace Etcd.Client;
 /// <summary>Writes an operator's requests to a schedule. Each method returns null or false if there is no such schedule.</summary>
 internal static class ScheduleControl
 {
-    // A request that joins an older one would also expire with it.
+    // A new trigger merges only with a pending one that is younger than this, because it would also expire with that one.
     private static readonly TimeSpan JoinedTriggerAgeMax = TimeSpan.FromDays(1);
 
     public static async ValueTask<bool> TriggerAsync(IEtcdClient client, string name, CancellationToken cancellation)
@@ -13,10 +13,10 @@ internal static class ScheduleControl
         var keys = new ScheduleKeys(name);
         while (await ReadAsync(client, keys, cancellation).ConfigureAwait(false) is var (found, status))
         {
-            // This clock may be slow or coarse, and the time must be that of no other run.
+            // The time identifies the run, so it must differ from that of all other runs, even if this clock is slow or coarse.
             DateTimeOffset? since = WorkJson.Read(found.GetValueOrDefault(keys.Summary), WorkJson.Default.ScheduleSummary)?.Since;
             DateTimeOffset time = Enumerable.Max([Now(client), since, status.LastOccurrence])!.Value;
-            // A backup may have the waiting request, so its run must keep that time.
+            // Keep the time of a pending request: a backup may contain that request, and the time identifies its run.
             if (WorkJson.Read(found.GetValueOrDefault(keys.Trigger), WorkJson.Default.ScheduleTrigger) is { } waiting
                 && time - waiting.Time < JoinedTriggerAgeMax)
             {
@@ -25,7 +25,7 @@ internal static class ScheduleControl
 
             while (status.History.Concat(status.Running).Concat(status.Repeats).Any(run => run.Occurrence == time))
                 time = time.AddTicks(1);
-            // By value, so that requests which join the same one do not conflict.
+            // Compare by value, so that concurrent requests that merge with the same pending trigger do not conflict.
             EtcdCompare same = found.TryGetValue(keys.Trigger, out EtcdKeyValue? before)
                 ? EtcdCompare.Value(keys.Trigger).EqualTo(before.Value)
                 : Unchanged(found, keys.Trigger);
@@ -79,7 +79,7 @@ internal static class ScheduleControl
                     claims[key.Key.ToString()] = run;
             }
 
-            // Not on the run's lease, which would need permission to write all of that lease's keys.
+            // The cancel key has no lease. Attaching the run's lease would require permission to write all of that lease's keys.
             write.Then([.. claims.Where(claim => IsMeant(claim.Value)).Select(claim => EtcdOp.Put(keys.Cancel(claim.Key), ""))]);
             EtcdScheduleRun[] runs = [.. claims.Values.Where(IsMeant)];
             EtcdScheduleRun[] repeats = [.. status.Repeats.Where(IsMeant).Select(static run => run with { Result = EtcdRunResult.Cancelled })];

@@ -1,8 +1,9 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// A schedule's keys at one revision, and how the copy from before a restore is merged into the one found after it. In that one, keys above the
-/// revision <c>switched</c> are not the snapshot's. The snapshot can be the newer copy, as when it fills a new cluster.
+/// A schedule's keys at one revision, with the rules for merging the keys saved before a restore into the keys found after it.
+/// Found keys with a revision above <c>switched</c> were written after the restore. The restored snapshot can be the newer
+/// side, for example when it fills a new cluster.
 /// </summary>
 internal sealed class ScheduleCopy(ScheduleFolder folder, IReadOnlyList<EtcdKeyValue> keys)
 {
@@ -28,7 +29,8 @@ internal sealed class ScheduleCopy(ScheduleFolder folder, IReadOnlyList<EtcdKeyV
     {
         int order = OrderTo(found);
         bool isRewound = order > 0 || (order == 0 && found.RevisionOf(folder.State) <= switched);
-        // Only instances trim the history, so restores in a row would outgrow a transaction.
+        // Write back only the newest history. Only instances trim it, so repeated restores would otherwise exceed the size of a
+        // transaction.
         foreach (EtcdKeyValue key in keys.Where(key => key.Lease.IsNone && key.Key != folder.Trigger).Except(History.SkipLast(ScheduleKeys.HistoryMax)))
         {
             if (key.Key == folder.Pause ? Pause.Serial > found.Pause.Serial : isRewound)
@@ -44,11 +46,14 @@ internal sealed class ScheduleCopy(ScheduleFolder folder, IReadOnlyList<EtcdKeyV
             yield return EtcdOp.Delete(folder.Trigger);
     }
 
-    /// <summary>Whether the merge has this state, or one that its instances have continued.</summary>
+    /// <summary>Whether the merged keys have this saved state, or a state that instances have advanced from it.</summary>
     public bool IsKeptIn(ScheduleCopy found, long switched) =>
         OrderTo(found) >= 0 || (found.RevisionOf(folder.State) > switched && found.Summary?.Since == Summary?.Since);
 
-    /// <summary>Whether its records begin after the snapshot's end. An instance may have replaced the snapshot's state, but keeps its history.</summary>
+    /// <summary>
+    /// Whether these saved records begin after the restored snapshot ends. An instance may have replaced the snapshot's state by
+    /// now, but it keeps the snapshot's history.
+    /// </summary>
     public bool BeginsAfter(ScheduleCopy found) => Summary?.Since is { } since
         && (found.State?.Next < since || (History.Count() < ScheduleKeys.HistoryMax && found.Outcomes.Except(Outcomes).Any(run => run.Started < since)));
 

@@ -1,6 +1,9 @@
 namespace Etcd.Client;
 
-/// <summary>A prefix that is a schedule's in some namespace, such as <c>app/schedules/report/</c>, provided that it has a readable state.</summary>
+/// <summary>
+/// A prefix that looks like a schedule's in some namespace, such as <c>app/schedules/report/</c>. It belongs to a schedule only
+/// if it has a readable state key.
+/// </summary>
 internal readonly record struct ScheduleFolder(EtcdKey Prefix)
 {
     private static readonly EtcdKey RootName = ScheduleKeys.Root;

@@ -1,12 +1,13 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// Carries the schedules through one live restore: they record what has happened outside of etcd, which no restore undoes. Running instances do
-/// that too, but there may be none. Failures become warnings, because a restore must also work on a store that is full or cannot be read.
+/// Preserves the state of schedules across one live restore. That state records what has happened outside of etcd, which a
+/// restore cannot undo. Running instances repair it too, but there may be no running instance. Failures become warnings,
+/// because a restore must also work on a store that is full or unreadable.
 /// </summary>
 internal sealed class ScheduleKeeper(EtcdConnection connection)
 {
-    // For the whole restore, because each may take a call's timeout.
+    // The limit applies to the whole restore, because each retry may take the timeout of a call.
     private const int RetriesMax = 3;
 
     private const string Advice = "If no instance is running, a pause may be lifted and a job may run again; check before you start one.";
@@ -24,10 +25,13 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
 
     public List<string> Warnings { get; } = [];
 
-    /// <summary>Lists all keys, because a namespace can be any prefix. That is too slow for the moment before the switch.</summary>
+    /// <summary>
+    /// Finds the schedules by listing all keys, because a namespace can be any prefix. Call it early: it is too slow for the moment
+    /// before the switch.
+    /// </summary>
     public Task FindAsync(CancellationToken cancellation) => FindAsync(EtcdRange.All, cancellation);
 
-    /// <summary>Call it right before the switch.</summary>
+    /// <summary>Saves the schedules' keys. Call it right before the switch.</summary>
     public async Task SaveAsync(CancellationToken cancellation)
     {
         await FindInKnownRootsAsync(cancellation).ConfigureAwait(false);
@@ -41,7 +45,7 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
         }
     }
 
-    /// <summary>Cannot be cancelled, because this process has the only copy.</summary>
+    /// <summary>Merges the saved keys into the restored store. It cannot be canceled, because this process has the only copy.</summary>
     /// <param name="switched">Keys with a higher revision are not the snapshot's.</param>
     public async Task WriteBackAsync(long switched)
     {
@@ -66,7 +70,8 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
     {
         DateTimeOffset now = connection.Time.GetUtcNow();
         HashSet<EtcdKey> done = [.. Kept];
-        // The known places first: during the search of all keys, an instance could record that time as missed.
+        // Mark the schedules in known namespaces first. During the slow search of all keys, an instance could record that period as
+        // missed.
         await FindInKnownRootsAsync(CancellationToken.None).ConfigureAwait(false);
         await MarkAsync(CancellationToken.None).ConfigureAwait(false);
         try
@@ -76,7 +81,7 @@ internal sealed class ScheduleKeeper(EtcdConnection connection)
         }
         catch (OperationCanceledException)
         {
-            // The cluster has switched, and the caller must learn that.
+            // Do not throw: the cluster has switched, and the caller must learn that.
             Warn($"The search for schedules that only the snapshot had was cancelled. {Advice}");
         }
 

@@ -23,7 +23,7 @@ internal static class WorkStatus
     {
         var keys = new PartitionKeys(name, set);
         PartitionMember[] members = [.. Leased(found, keys.Members).Select(static key => WorkJson.Read(key, WorkJson.Default.PartitionMember)).OfType<PartitionMember>()];
-        // While the last instance shuts down, only its owner keys tell the names.
+        // While the last instance shuts down, only its owner keys still have the partitions' names.
         IEnumerable<string> names = int.TryParse(set, NumberStyles.None, CultureInfo.InvariantCulture, out int count) && count <= PartitionKeys.PartitionsMax
             ? Enumerable.Range(0, count).Select(static number => number.ToString(CultureInfo.InvariantCulture))
             : members.FirstOrDefault()?.Names ?? Leased(found, keys.Owner("")).Select(static key => key.Key.ToString().Split('/', 5)[4]);

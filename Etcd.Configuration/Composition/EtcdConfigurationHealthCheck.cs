@@ -5,9 +5,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace Etcd.Configuration.Composition;
 
 /// <summary>
-/// Reports the revision and age of the settings. Fails while they are not known to match etcd: they come from the last known good file or do not
-/// exist, a newer value cannot be read, or etcd has been silent for too long. The application keeps working, so a failure only means degraded health
-/// by default. A feature that cannot work is always Degraded: instances share their keys and grants, so one mistake would take them all out.
+/// Reports the revision and age of the settings. It fails while the settings are not known to match etcd: they come from the
+/// last known good file or do not exist, a newer value cannot be read, or etcd has been silent for too long. The application
+/// keeps working, so by default a failure is reported as Degraded. A feature that cannot work is always only Degraded, because
+/// instances share their keys and permissions, and one mistake would otherwise take them all out of service.
 /// </summary>
 internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration) : IHealthCheck
 {
@@ -30,7 +31,8 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
                 problems.Add($"{name}: {problem}");
             limitations.AddRange(LimitationsOf(provider).OfType<string>().Select(text => $"{name}: {text}"));
 
-            // No failure: whoever may only check must not be able to fail the probes of all instances.
+            // This is only a note, not a failure: a user who may only request checks must not be able to fail the health probes of all
+            // instances.
             if (provider.Parts.Rollouts is { Checks.IsStuck: true })
                 note = $"{name}: validators or parsers hang in earlier checks, so new checks time out. Restart this instance";
             cause ??= status.Problem;

@@ -11,14 +11,14 @@ namespace Etcd.Configuration;
 
 /// <summary>
 /// Provides the settings of one <see cref="EtcdConfigurationSource"/>. Safe for concurrent use.
-/// <para>The settings always belong to a single revision. On a change, they are replaced as a whole, then listeners are notified, and the next
-/// revision waits until all listeners have returned. So options that are bound on notification, as <c>IOptionsMonitor</c> does, never mix two
-/// revisions. Code that reads several settings at other times may see a replacement in between; use <c>IConfigurationRoot.ReadAtOneRevision</c> to
-/// prevent that.</para>
+/// <para>The settings always belong to a single revision. On a change, they are replaced as a whole, then listeners are
+/// notified, and the next revision waits until all listeners have returned. So options that are bound on notification, as
+/// <c>IOptionsMonitor</c> does, never mix two revisions. Code that reads several settings at other times may see a replacement
+/// in between; use <c>IConfigurationRoot.ReadAtOneRevision</c> to prevent that.</para>
 /// <para>No new revision is applied while a listener, <see cref="EtcdConfigurationSource.OnLoadException"/>,
-/// <see cref="EtcdConfigurationSource.MapName"/>, a validator or a parser runs. A load or reload that they start on their own thread does nothing. They must not
-/// wait for one on another thread: that would deadlock. One that blocks for 10 seconds is logged.
-/// Only a slow <see cref="EtcdSettingsStore.CheckAsync">check</see> runs such code beside a reload.</para>
+/// <see cref="EtcdConfigurationSource.MapName"/>, a validator or a parser runs. A load or reload that they start on their own
+/// thread does nothing. They must not wait for one on another thread: that would deadlock. One that blocks for 10 seconds is
+/// logged. Only a slow <see cref="EtcdSettingsStore.CheckAsync">check</see> runs such code concurrently with a reload.</para>
 /// <para>A failure never clears the settings: the last good ones stay until there are better ones.</para>
 /// </summary>
 public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable, IApplication, IMeasured, IKeySource
@@ -169,7 +169,10 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <summary>As <see cref="Dispose"/>, but waits until the watch and the client have ended.</summary>
     public ValueTask DisposeAsync() => new(_ended.Value);
 
-    /// <summary>Only for names that etcd has, so that no message can mention another one.</summary>
+    /// <summary>
+    /// Returns the settings with the values that the application has assigned in code. Only names that exist in etcd are included,
+    /// so that messages never mention any other name.
+    /// </summary>
     internal SettingsSnapshot WithAssignments(SettingsSnapshot stored)
     {
         lock (_data)
@@ -216,7 +219,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     string IKeySource.KeyOf(string name) => Parts.Port.State.Visible.Keys.GetValueOrDefault(name) ?? Parts.Options.Name;
 
-    // A trial of the settings in use must see what the application has assigned. Any other settings would discard that.
+    // A validation of the settings in use must see the values that the application has assigned. Any other settings would discard
+    // those.
     private bool ReadsData(Trial? trial) => trial is null || (_hasAssignments && trial.Settings == Parts.Port.State.Visible.Values);
 
     private async Task EndAsync()

@@ -16,7 +16,8 @@ internal sealed class HostConnection : IDisposable
     private readonly LateLoggerFactory _logging;
     private readonly IDisposable?[] _awaited;
 
-    // Earlier providers of the same source, such as the one of a ConfigureAppConfiguration that calls Build to read a value. Null once claimed.
+    // Earlier providers of the same source, such as one that a ConfigureAppConfiguration callback has built to read a value. Null
+    // once this provider has claimed the source.
     private HostConnection[]? _predecessors;
 
     public HostConnection(ProviderParts parts, OtherSources others, LateLoggerFactory logging, HostConnection? predecessor)
@@ -31,7 +32,7 @@ internal sealed class HostConnection : IDisposable
     /// <summary>Whether the provider needs the host's options even without validation.</summary>
     public bool NeedsOptions => _parts.Backup is not null || _parts.Reporter is not null;
 
-    /// <summary>Whether it reports effects, but cannot tell which reads are those of options.</summary>
+    /// <summary>Whether the provider reports effects, but cannot tell which reads come from options binding.</summary>
     public bool LacksOptions { get; private set; }
 
     public ProviderParts Parts => _parts;
@@ -52,7 +53,10 @@ internal sealed class HostConnection : IDisposable
     /// <summary>Whether a provider that the same source builds now takes this one's place in the application.</summary>
     public bool IsContinuedIn(IConfigurationBuilder builder) => _predecessors is not null && (IsDisposed || _others.Builder == builder);
 
-    /// <summary>Makes this the source's only provider that reports and saves. Nobody validates the settings of the others.</summary>
+    /// <summary>
+    /// Makes this the only provider of its source that reports its status and saves the file. The earlier providers' settings are
+    /// never validated.
+    /// </summary>
     public void Claim()
     {
         foreach (HostConnection earlier in Interlocked.Exchange(ref _predecessors, null) ?? [])
@@ -62,14 +66,17 @@ internal sealed class HostConnection : IDisposable
         }
     }
 
-    /// <summary>The host starts, so its configuration has all sources.</summary>
+    /// <summary>Called when the host starts, at which point its configuration has all its sources.</summary>
     public void OnStarting(IConfiguration whole)
     {
         _others.Complete(whole);
         _others.CheckMerges(_parts.Port.State.Settings);
     }
 
-    /// <summary>The host is about to dispose of the configuration without waiting for its providers.</summary>
+    /// <summary>
+    /// Stops reporting and interrupts blocked callbacks, because the host is about to dispose of the configuration without waiting
+    /// for its providers.
+    /// </summary>
     public Task OnStoppedAsync() => Task.WhenAll(_parts.StopReportingAsync(), _parts.Callbacks.InterruptAsync());
 
     public void Dispose() => Array.ForEach(_awaited, static awaited => awaited?.Dispose());

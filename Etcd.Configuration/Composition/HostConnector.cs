@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Composition;
 
-/// <summary>Tells a host's providers of its start and its stop.</summary>
+/// <summary>A hosted service that notifies the host's etcd providers when the host starts and stops.</summary>
 internal sealed class HostConnector(IServiceProvider services, IConfiguration configuration) : IHostedLifecycleService
 {
     public Task StartingAsync(CancellationToken cancellationToken)

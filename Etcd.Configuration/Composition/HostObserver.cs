@@ -4,8 +4,9 @@ using Microsoft.Extensions.Hosting;
 namespace Etcd.Configuration.Composition;
 
 /// <summary>
-/// Finds the host of a provider that was added only to the configuration, through the events that WebApplicationFactory and EF Core's tools use.
-/// It listens only while a provider waits for its host.
+/// Finds the host of a provider that was added only to the configuration, and not to the services. It uses the hosting
+/// diagnostic events, as WebApplicationFactory and EF Core's tools do, and listens only while a provider is waiting for its
+/// host.
 /// </summary>
 internal sealed class HostObserver(string name, Action<object?> handle) : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {

@@ -9,10 +9,11 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Composition;
 
 /// <summary>
-/// Connects the providers to the host's options.
-/// <para>Providers load before any service exists, and a hosted service would check their settings too late. The host creates its
-/// <c>HostOptions</c> at the end of <c>Build</c>, so everything is checked then. Options that are needed earlier, such as the log levels,
-/// are checked on their own just before they are bound: the other validators may depend on the logging that is still under construction.</para>
+/// Connects the providers to the host's options, to validate their first settings.
+/// <para>Providers load before any service exists, and a hosted service would validate their settings too late. The host
+/// creates its <c>HostOptions</c> at the end of <c>Build</c>, so all options are validated at that point. Options that are
+/// needed earlier, such as the log levels, are validated individually just before they are bound, because the other validators
+/// may depend on logging, which is still being built.</para>
 /// </summary>
 internal sealed class HostOptionsHook(IServiceProvider services, HostValidation validation)
 {
@@ -39,7 +40,8 @@ internal sealed class HostOptionsHook(IServiceProvider services, HostValidation 
         if (providers.Any(static provider => provider.Parts.Rollouts is not null))
             HostHealth.AddSignalsTo(registrations);
 
-        // A HostBuilder is past the event that calls Complete. From .NET 11 on, our factory would turn off asynchronous validators.
+        // A HostBuilder has already raised the event that calls Complete, so the end hook is added through our options factory. From
+        // .NET 11 on, that factory would turn off asynchronous validators.
         if (context.Configuration is not IConfigurationManager && typeof(Options).Assembly.GetName().Version?.Major < 11)
             OptionsCaches.AddFactoryTo(registrations);
     }

@@ -30,7 +30,7 @@ internal sealed class OtherSources(IConfigurationProvider provider, EtcdConfigur
         IConfigurationProvider[] all = [.. Flatten(Root).Reverse()];
         if (Array.IndexOf(all, provider) is >= 0 and int own)
             return new(all[(own + 1)..], all[..own]);
-        // Within a source that wraps it, it cannot see what comes later.
+        // Another source wraps this provider, so it cannot see the later sources, unless it is known to be the last.
         bool isLast = _whole is null && builder.Sources is [.., EtcdConfigurationSource last] && last.Selections.SequenceEqual(source.Selections);
         return new([], isLast ? [] : null);
     }

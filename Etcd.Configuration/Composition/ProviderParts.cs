@@ -15,7 +15,10 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Composition;
 
-/// <summary>Creates a provider's core and the features that its source asks for, and starts and stops them.</summary>
+/// <summary>
+/// The composition root of one provider: creates its reload loop and the features that its source enables, and starts and stops
+/// them.
+/// </summary>
 internal sealed class ProviderParts : IAsyncDisposable
 {
     private static readonly TimeSpan LongestCallback = TimeSpan.FromSeconds(10);
@@ -41,7 +44,7 @@ internal sealed class ProviderParts : IAsyncDisposable
         Options = new([.. source.Selections], source.KeyDelimiter, source.Optional, source.ReloadOnChange, clock, () => source.User);
         Port = new(new ReloadState { IsProvisional = source.HasHost }, clock);
 
-        // A blocked call must be named before the settings count as stale.
+        // A blocked callback must be reported before the settings count as stale.
         Callbacks = new(StaleAfter / 2 is { } half && half < LongestCallback ? half : LongestCallback, clock, log);
 
         Keys = new KeyRing(source, log);
@@ -133,18 +136,22 @@ internal sealed class ProviderParts : IAsyncDisposable
         return isCurrent;
     }
 
-    /// <summary>Takes a step while the host is built, on the caller's thread: that holds locks of the service provider, which validators may need.</summary>
+    /// <summary>
+    /// Runs a validation step while the host is built. Application code runs on the caller's thread, because that thread holds
+    /// locks of the service provider that validators may need.
+    /// </summary>
     /// <returns>Whether the settings were replaced.</returns>
     public bool Examine(Func<IReloadContext, Task<Verdict?>> step) =>
         !Callbacks.IsOnThisThread && !Stopping.IsCancellationRequested && Port.Send(new ReloadEvent.Examine(step));
 
-    /// <summary>Ends the report. The settings are still followed.</summary>
+    /// <summary>Stops the status report. The provider keeps following changes.</summary>
     public async Task StopReportingAsync()
     {
         if (Reporter is null)
             return;
 
-        // A canary whose report vanishes was scaled in. One that stops because of a failure must look like a crash.
+        // A rollout treats a canary whose report is deleted as scaled in. A canary that stops because of a failure must look like a
+        // crash, so it leaves its report to expire.
         Reporter.KeepsReport = Rollouts?.HasFailedWorker == true;
         Reads!.Changed -= Reporter.Reconsider;
         await Reporter.DisposeAsync().ConfigureAwait(false);
@@ -171,7 +178,8 @@ internal sealed class ProviderParts : IAsyncDisposable
 
     private string[] UsedKeyIds() => SealedSettings.UsedKeyIds(Port.State);
 
-    // A revocation must not take away settings that are in use, or else in the file.
+    // A revoked permission must not take away settings that are in use or, before the first load, saved in the last known good
+    // file.
     private bool MaySkip(EtcdRange root) => Roots.IsOptional(root, Options.Keys)
         && !(Port.State is { IsFromEtcd: true } state ? state.Settings.HasKeysIn(root) : Backup?.File.Read() is { NeedsAllLayers: true });
 

@@ -3,8 +3,9 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Composition;
 
 /// <summary>
-/// Finds this package's providers in a configuration. Other sources may wrap them, for example to resolve placeholders, and have no common way
-/// to list their contents. So each is asked for a name that nobody has, and the providers that the read reaches note themselves.
+/// Finds this package's providers in a configuration. Other sources may wrap them, for example to resolve placeholders, and
+/// there is no common way to unwrap those. So each source is asked for a name that does not exist, and every etcd provider that
+/// this read reaches records itself.
 /// </summary>
 internal static class ProviderSearch
 {
@@ -17,7 +18,9 @@ internal static class ProviderSearch
     public static IEnumerable<T> Find<T>(IConfiguration configuration) =>
         configuration is IConfigurationRoot root ? root.Providers.SelectMany(In).OfType<T>().Distinct() : [];
 
-    /// <summary>A provider calls this for each read. Returns true if that is a search.</summary>
+    /// <summary>
+    /// Records the provider if the current read is a search, and returns true in that case. A provider calls this for each read.
+    /// </summary>
     public static bool Notes(IConfigurationProvider provider)
     {
         _found?.Insert(0, provider);

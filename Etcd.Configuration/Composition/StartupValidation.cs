@@ -11,7 +11,10 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
     private readonly SettingsValidator _validator = parts.Validator;
     private EtcdConfigurationException? _refusal;
 
-    /// <summary>Without validation: keeps settings that the options fail with out of the last known good file, but leaves them in use.</summary>
+    /// <summary>
+    /// For applications without validation: keeps settings that break the options out of the last known good file, but leaves them
+    /// in use.
+    /// </summary>
     public void ProtectFile(bool isBuilt) => parts.Examine(async context =>
     {
         bool isBad = parts.Backup is { File.Saved: not null } backup && await backup.WhyNotSaveAsync(check, null, context).ConfigureAwait(false) is not null;
@@ -41,7 +44,7 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
         var none = SettingsSnapshot.Empty();
         (IReadOnlyList<OptionsFailure> failures, (SettingsSnapshot, EtcdConfigurationException)? fallback) = await FindFallbackAsync(context).ConfigureAwait(false);
 
-        // An application that runs with these faults today must still start.
+        // Advisory failures are only logged, because an application that already runs with them must still be able to start.
         foreach (string advice in failures.Where(static f => f is { IsAdvisory: true, InvolvesEtcd: true }).Select(f => f.Describe(none).Message).Distinct())
             ConfigurationLog.StartsInSpiteOf(parts.Log, advice);
 
@@ -62,7 +65,8 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
         return new Verdict(IsProvisional: false, fallback);
     }
 
-    // A provider that cannot know whether a host will follow has saved its first settings unchecked.
+    // Undoes the first save. A provider that could not know whether a host would follow has saved its first settings without
+    // validation.
     private void RestoreFile() => parts.Backup?.File.RestoreOriginal();
 
     private async Task<Outcome> FindFallbackAsync(IReloadContext context)
@@ -71,14 +75,14 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
         OptionsFailure[] fatal = [.. failures.Where(static f => !f.IsAdvisory)];
         Outcome? found = null;
 
-        // Advisory faults never rule out a fallback from a fatal one.
+        // When falling back from a fatal failure, advisory failures of the earlier settings are acceptable.
         if (fatal.Length > 0)
         {
             found = await SearchAsync(fatal, mayBeEmpty: true, context, left =>
                 left.Count(static f => !f.IsAdvisory) < fatal.Length && !left.Any(static f => !f.IsAdvisory && f.InvolvesEtcd)).ConfigureAwait(false);
         }
 
-        // The application runs with them, so their fallback must not be worse in any way.
+        // The application can run with advisory failures, so a fallback from them must not be worse in any way.
         if (found is null && !fatal.Any(static f => f.InvolvesEtcd) && failures.Any(static f => f.IsAdvisory && f.InvolvesEtcd))
         {
             found = await SearchAsync([.. failures.Where(static f => f.IsAdvisory)], mayBeEmpty: false, context, left =>

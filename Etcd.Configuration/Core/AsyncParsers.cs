@@ -18,7 +18,7 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, TimeS
     /// <summary>Parses the keys of a view, all within one load timeout.</summary>
     /// <param name="view">The keys.</param>
     /// <param name="refreshes">Whether to parse unchanged keys too. One that fails keeps its earlier result for later calls.</param>
-    /// <param name="keeps">Whether to remember the results. An overlay's must not displace those of the current settings.</param>
+    /// <param name="keeps">Whether to cache the results. An overlay's results must not replace those of the current settings.</param>
     /// <param name="cancellation">Cancels the parsers.</param>
     public async Task<ParsedValues> ParseAsync(StoreView view, bool refreshes, bool keeps, CancellationToken cancellation)
     {

@@ -5,13 +5,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Core;
 
-/// <summary>Finds settings for an application that starts during an outage or an invalid revision.</summary>
+/// <summary>
+/// Finds fallback settings, in etcd's history or the backup, for an application that starts during an outage or at an invalid
+/// revision.
+/// </summary>
 internal sealed class EarlierSettings(LoadOptions options, StoreReader reader, SettingsFactory factory, ISettingsBackup? backup, ILogger log)
 {
     // Bounds both the time that a start may take and how outdated its settings can be.
     private const int EarlierChangesMax = 16;
 
-    /// <returns>The settings, or null and what to add to the error.</returns>
+    /// <returns>The settings; or null, with advice to append to the error message.</returns>
     public async Task<(SettingsSnapshot? Settings, string Advice)> FindForFailedStartAsync(Exception failure, IReloadContext context)
     {
         // History helps only against a malformed value. If nothing was ever readable, the format is wrong, and the start should fail.
@@ -46,7 +49,7 @@ internal sealed class EarlierSettings(LoadOptions options, StoreReader reader, S
             }
             catch (EtcdConfigurationException e) when (e.IsRetryable)
             {
-                // A parser's outage says nothing about the revision, and going further back would only drop its keys.
+                // A parser's outage says nothing about the revision. Going further back would only reach a revision without that parser's keys.
                 break;
             }
             catch (EtcdConfigurationException)
@@ -62,10 +65,11 @@ internal sealed class EarlierSettings(LoadOptions options, StoreReader reader, S
     }
 
     /// <summary>
-    /// Decides whether the application may start without any key. In a new cluster that is normal if changes are followed: the settings come when they
-    /// are put. Otherwise a required source would never have any. If there were settings before, the last good ones are better than none.
+    /// Decides whether the application may start when etcd has no key for it. In a new cluster that is normal if the source follows
+    /// changes, because the settings arrive once they are put. Otherwise a required source would never get any settings. If the
+    /// backup has settings, those are better than starting without any.
     /// </summary>
-    /// <returns>Null if it may.</returns>
+    /// <returns>The error; null if the application may start.</returns>
     public EtcdConfigurationException? WhyKeysAreNeeded(string? otherSpelling)
     {
         string keys = string.Join(", ", options.Selections);

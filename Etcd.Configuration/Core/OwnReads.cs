@@ -1,6 +1,9 @@
 namespace Etcd.Configuration.Core;
 
-/// <summary>Marks this thread's reads as those of a provider that inspects the other sources, which may be etcd providers too.</summary>
+/// <summary>
+/// Marks this thread's configuration reads as internal, so that they do not count as the application's. A provider uses it
+/// while it inspects the other sources, which may be etcd providers too.
+/// </summary>
 internal readonly ref struct OwnReads : IDisposable
 {
     [ThreadStatic]

@@ -8,10 +8,10 @@ namespace Etcd.Configuration.Core;
 /// <param name="Observers">Learn of the state.</param>
 internal sealed record Plugins(ISettingsValidator Validator, ISettingsBackup? Backup, IReadOnlyList<IStateObserver> Observers);
 
-/// <summary>What a plug-in gets while it is called.</summary>
+/// <summary>The context that the reload loop passes to a plug-in for the duration of a call.</summary>
 internal interface IReloadContext
 {
-    /// <summary>Read it again after <see cref="CallAsync"/>: a call that blocks ends the overlay.</summary>
+    /// <summary>The current state. Read it again after <see cref="CallAsync"/>, because a call that blocks ends the overlay.</summary>
     ReloadState State { get; }
 
     CancellationToken Cancellation { get; }
@@ -22,7 +22,7 @@ internal interface IReloadContext
     Task<T> CallAsync<T>(string what, Func<T> code);
 }
 
-/// <summary>The provider as the application sees it.</summary>
+/// <summary>The reload loop's interface to the application, implemented by the configuration provider.</summary>
 internal interface IApplication
 {
     /// <summary>Whether the application has overwritten a visible setting. The next load undoes that, as it does for a file.</summary>
@@ -53,19 +53,19 @@ internal interface ISettingsValidator
     /// <exception cref="EtcdConfigurationException">The settings must not replace those in use.</exception>
     Task RequireValidAsync(SettingsSnapshot next, IReloadContext context);
 
-    /// <summary>Why the application fails with the settings in use; null if it is not known to.</summary>
+    /// <summary>Finds out why the application's options fail with the settings in use; null if no failure is known.</summary>
     Task<EtcdConfigurationException?> FindFailureAsync(IReloadContext context);
 
-    /// <summary>The same for a listener's exception; null if the settings are not to blame.</summary>
+    /// <summary>Explains a listener's exception as a failure of the settings; null if the settings did not cause it.</summary>
     EtcdConfigurationException? Explain(Exception listenerFailure, ReloadState state);
 }
 
 internal interface ISettingsBackup
 {
-    /// <summary>Whether it has any setting.</summary>
+    /// <summary>Whether the backup has any settings.</summary>
     bool HasSettings { get; }
 
-    /// <summary>Describes what it held when the provider was created; null for nothing.</summary>
+    /// <summary>Describes what the backup held when the provider was created; null if it held nothing.</summary>
     BackupInfo? Describe();
 
     /// <summary>Builds those settings; null if that fails.</summary>
@@ -81,11 +81,14 @@ internal sealed record BackupInfo(long Revision, string Advice);
 
 internal interface IStateObserver
 {
-    /// <summary>Gets a state whose listeners have returned, or are blocked. It must not wait.</summary>
+    /// <summary>Receives a state once its change listeners have returned or are blocked. It must not block.</summary>
     void OnState(ReloadState state);
 }
 
-/// <summary>Changes that are visible on top of the stored settings. They are never saved, and ending them needs neither etcd nor a parser.</summary>
+/// <summary>
+/// Temporary changes on top of the stored settings, such as a rollout's candidate. They are never saved, and removing them
+/// needs neither etcd nor a parser.
+/// </summary>
 internal interface IOverlay
 {
     string Id { get; }

@@ -61,7 +61,7 @@ internal sealed class ReloadLoop(
         (Task<T> result, Task overdue) = callbacks.Start(what, code, _sender);
         if (await Task.WhenAny(result, overdue).ConfigureAwait(false) == overdue)
         {
-            // The overlay may be the cause. Its values go now, and the listeners hear of that once they can.
+            // The overlay may be why the call is blocked. Remove its values now; the listeners are notified once the call returns.
             EndOverlay("A listener or validator did not return while it was in use.");
             Announce();
             await ((Task)result).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -78,7 +78,7 @@ internal sealed class ReloadLoop(
         {
             ReloadEvent.Read read => OnReadAsync(read),
 
-            // etcd has responded since that outage.
+            // Ignore an outage that is already over: a newer view has arrived since that load began.
             ReloadEvent.ReadFailed failed when IsAbsence(failed.Failure) && State.View is { } view && view != failed.Before =>
                 Task.FromResult(State.Problem is null),
             ReloadEvent.ReadFailed failed => OnFailureAsync(failed.Failure, failed.Reason),
@@ -147,7 +147,7 @@ internal sealed class ReloadLoop(
         return false;
     }
 
-    // For the keys in use, also while etcd is away or a newer revision is rejected.
+    // Rebuilds the settings in use from their own keys, even while etcd is unavailable or a newer revision is rejected.
     private async Task<bool> OnParsersRefreshedAsync(ParsedValues values)
     {
         EtcdConfigurationException? failure = values.FirstFailure;
@@ -209,7 +209,7 @@ internal sealed class ReloadLoop(
     {
         try
         {
-            // So that changes which were stored meanwhile stay visible without a gap.
+            // Switch to the newer view first, so that changes that have been committed in the meantime stay visible without a gap.
             if (State is { Overlay: { } shown, View: { } known } && newest?.ClusterId == known.ClusterId && newest.Revision > known.Revision
                 && !shown.Source.Fits(newest))
             {
@@ -287,7 +287,7 @@ internal sealed class ReloadLoop(
         Announce();
     }
 
-    /// <summary>Shows other stored settings, with the overlay on top while it fits and is valid.</summary>
+    /// <summary>Publishes new stored settings, with the overlay on top as long as it still applies and is valid.</summary>
     private async Task PublishAsync(StoreView view, Func<ReloadState, ReloadState> step)
     {
         (ShownOverlay? renewed, string? refusal) = (null, null);

@@ -4,7 +4,10 @@ using Etcd.Protocol.Testing;
 
 namespace Etcd.Configuration.Core;
 
-/// <summary>The only way to and from the <see cref="ReloadLoop"/>: events go in, and states come out. Any thread.</summary>
+/// <summary>
+/// The mailbox of the <see cref="ReloadLoop"/>, and the only way to reach it: other threads send events and read the current
+/// state. Thread-safe.
+/// </summary>
 internal sealed class ReloadPort(ReloadState initial, TimeProvider clock)
 {
     // Every sender waits for its event, which bounds the queue. An idle loop starts on the sender's thread.
@@ -20,8 +23,8 @@ internal sealed class ReloadPort(ReloadState initial, TimeProvider clock)
     public Task<bool> SendAsync(ReloadEvent e, CancellationToken cancellation) => Post(e, null).WaitAsync(cancellation);
 
     /// <summary>
-    /// As <see cref="SendAsync"/>, but first runs the application's code on this thread for as long as the loop has some ready. With many providers
-    /// in a process, changing threads makes each change a quarter slower.
+    /// As <see cref="SendAsync"/>, but runs the application's callbacks on this thread for as long as the loop has any ready. With
+    /// many providers in a process, switching threads makes each change 25% slower.
     /// </summary>
     public Task<bool> SendAndServeAsync(ReloadEvent e, CancellationToken cancellation)
     {
@@ -79,7 +82,7 @@ internal sealed class ReloadPort(ReloadState initial, TimeProvider clock)
 
     /// <param name="Event">The event.</param>
     /// <param name="Activity">The sender's span.</param>
-    /// <param name="Sender">Takes the application's code if the sender's thread is to run it.</param>
+    /// <param name="Sender">Receives the application's callbacks if the sender's thread should run them; otherwise null.</param>
     public sealed record Envelope(ReloadEvent Event, Activity? Activity, ChannelWriter<Action>? Sender)
     {
         public TaskCompletionSource<bool> Result { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -4,25 +4,26 @@ using Etcd.Configuration.Reading;
 namespace Etcd.Configuration.Core;
 
 /// <summary>
-/// What a provider uses, and how that relates to etcd. Immutable.
-/// <para><see cref="Use"/> leads to Current from every state. <see cref="Fail"/> leads to Disconnected or Rejected, <see cref="Suspect"/> to Replaced,
-/// and <see cref="BreakOptions"/> to Failing, which only other settings end.</para>
+/// The state of a provider: the settings in use, and how they relate to etcd. Immutable.
+/// <para><see cref="Use"/> leads to Current from every state. <see cref="Fail"/> leads to Disconnected or Rejected, and
+/// <see cref="Suspect"/> to Replaced. <see cref="BreakOptions"/> leads to Failing, which ends only when the settings
+/// change.</para>
 /// </summary>
 internal sealed record ReloadState
 {
     /// <summary>The stored settings that are in use.</summary>
     public SettingsSnapshot Settings { get; private init; } = SettingsSnapshot.Empty();
 
-    /// <summary>The newest revision that is known to have them.</summary>
+    /// <summary>The newest revision that is known to have these settings.</summary>
     public long Revision { get; private init; }
 
-    /// <summary>Their cluster; 0 if unknown.</summary>
+    /// <summary>The cluster that the settings come from; 0 if unknown.</summary>
     public ulong ClusterId { get; private init; }
 
     /// <summary>Whether the application may run: the first load has succeeded, or its failure was ignored.</summary>
     public bool IsLoaded { get; private init; }
 
-    /// <summary>Whether the settings are still to be examined. Until then, they are neither saved nor reported.</summary>
+    /// <summary>Whether the settings still await the host's validation. Until then, they are neither saved nor reported.</summary>
     public bool IsProvisional { get; init; }
 
     /// <summary>The latest reason why the settings may differ from etcd's: one of the three below, or an outage.</summary>
@@ -40,7 +41,7 @@ internal sealed record ReloadState
     /// <summary>Why some parsed values are older than the refresh interval. It does not depend on etcd.</summary>
     public EtcdConfigurationException? RefreshFailure { get; init; }
 
-    /// <summary>The latest settings that no listener's options threw on.</summary>
+    /// <summary>The latest settings for which no change listener threw an options exception.</summary>
     public SettingsSnapshot LastAccepted { get; init; } = SettingsSnapshot.Empty();
 
     /// <summary>The <see cref="SettingsVersion"/> at which a visible value last changed.</summary>
@@ -49,7 +50,10 @@ internal sealed record ReloadState
     /// <summary>Whether a listener threw when it was told of that version.</summary>
     public bool HasFailedListener { get; init; }
 
-    /// <summary>The newest keys that were read; null if they must be read again. They are those of the settings unless there is a rejection.</summary>
+    /// <summary>
+    /// The newest keys that were read; null if they must be read again. The settings were built from them, unless they were
+    /// rejected.
+    /// </summary>
     public StoreView? View { get; init; }
 
     /// <summary>The visible overlay, if any, and the settings with it.</summary>
@@ -71,7 +75,7 @@ internal sealed record ReloadState
     public ReloadState Show(SettingsSnapshot settings) =>
         this with { Settings = settings, Revision = settings.Revision, OptionsFailure = null, Problem = null };
 
-    /// <summary>The settings in use have the values of those built from this view, though other keys may supply them now.</summary>
+    /// <summary>Accepts a view whose settings have the same values as those in use, although other keys may supply them now.</summary>
     public ReloadState Use(StoreView view, SettingsSnapshot built) => this with
     {
         Settings = built with { Revision = Settings.Revision, Values = Settings.Values },
@@ -83,7 +87,7 @@ internal sealed record ReloadState
         Problem = OptionsFailure,
     };
 
-    /// <summary>The parsers give other values for the same keys. That says nothing about etcd.</summary>
+    /// <summary>Applies new parser results for the same keys. That says nothing about the connection to etcd.</summary>
     public ReloadState Refresh(SettingsSnapshot settings) =>
         this with { Settings = settings, OptionsFailure = null, Problem = Problem == OptionsFailure ? Rejection : Problem };
 

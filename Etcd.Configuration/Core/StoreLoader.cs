@@ -49,7 +49,10 @@ internal sealed class StoreLoader(
         };
     }
 
-    /// <summary>What the parsers fetch can change without a change in etcd. They run outside the loop, so a slow vault holds up no change.</summary>
+    /// <summary>
+    /// Runs the asynchronous parsers again periodically, because what they fetch can change without a change in etcd. They run
+    /// outside the loop, so a slow vault does not delay other changes.
+    /// </summary>
     public async Task RefreshParsersAsync(TimeSpan interval, CancellationToken cancellation)
     {
         for (int failures = 0; ; failures = port.State.RefreshFailure is null ? 0 : failures + 1)
@@ -63,7 +66,7 @@ internal sealed class StoreLoader(
         }
     }
 
-    // A denial names all keys of its request, of which only some may be refused.
+    // A "permission denied" error names all keys of its request, although only some may be denied. This finds out which.
     public async Task<string> DescribeAsync(Exception failure, CancellationToken cancellation)
     {
         if (failure is not EtcdException { ErrorId: EtcdErrorId.PermissionDenied })

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Core;
 
 /// <summary>
-/// Runs the application's code for a provider: listeners, validators, parsers and callbacks. The loop waits for one call at a time, so one that
-/// does not return is reported. Any thread may ask about it.
+/// Runs the application's code for a provider: listeners, validators, parsers and callbacks. The reload loop waits for one call
+/// at a time, so a call that does not return is reported as blocked. Any thread may query its state.
 /// </summary>
 /// <param name="patience">How long a call may take before it counts as blocked.</param>
 /// <param name="clock">The clock.</param>

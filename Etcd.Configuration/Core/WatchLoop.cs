@@ -29,7 +29,7 @@ internal sealed class WatchLoop(
     // Timers are limited to about 49 days.
     private static readonly TimeSpan LongestPauseAskedFor = TimeSpan.FromDays(1);
 
-    // The revision at which a new watch last confirmed the store, and the watches that have relied on that.
+    // The revision at which a new watch last verified the store's identity, and the watches that have relied on that check.
     private (long Revision, HashSet<int> Roots)? _confirmed;
     private volatile int _failures;
     private bool _hasOtherGrants;
@@ -60,7 +60,7 @@ internal sealed class WatchLoop(
                 if (IsReplacement(e))
                     await port.SendAsync(new ReloadEvent.ViewLost(e), cancellation).ConfigureAwait(false);
 
-                // The next read may do without the layer that was revoked.
+                // The next read may be able to skip the layer whose permission was revoked.
                 _hasOtherGrants |= e is EtcdException { ErrorId: EtcdErrorId.PermissionDenied } && options.Keys.Any(static s => s.IsSkippedIfDenied);
                 await PauseAsync(e, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -72,7 +72,7 @@ internal sealed class WatchLoop(
     {
         if (_hasOtherGrants && port.State.View is { } old)
         {
-            // A wiped or restored store has other grants too, and only the old view can tell.
+            // Changed permissions can also mean a wiped or restored store, which only a comparison with the old view reveals.
             StoreView now = await reader.ReadAsync(cancellation).ConfigureAwait(false);
             await reader.ConfirmAsync(old.Without(now.Skipped), now.Revision, cancellation).ConfigureAwait(false);
             await port.SendAsync(new ReloadEvent.ViewLost(), cancellation).ConfigureAwait(false);
@@ -163,7 +163,7 @@ internal sealed class WatchLoop(
     {
         try
         {
-            // On another thread, so that a callback that does not return cannot end the watch.
+            // Run the callback on another thread, so that it cannot stop the watch loop by never returning.
             TimeSpan pause = askForPause is null
                 ? Backoff.After(failures)
                 : await Task.Run(() => askForPause(failure, failures), cancellation).WaitAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);

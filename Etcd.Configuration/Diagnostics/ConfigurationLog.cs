@@ -5,7 +5,8 @@ namespace Etcd.Configuration.Diagnostics;
 
 /// <summary>
 /// The provider's log messages. They never contain values. Event ids: 1-19 loads and watches, 20-39 the last known good file,
-/// 40-49 status reports, 50-59 meaning that is lost. An ordinary failure is one line; its stack trace is logged at the level Debug.
+/// 40-49 status reports, 50-59 warnings about settings that may not mean what their author expects. An ordinary failure is one
+/// line; its stack trace is logged at the level Debug.
 /// </summary>
 internal static partial class ConfigurationLog
 {
@@ -142,7 +143,10 @@ internal static partial class ConfigurationLog
     public static partial void UsedKeyRemoved(ILogger log, string keyId);
 }
 
-/// <summary>The one message of an ordinary start. A class prepares all of its messages at once, which would delay that start.</summary>
+/// <summary>
+/// The only message of a normal start. It has its own class because a class initializes all of its messages together, which
+/// would slow the start.
+/// </summary>
 internal static partial class LoadLog
 {
     [LoggerMessage(1, LogLevel.Information, "Loaded the configuration at revision {Revision}, with {Count} settings from {Keys}.")]

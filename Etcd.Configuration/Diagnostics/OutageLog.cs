@@ -7,18 +7,20 @@ internal sealed class OutageLog(ILogger log)
 {
     private string? _reason;
 
-    /// <summary>Why etcd refuses the watch; null if it works, or is only away.</summary>
+    /// <summary>Why etcd refuses the watch; null if the watch works, or if etcd is merely unavailable.</summary>
     public string? Refusal => Volatile.Read(ref _reason) is { Length: > 0 } reason ? reason : null;
 
-    /// <summary>Records a failure. Returns whether it is news: the first of an outage, or for another reason than the last one.</summary>
-    /// <param name="reason">What tells one reason from another.</param>
+    /// <summary>
+    /// Records a failure. Returns whether to log it: it is the first of an outage, or its reason differs from the last one.
+    /// </summary>
+    /// <param name="reason">A text that distinguishes the causes of failures.</param>
     public bool Begin(string reason) => Interlocked.Exchange(ref _reason, reason) != reason;
 
     /// <summary>Records that etcd responds again.</summary>
-    /// <param name="isLogged">Whether another message says so.</param>
+    /// <param name="isLogged">Whether another message already reports the recovery.</param>
     public void End(bool isLogged = false)
     {
-        // Called for every change, so look first.
+        // This is called for every change, so check with a cheap read first.
         if (Volatile.Read(ref _reason) is not null && Interlocked.Exchange(ref _reason, null) is not null && !isLogged)
             ConfigurationLog.WatchResumed(log);
     }

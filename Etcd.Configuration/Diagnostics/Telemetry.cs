@@ -62,7 +62,7 @@ internal static class Telemetry
 
     private static bool IsInvalid(EtcdConfigurationStatus status) => status.State is EtcdConfigurationState.Rejected or EtcdConfigurationState.Failing;
 
-    // The age alone does not tell: it grows forever if the source does not reload, and is unknown if etcd was never reached.
+    // The age alone is not enough: it grows forever if the source does not reload, and is unknown if etcd was never reached.
     private static bool IsStale(EtcdConfigurationStatus status, TimeSpan? staleAfter) =>
         !IsInvalid(status) && status.DescribeProblem(staleAfter) is not null;
 
@@ -79,7 +79,7 @@ internal static class Telemetry
     }
 }
 
-/// <summary>What the metrics show of a provider.</summary>
+/// <summary>The properties of a provider that its metrics report.</summary>
 internal interface IMeasured
 {
     /// <summary>The selected keys.</summary>

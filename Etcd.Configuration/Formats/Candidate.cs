@@ -3,7 +3,10 @@ using Etcd.Client;
 
 namespace Etcd.Configuration.Formats;
 
-/// <summary>What a rollout asks of the instances that read one scope. A driver writes all its candidates in one transaction.</summary>
+/// <summary>
+/// The changes that a rollout asks the instances of one scope to validate or run. A driver writes all its candidates in one
+/// transaction.
+/// </summary>
 /// <param name="Id">The rollout.</param>
 /// <param name="Scope">The folder or single key that the changes are in.</param>
 /// <param name="Changes">The changes.</param>
@@ -18,12 +21,12 @@ internal sealed record Candidate(string Id, string Scope, IReadOnlyList<Candidat
     /// <summary>How often canaries and controls report.</summary>
     public TimeSpan Interval { get; init; }
 
-    /// <summary>How long a canary may run it without confirming that it still exists.</summary>
+    /// <summary>How long a canary may run the candidate without confirming that it still exists.</summary>
     public TimeSpan Patience { get; init; }
 
     /// <summary>
-    /// Returns null unless the item is the key of its scope: whoever may write one folder's candidates must not reach another folder's settings.
-    /// It also needs a lease, or it would outlive its driver.
+    /// Parses a candidate. Returns null unless the item is the key for the candidate's scope, so that permission to write one
+    /// folder's candidates cannot affect another folder's settings. The key also needs a lease, or it would outlive its driver.
     /// </summary>
     public static Candidate? Parse(EtcdKeyValue item, Func<string, string> keyOfScope) =>
         item.Lease != default && StoredJson.TryRead(item, StoredJson.Stored.Candidate) is { } candidate
@@ -38,7 +41,7 @@ internal sealed record Candidate(string Id, string Scope, IReadOnlyList<Candidat
         ? first with { Changes = [.. all.Where(c => c.Id == first.Id).SelectMany(static c => c.Changes).DistinctBy(static change => change.Key)] }
         : null;
 
-    /// <summary>What the readers of one scope get.</summary>
+    /// <summary>Serializes the part of the candidate that the readers of one scope get.</summary>
     public byte[] ToJson(string scope) => JsonSerializer.SerializeToUtf8Bytes(
         this with { Scope = scope, Changes = [.. Changes.Where(change => RolloutKeys.Covers(scope, change.Key))] }, StoredJson.Stored.Candidate);
 }

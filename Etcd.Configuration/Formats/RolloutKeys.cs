@@ -31,7 +31,10 @@ internal static class RolloutKeys
     /// <param name="scope">A folder or a single key.</param>
     public static string Candidate(string scope) => Mirror(scope) + CandidateSuffix;
 
-    /// <summary>All checks of a scope share one key. A grant on any prefix would include the candidate of some subfolder, which instances run.</summary>
+    /// <summary>
+    /// The key for a scope's checks, which all of them share. With one key per check, editors would need permission for a prefix,
+    /// and any prefix would include the candidate of some subfolder, which instances run.
+    /// </summary>
     public static string Check(string scope) => Mirror(scope) + "@check";
 
     public static bool IsCheck(EtcdKey key) => key.Span.EndsWith("@check"u8);

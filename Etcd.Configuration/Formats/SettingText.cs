@@ -10,7 +10,7 @@ internal static class SettingText
 {
     public const string Unknown = Placeholder + "older than the history)";
 
-    // They differ, because readers drop a change between equal values.
+    // The two placeholders must differ, because readers of the history drop a change between equal values.
     public const string PurgedOld = Placeholder + "old, purged)";
     public const string PurgedNew = Placeholder + "new, purged)";
 

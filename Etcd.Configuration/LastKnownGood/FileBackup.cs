@@ -54,7 +54,10 @@ internal sealed class FileBackup(
             File.Save(settings);
     }
 
-    /// <summary>Options that are no better off with the saved settings must not freeze the file: the application may never use them.</summary>
+    /// <summary>
+    /// Returns why the settings in use must not be saved, or null if they may be. Options that also fail with the saved settings do
+    /// not prevent a save, because the application may never use those options.
+    /// </summary>
     /// <param name="check">The host's options.</param>
     /// <param name="saved">The settings to compare with; null for those that the file had at the start.</param>
     /// <param name="context">The context.</param>

@@ -9,8 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.LastKnownGood;
 
 /// <summary>
-/// The file with the last known good settings. It is replaced atomically, so a crash leaves either the old or the new one. Only its owner can read
-/// it, since settings may be secrets. Reads and writes never throw; a file that is damaged or belongs to other keys is ignored.
+/// The file with the last known good settings. It is replaced atomically, so a crash leaves either the old or the new one. Only
+/// its owner can read it, since settings may be secrets. Reads and writes never throw; a file that is corrupt or belongs to
+/// other keys is ignored.
 /// </summary>
 /// <param name="path">The file.</param>
 /// <param name="selection">Describes the selected keys.</param>
@@ -37,13 +38,19 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
     /// <summary>What this provider has saved last; null for nothing.</summary>
     public SettingsSnapshot? Saved => _saved;
 
-    /// <summary>A value that is encrypted anew gives the same settings, but the old one may no longer be readable.</summary>
+    /// <summary>
+    /// Whether the file already has these settings. A re-encrypted value counts as a change although the settings are equal,
+    /// because the old ciphertext may no longer be readable.
+    /// </summary>
     public bool Holds(SettingsSnapshot settings) => _saved is not null && Failure is null && settings.Values == _saved.Values
         && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)))
         && NeedsAllLayers(settings) == NeedsAllLayers(_saved)
         && settings.Encoded.SequenceEqual(_saved.Encoded);
 
-    /// <summary>Takes over from an earlier provider of the same source. Its saves were not checked, so the original is the one before them.</summary>
+    /// <summary>
+    /// Takes over from an earlier provider of the same source. That provider's saves were not validated, so the original content is
+    /// still the one from before them.
+    /// </summary>
     public void Continue(LastKnownGoodFile? earlier) =>
         _earlier = earlier?._path != _path ? null : earlier.HasSaved ? earlier : earlier._earlier;
 

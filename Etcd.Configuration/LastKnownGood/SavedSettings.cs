@@ -50,7 +50,10 @@ internal sealed record SavedSettings(long Revision, IDictionary<string, string?>
     /// <summary>The settings of format 1.</summary>
     public SettingsSnapshot ToSnapshot() => new(EtcdConfigurationOrigin.LastKnownGoodFile, Revision, Settings!);
 
-    /// <summary>The sealed settings, and the names that they must be sealed for. Only release 0.2.0 saved them without checking that.</summary>
+    /// <summary>
+    /// The sealed settings, and the names that they must be sealed for. Only release 0.2.0 saved values without checking their
+    /// names.
+    /// </summary>
     public (string Setting, string[]? Names)[] FindSealed() =>
         [.. Settings!.Where(s => HasSealed ? EtcdSealingKey.IsSealed(s.Value) : SealedValue.OccursIn(s.Value)).Select(s => (s.Key, HasSealed ? null : new[] { s.Key }))];
 

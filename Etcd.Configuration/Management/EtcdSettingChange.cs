@@ -16,7 +16,10 @@ public sealed record EtcdSettingChange(string Key, string? OldValue, string? New
     [JsonIgnore]
     public bool IsSecret => Mask() != this;
 
-    /// <summary>Whether a sibling names it a secret. The history keeps this, because it does not keep unchanged siblings.</summary>
+    /// <summary>
+    /// Whether a sibling setting labels this value as a secret. The history stores this flag, because it does not store unchanged
+    /// siblings.
+    /// </summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal bool? IsLabeledSecret { get; init; }
@@ -49,7 +52,7 @@ public sealed record EtcdSettingChange(string Key, string? OldValue, string? New
     /// <summary>Returns only the key, so that logging a change reveals no value.</summary>
     public override string ToString() => Key;
 
-    // What replaces a secret, or is replaced by one, is probably one too.
+    // A value that replaces a secret, or is replaced by one, is probably a secret too.
     private static string? BesideSecret(string? masked, string? value) =>
         value is not null && masked == value && !SettingText.IsPlaceholder(value) && ConnectionStrings.Mask(value, "") is null
             ? EtcdSecrets.Hidden

@@ -29,7 +29,9 @@ public sealed class EtcdSettingsPlan
     /// <summary>Settings that probably do not do what their author expects, for the reviewer to see. They contain no values.</summary>
     public IReadOnlyList<string> Warnings { get; internal init; } = [];
 
-    /// <summary>The sections that an edit replaces. A setting that is added to one meanwhile conflicts too.</summary>
+    /// <summary>
+    /// The sections that an edit replaces. A setting that is added to such a section in the meantime also causes a conflict.
+    /// </summary>
     internal SectionSet Replaced { get; init; } = new([]);
 
     /// <summary>The settings of an import, with null for those that it deletes; null for other plans.</summary>
@@ -40,19 +42,20 @@ public sealed class EtcdSettingsPlan
     internal FolderSnapshot Basis => _basis;
 
     /// <summary>
-    /// Whether applying the plan ends a rollout, because both say what a setting should be. That includes a setting which already has the
-    /// planned value, so a plan without changes can end one.
+    /// Whether applying the plan ends a rollout, because both specify a value for the same setting. That includes a setting that
+    /// already has the planned value, so even a plan without changes can end a rollout.
     /// </summary>
     public bool Ends(EtcdRunningRollout rollout)
     {
         ArgumentNullException.ThrowIfNull(rollout);
         string[] keys = [.. rollout.Changes.Select(static change => change.Key).Where(key => key.StartsWith(Prefix, StringComparison.Ordinal))];
-        // If a rollout only adds settings, the previous file names none of them. Any file for the rollout's folder may be that one.
+        // If a rollout only adds settings, the previous version of the file names none of them. So treat any import for the rollout's
+        // folder as a possible return to that version.
         return keys.Any(Decides) || (Imported is not null && keys.Length > 0 && !keys.Any(_basis.Items.ContainsKey)
             && _basis.Items.Keys.Any(key => key.StartsWith(rollout.Prefix ?? Prefix, StringComparison.Ordinal) && Decides(key)));
     }
 
-    /// <summary>Whether the plan says what a key below its prefix should be, changed or not.</summary>
+    /// <summary>Whether the plan specifies the value of a key below its prefix, whether or not it changes that value.</summary>
     internal bool Decides(string key) => _basis.NameOf(key) is var name
         && (Imported is null ? IsGuarded(name) : Prunes || Imported.ContainsKey(name) || Replaced.Contains(name));
 
@@ -67,7 +70,7 @@ public sealed class EtcdSettingsPlan
         return conflicts.Length == 0 ? Changes : throw new EtcdSettingsConflictException(conflicts, Revision);
     }
 
-    /// <summary>The same changes, from now on in conflict only with changes of the same settings.</summary>
+    /// <summary>Returns the same changes as a plan that from now on conflicts only with changes to the same settings.</summary>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal EtcdSettingsPlan Narrow(FolderSnapshot now) =>
         new(now, ChangesFor(now), Changes.Select(change => now.NameOf(change.Key))) { Replaced = Replaced, Imported = Imported, Prunes = Prunes };

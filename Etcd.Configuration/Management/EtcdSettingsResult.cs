@@ -8,6 +8,9 @@ public sealed record EtcdSettingsResult(long Revision, IReadOnlyList<EtcdSetting
     /// <summary>The <see cref="EtcdSettingsPlan.Warnings"/> of the change. For a seed, they also name the edits that it kept.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
-    /// <summary>The IDs of the rollouts that it has ended. <see cref="Warnings"/> names them too, and those that continue.</summary>
+    /// <summary>
+    /// The IDs of the rollouts that the change has ended. <see cref="Warnings"/> names them too, as well as the rollouts that
+    /// continue.
+    /// </summary>
     public IReadOnlyList<string> EndedRollouts { get; init; } = [];
 }

@@ -11,9 +11,9 @@ public sealed partial class EtcdSettingsStore
     public string HistoryPrefix => HistoryKeys.Of(Prefix);
 
     /// <summary>
-    /// Returns the changes below the prefix, newest first, including those made outside. Each prefix keeps its last 100 changes, or fewer
-    /// if they exceed 2 MiB. Changes made through a parent folder are included if the user may read that folder's history.
-    /// The last 20 aborted rollouts are included too; see <see cref="EtcdSettingsHistoryEntry.AbortReason"/>.
+    /// Returns the changes below the prefix, newest first, including outside changes such as plain puts. Each prefix keeps its last
+    /// 100 changes, or fewer if they exceed 2 MiB. Changes made through a parent folder are included if the user may read that
+    /// folder's history. The last 20 aborted rollouts are included too; see <see cref="EtcdSettingsHistoryEntry.AbortReason"/>.
     /// </summary>
     /// <exception cref="EtcdConfigurationException">The user may not read the settings or their history.</exception>
     public async Task<IReadOnlyList<EtcdSettingsHistoryEntry>> GetHistoryAsync(CancellationToken cancellationToken = default)
@@ -79,20 +79,23 @@ public sealed partial class EtcdSettingsStore
             throw new EtcdSettingsConflictException(conflicts, revision);
 
         EtcdSettingChange[] changes = [.. undone.Select(change => new EtcdSettingChange(change.Key, now.TextOf(change.Key), change.OldValue))];
-        // The old value had the label of its time, which may have changed since.
+        // Also keep the old value's secret label from that time, because the label may have changed since.
         changes = [.. SecretLabels.Judge(now, changes).Zip(undone, static (undo, done) => undo with { IsLabeledSecret = undo.IsLabeledSecret | done.IsLabeledSecret })];
         return new(now, changes, entry.Changes.Select(change => now.NameOf(change.Key)));
     }
 
     /// <summary>
-    /// Removes old values from the history for good, including those of aborted rollouts and of changes made through other folders. Current
-    /// values, authors and comments stay. Copies remain in earlier revisions, data directories and backups. If it fails, call it again.
+    /// Removes old values from the history permanently, including those of aborted rollouts and of changes made through other
+    /// folders. Current values, authors and comments stay. Copies remain in earlier revisions, data directories and backups. If it
+    /// fails, call it again.
     /// </summary>
     /// <param name="settings">The names of settings or sections; null (the default) or empty for all below the prefix.</param>
     /// <param name="dryRun">Whether to write nothing.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="EtcdSettingsConflictException">Someone has changed the settings meanwhile.</exception>
-    /// <exception cref="EtcdConfigurationException">A name is unknown, a rollout of the settings is running, or a permission is missing.</exception>
+    /// <exception cref="EtcdConfigurationException">
+    /// A name is unknown, a rollout of the settings is running, or a permission is missing.
+    /// </exception>
     public async Task<EtcdPurgeResult> PurgeAsync(IEnumerable<string>? settings = null, bool dryRun = false, CancellationToken cancellationToken = default)
     {
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);

@@ -34,8 +34,9 @@ public sealed partial class EtcdSettingsStore
     }
 
     /// <summary>
-    /// Returns the instances that miss keys in their layer, such as <c>config/Orders@Production/</c>, because they run release 0.2.0 or may not
-    /// read it. They take no part in its checks and gradual rollouts.
+    /// Returns the instances that do not get the keys in their environment-specific layer, such as
+    /// <c>config/Orders@Production/</c>, because they run release 0.2.0 or may not read the layer. They take no part in that
+    /// layer's checks and gradual rollouts.
     /// </summary>
     /// <param name="keys">Full keys; null (the default) for all that are stored below the prefix.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -65,7 +66,9 @@ public sealed partial class EtcdSettingsStore
     /// <summary>Returns what the stored values of some keys do in the instances that select them.</summary>
     /// <param name="keys">Full keys below the prefix. One that does not exist counts as deleted.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>At least one effect for each key, sorted by key, and the one that needs most attention first.</returns>
+    /// <returns>
+    /// At least one effect for each key, sorted by key. For each key, the effect that needs the most attention comes first.
+    /// </returns>
     /// <exception cref="ArgumentException">A key is not below the prefix.</exception>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<IReadOnlyList<EtcdKeyEffect>> GetEffectsAsync(IEnumerable<string> keys, CancellationToken cancellationToken = default)
@@ -225,7 +228,7 @@ public sealed partial class EtcdSettingsStore
         }
         catch (EtcdCompactedException)
         {
-            // Deletions have left no trace, but puts have.
+            // Without the history, deletions cannot be detected, but puts still can.
         }
 
         return now.Items.Keys.Where(key => now.ModRevisionOf(key) > since);

@@ -15,23 +15,27 @@ public sealed partial class EtcdSettingsStore
     public string CandidatePrefix => RolloutKeys.Mirror(Prefix);
 
     /// <summary>
-    /// Rolls a plan out gradually: all instances validate it, more and more of them run it while their health is observed, and one transaction
-    /// commits it. If anything fails, including this process, the instances go back and no setting changes.
+    /// Rolls a plan out gradually. All instances validate it, a growing number of them run it while their health is observed, and
+    /// finally one transaction commits it. If anything fails, including this process, the instances return to the current settings
+    /// and nothing is stored.
     /// </summary>
     /// <param name="plan">The change. During the rollout, only changes of the same settings conflict with it.</param>
     /// <param name="author">The author for the history.</param>
     /// <param name="comment">The comment for the history.</param>
     /// <param name="options">The stages and the bake time; null for the defaults.</param>
     /// <param name="cancellationToken">Aborts the rollout.</param>
-    /// <returns>The end, whose phase is <see cref="EtcdRolloutPhase.Committed"/> or <see cref="EtcdRolloutPhase.Aborted"/>.</returns>
+    /// <returns>
+    /// The final progress, whose phase is <see cref="EtcdRolloutPhase.Committed"/> or <see cref="EtcdRolloutPhase.Aborted"/>.
+    /// </returns>
     /// <exception cref="EtcdConfigurationException">
-    /// It did not start: no instance can take part, another rollout is in progress, or a permission is missing. Or contact was lost during the commit.
+    /// The rollout did not start, because no instance can take part, another rollout is in progress, or a permission is missing. Or
+    /// contact with etcd was lost during the commit.
     /// </exception>
     /// <exception cref="EtcdSettingsConflictException">The plan was already out of date.</exception>
     /// <remarks>
-    /// A plan without changes is judged by the instances' status reports, so none has to take part. If no instance reports, the call warns
-    /// that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Committed"/>. Such a plan <see cref="EtcdSettingsPlan.Ends">ends</see>
-    /// the rollouts of its settings.
+    /// A plan without changes is judged by the instances' status reports, so none has to take part. If no instance reports, the
+    /// call warns that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Committed"/>. Such a plan
+    /// <see cref="EtcdSettingsPlan.Ends">ends</see> the rollouts of its settings.
     /// </remarks>
     public Task<EtcdRolloutProgress> RollOutAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default)
@@ -43,16 +47,17 @@ public sealed partial class EtcdSettingsStore
     }
 
     /// <summary>
-    /// Asks all running instances whether they accept a plan, without using it. It changes neither the settings nor the history, and runs
-    /// beside other checks and rollouts.
+    /// Asks all running instances whether they accept a plan, without putting it into use. It changes neither the settings nor the
+    /// history, and can run concurrently with other checks and rollouts.
     /// </summary>
     /// <param name="plan">The change.</param>
     /// <param name="author">The author in the progress.</param>
     /// <param name="options">The timeout and the progress callback; null for the defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>
-    /// The end, whose phase is <see cref="EtcdRolloutPhase.Checked"/> or <see cref="EtcdRolloutPhase.Aborted"/>. Its failure is
-    /// <see cref="EtcdSettingsFailure.Rejected"/> if any instance rejects the plan, and otherwise <see cref="EtcdSettingsFailure.Timeout"/> if one is silent.
+    /// The final progress, whose phase is <see cref="EtcdRolloutPhase.Checked"/> or <see cref="EtcdRolloutPhase.Aborted"/>. Its
+    /// failure is <see cref="EtcdSettingsFailure.Rejected"/> if any instance rejects the plan, and otherwise
+    /// <see cref="EtcdSettingsFailure.Timeout"/> if an instance does not respond.
     /// </returns>
     /// <exception cref="EtcdConfigurationException">
     /// A permission is missing. Or the plan has changes, and no instance can take part: <see cref="EtcdSettingsFailure.NoInstances"/>.
@@ -65,7 +70,10 @@ public sealed partial class EtcdSettingsStore
     public Task<EtcdRolloutProgress> CheckAsync(EtcdSettingsPlan plan, string author, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default) =>
         DriveAsync(plan, author, null, (options ?? new()) with { Stages = [] }, cancellationToken);
 
-    /// <summary>Lists the reporting instances that read a key of a plan. Those that could take part in its rollout are pending, the others outside.</summary>
+    /// <summary>
+    /// Lists the reporting instances that read a key of a plan. Those that could take part in its rollout have the role
+    /// <see cref="EtcdRolloutRole.Pending"/>, and the others <see cref="EtcdRolloutRole.Outside"/>.
+    /// </summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<IReadOnlyList<EtcdRolloutInstance>> GetAffectedInstancesAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
     {
@@ -100,8 +108,8 @@ public sealed partial class EtcdSettingsStore
             : null;
 
     /// <summary>
-    /// Yields the rollout that is in progress twice a second, and last its end. Yields nothing if there is none.
-    /// Once it has seen a rollout, it waits out an outage of up to a minute.
+    /// Yields the progress of the running rollout twice a second, ending with its final state. Yields nothing if no rollout is
+    /// running. Once it has seen a rollout, it tolerates an outage of up to a minute.
     /// </summary>
     public async IAsyncEnumerable<EtcdRolloutProgress> WatchRolloutAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -131,7 +139,10 @@ public sealed partial class EtcdSettingsStore
         }
     }
 
-    /// <summary>Aborts the rollout that is in progress. The instances go back immediately, even if its driver hangs.</summary>
+    /// <summary>
+    /// Aborts the rollout that is in progress. The instances return to the current settings immediately, even if the process that
+    /// drives the rollout hangs.
+    /// </summary>
     /// <param name="author">Who aborts it, for the history.</param>
     /// <param name="comment">Why, for the history.</param>
     /// <param name="id">The rollout that is meant; null for whichever is in progress.</param>

@@ -6,18 +6,20 @@ namespace Etcd.Configuration;
 
 public sealed partial class EtcdSettingsStore
 {
-    // It outlasts an election. A silent instance must not hold up the replacement of a leaked password for longer.
+    // The timeout outlasts a leader election. An unresponsive instance must not delay the replacement of a leaked password any
+    // longer.
     private static readonly EtcdRolloutOptions TrialOptions = new() { CheckTimeout = TimeSpan.FromSeconds(10) };
 
     private volatile FinishedCheck? _lastCheck;
 
     /// <summary>
-    /// Checks by their reports that the instances could open the sealed values that a plan puts in effect. It only reads. Applying, checking
-    /// or rolling out a plan does this too.
+    /// Uses the instances' reports to check that they could open the sealed values that a plan puts into effect. It writes nothing.
+    /// Applying, checking or rolling out a plan does this too.
     /// </summary>
     /// <returns>Warnings for the reviewer. They contain no values.</returns>
     /// <exception cref="EtcdConfigurationException">
-    /// An instance could not: <see cref="EtcdSettingsFailure.Rejected"/>. Or the plan stores a sealed value, and the user may not read the reports.
+    /// An instance could not open a value (<see cref="EtcdSettingsFailure.Rejected"/>). Or the plan stores a sealed value, and the
+    /// user may not read the reports.
     /// </exception>
     public async Task<IReadOnlyList<string>> ReviewSealedValuesAsync(EtcdSettingsPlan plan, CancellationToken cancellationToken = default)
     {
@@ -90,8 +92,8 @@ public sealed partial class EtcdSettingsStore
         return result with { Warnings = [.. result.Warnings, .. review.Warnings.Distinct()] };
     }
 
-    /// <summary>Only the private key reveals a changed byte, so this asks the instances.</summary>
-    /// <returns>Why they could not tell; null if they could.</returns>
+    /// <summary>Asks the instances to open the plan's sealed values, because only the private key can reveal a corrupt value.</summary>
+    /// <returns>Why the instances could not verify the values; null if they could.</returns>
     private async Task<string?> TryOnInstancesAsync(EtcdSettingsPlan plan, HashSet<string> keys, string author, CancellationToken cancellation)
     {
         const string Outside = "Some take no part in checks.";
@@ -111,7 +113,7 @@ public sealed partial class EtcdSettingsStore
         }
     }
 
-    /// <summary>Remembers a check that a second one would not improve on, so that applying its plan right away does not ask again.</summary>
+    /// <summary>Remembers a conclusive check, so that applying its plan right afterward does not ask the instances again.</summary>
     private async Task<EtcdRolloutProgress> RememberAsync(Task<EtcdRolloutProgress> check, EtcdSettingsPlan plan, TimeSpan timeout)
     {
         EtcdRolloutProgress end = await check.ConfigureAwait(false);

@@ -3,8 +3,9 @@ using Etcd.Client;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Applies one plan, and in the same txn ends the rollouts that would undo it. A rollout's commit requires its status to exist, and its keys
-/// to keep their revisions. So this deletes the status or, without the permission for that, rewrites one of the keys.
+/// Applies one plan, and in the same transaction ends the rollouts that would undo it. A rollout can commit only while its
+/// status key exists and its keys have their original revisions. So this deletes the status key or, without permission for
+/// that, rewrites one of the keys.
 /// </summary>
 internal sealed class ImmediateChange(
     IEtcdClient client, EtcdSettingsStore store, SettingsWriter writer, EtcdSettingsPlan plan, string author, string? comment)
@@ -23,7 +24,7 @@ internal sealed class ImmediateChange(
             {
                 EtcdSettingsResult result =
                     await writer.WriteAsync((now, history) => DecideAsync(now, history, cancellation), author, comment, cancellation).ConfigureAwait(false);
-                // Takes the candidates back immediately. If it fails, the driver or the lease's expiry does that.
+                // Revoking the leases withdraws the candidates immediately. If that fails, the driver or the lease's expiry withdraws them.
                 await Task.WhenAll(_ended.Where(MayAbort).Select(rollout => RevokeAsync(rollout, cancellation)))
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 return result with { EndedRollouts = [.. _ended.Select(static rollout => rollout.Progress.Id)] };
@@ -38,7 +39,7 @@ internal sealed class ImmediateChange(
             }
             catch (EtcdConfigurationException e) when (e.Failure == EtcdSettingsFailure.Denied && _mayAdoptEdits && plan.Changes.Count == 0)
             {
-                // An import without changes needs no write access.
+                // Retry without recording the import, because an import without changes must not need write permission.
                 _mayAdoptEdits = false;
             }
         }

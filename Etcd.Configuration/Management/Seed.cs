@@ -5,8 +5,9 @@ using Etcd.Configuration.Formats;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// A three-way merge of the previous seed, the new seed and the store. The previous seed is kept as a hash per setting. A list or a feature flag
-/// merges as one value, since a part of the file's and a part of someone's edit make something that nobody wrote.
+/// Seeds settings by a three-way merge of the previous seed, the new seed and the store. The previous seed is stored as one
+/// hash per setting. A list or a feature flag is merged as one value, because mixing parts of the file with parts of an edit
+/// would produce a value that nobody wrote.
 /// </summary>
 internal static class Seed
 {
@@ -79,7 +80,10 @@ internal static class Seed
     {
         public bool IsEdited => Stored != Previous;
 
-        /// <summary>If this holds for a whole list, edits only changed values and the seed only adds some, so every index means what it did.</summary>
+        /// <summary>
+        /// Whether the setting keeps its position in its list. If this holds for a whole list, edits have only changed values and the
+        /// seed only adds values, so every index keeps its meaning.
+        /// </summary>
         public bool KeepsItsPlace => Previous is null ? Stored is null : Stored is not null && Next == Previous;
     }
 }

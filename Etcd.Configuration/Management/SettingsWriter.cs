@@ -23,7 +23,7 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
     private const string DocumentAdvice =
         "Store the file as one document instead: 'etcdctl put KEY < FILE', and AddKey(KEY, EtcdValueFormat.Json) or Yaml in the application.";
 
-    // An attempt only fails because another writer succeeded.
+    // An attempt fails only if another writer has succeeded.
     private const int AttemptsMax = 32;
 
     // --max-txn-ops limits the sum of the list lengths along a path of nested txns, so a narrow tree holds the most.
@@ -86,13 +86,14 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
         .. history.Record([entry]),
     ];
 
-    // A range comparison misses deletions, and the outer txn has no room for one per key. A nested txn aborts it with an invalid operation:
-    // keeping the value of a key that does not exist. Servers validate all chosen branches before they apply any.
+    // A range comparison cannot detect deletions, and the outer txn cannot hold one comparison per key. So a nested txn aborts the
+    // write with an invalid operation: keeping the value of a key that does not exist. Servers validate all chosen branches before
+    // they apply any.
     private EtcdOp<EtcdTxnResult> AbortIfDeleted(EtcdSettingChange[] changes) => EtcdOp.Txn(new EtcdTxn()
         .If([.. changes.Select(change => EtcdCompare.Exists(change.Key))])
         .Else(EtcdOp.Put(HistoryKeys.NewEntry(prefix), default, new EtcdPutOptions { KeepValue = true })));
 
-    // In txns of their own, so that a large folder without a history does not make a small edit too large.
+    // Outside changes are recorded in separate txns, so that a large folder without a history does not make a small edit too large.
     public async Task<bool> TryRecordAsync(List<EtcdSettingsHistoryEntry> outside, long revision, HistorySnapshot history, CancellationToken cancellation)
     {
         long oldestKept = outside.TakeLast(HistorySnapshot.ChangesMax).First().Revision;

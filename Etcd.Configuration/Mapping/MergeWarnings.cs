@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Mapping;
 
 /// <summary>
-/// Warns, once each, where merging gives the application something that no source says. .NET merges lists by index, so a longer list of a lower source
-/// shows through. Not safe for concurrent use.
+/// Warns, once per case, where merging gives the application a result that no single source specifies. .NET merges lists by
+/// index, so the extra items of a longer list in a lower source remain visible. Not safe for concurrent use.
 /// </summary>
 internal sealed class MergeWarnings(ILogger log)
 {

@@ -1,15 +1,22 @@
 namespace Etcd.Configuration.Mapping;
 
-/// <summary>Lets synchronous parsers and <c>MapName</c> take turns: one that is not thread-safe could pass a check's values to a reload.</summary>
+/// <summary>
+/// Serializes the calls of synchronous parsers and <c>MapName</c> between reloads and checks. A parser that is not thread-safe
+/// could otherwise leak a check's values into a reload.
+/// </summary>
 internal sealed class ParserTurns(TimeProvider clock)
 {
-    // Far above a parser's time for one value. Without a limit, a value that makes it hang would block every instance that was asked.
+    // How long a check may hold the lock, far more than a parser needs for one value. Without a limit, a value that makes a parser
+    // hang would block every instance that was asked to check it.
     private static readonly TimeSpan CheckTurn = TimeSpan.FromSeconds(3);
 
     private Task _last = Task.CompletedTask;
     private int _endedCalls;
 
-    /// <summary>A reload has one turn for all its calls. It starts over if an overdue call of a check woke up among them.</summary>
+    /// <summary>
+    /// Runs all calls of a reload under the lock. It starts over if a check's call that had exceeded its limit finished in the
+    /// meantime.
+    /// </summary>
     public T RunReload<T>(Func<T> build) => InTurn(_ =>
     {
         while (true)
@@ -21,7 +28,7 @@ internal sealed class ParserTurns(TimeProvider clock)
         }
     });
 
-    /// <summary>A check waits for a turn for each call, so a reload never waits for all of them.</summary>
+    /// <summary>Runs one call of a check. The lock is taken for each call, so a reload never waits for a whole check.</summary>
     public T RunForCheck<TInput, T>(Func<TInput, T> code, TInput input) => InTurn(turn =>
     {
         using ITimer limit = clock.CreateTimer(_ => turn.TrySetResult(), null, CheckTurn, Timeout.InfiniteTimeSpan);

@@ -17,7 +17,7 @@ internal static class Roots
         return Array.ConvertAll(outermost, static s => s.Range);
     }
 
-    /// <summary>Whether no selection within a range needs it.</summary>
+    /// <summary>Whether a range is optional: no selection within it is required.</summary>
     public static bool IsOptional(EtcdRange root, IReadOnlyList<SelectedKeys> selections) =>
         selections.All(s => s.IsSkippedIfDenied || (s.Range != root && !root.Contains(s.Range.Start)));
 }

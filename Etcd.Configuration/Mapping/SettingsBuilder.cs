@@ -135,7 +135,8 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         }
     }
 
-    // One selection may read a file as text, while another reads its settings.
+    // If one selection reads a document as plain text while another parses it, only the parsed settings need their sealed values
+    // opened.
     private bool MustOpen(SelectedKeys selection, string key, string? value) => SealedValue.OccursIn(value)
         && !(selection.Misreads(key) && selection.FormatOf(key) == EtcdValueFormat.Raw && !EtcdSealingKey.IsSealed(value)
             && selections.Any(other => other.Range.Contains(key) && other.FormatOf(key) != EtcdValueFormat.Raw));
@@ -177,7 +178,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         };
     }
 
-    // Applications already run with such values, so they are not refused as in an import.
+    // Only warn, whereas an import rejects such values, because applications already run with them.
     private DocumentSettings WarnOfTags(string key, DocumentSettings settings)
     {
         if (settings.IgnoredTags is [var first, ..] && _warnedAbout.Add(key + "!"))

@@ -1,6 +1,6 @@
 namespace Etcd.Configuration.Mapping;
 
-/// <summary>The settings of one revision. Nothing may change their values.</summary>
+/// <summary>The settings of one revision. Their values must not be modified.</summary>
 /// <param name="Origin">Where they were read.</param>
 /// <param name="Revision">Their revision.</param>
 /// <param name="Values">The values by setting name.</param>
@@ -18,10 +18,12 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     /// <summary>The settings that are named like feature flags, but are not valid ones.</summary>
     public IReadOnlyList<InvalidFlag> InvalidFlags { get; init; } = [];
 
-    /// <summary>For each setting that was decoded, the text that is stored. Only <see cref="Values"/> has what it stands for.</summary>
+    /// <summary>
+    /// The stored text of each setting that was decoded, such as a sealed value. Only <see cref="Values"/> has the decoded value.
+    /// </summary>
     public IReadOnlyList<(string Name, string Text)> Encoded { get; init; } = [];
 
-    /// <summary>What etcd holds for them; null for settings that were saved as such.</summary>
+    /// <summary>The keys from which the settings were built; null for settings that were loaded from a file without their keys.</summary>
     public StoreView? View { get; init; }
 
     public static SettingsSnapshot Empty() =>

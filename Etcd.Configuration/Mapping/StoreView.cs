@@ -34,7 +34,7 @@ internal sealed class StoreView(ulong clusterId, long revision, List<EtcdKeyValu
     /// <summary>All keys.</summary>
     public IEnumerable<EtcdKeyValue> Items => roots.SelectMany(static root => root);
 
-    /// <summary>A view that belongs to no cluster, and is good only for <see cref="In"/>.</summary>
+    /// <summary>Creates a view that belongs to no cluster and can be used only with <see cref="In"/>.</summary>
     public static StoreView Of(long revision, IEnumerable<EtcdKeyValue> items) => new(0, revision, [[.. items.DistinctBy(static item => item.Key).Order(ByKey)]]);
 
     /// <summary>Returns ordered keys with some replaced, or deleted for null.</summary>

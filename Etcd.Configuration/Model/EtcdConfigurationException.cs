@@ -24,13 +24,15 @@ public sealed class EtcdConfigurationException : Exception
     /// <summary>The key whose value is invalid; null if the problem is not a single key.</summary>
     public string? Key { get; init; }
 
-    /// <summary>Why a call of <see cref="EtcdSettingsStore"/> has failed, for programs.</summary>
+    /// <summary>The machine-readable reason why a call of <see cref="EtcdSettingsStore"/> has failed.</summary>
     public EtcdSettingsFailure Failure { get; init; }
 
     /// <summary>Whether application code failed, so that the same revision may succeed later.</summary>
     internal bool IsRetryable { get; init; }
 
-    /// <summary>What the options threw. Not the inner exception, which logs and health reports would print.</summary>
+    /// <summary>
+    /// The exception that the options threw. It is not the inner exception, because logs and health reports would print that.
+    /// </summary>
     internal Exception? OptionsException { get; init; }
 
     /// <summary>Classifies any exception that <see cref="EtcdSettingsStore"/> throws.</summary>

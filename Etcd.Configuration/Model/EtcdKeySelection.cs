@@ -38,13 +38,16 @@ public sealed record EtcdKeySelection
     public Func<EtcdKeyValue, IEnumerable<KeyValuePair<string, string?>>>? Parser { get; init; }
 
     /// <summary>
-    /// The asynchronous alternative to <see cref="Parser"/>, for example to call a vault. It runs for up to 16 keys at once, and all calls for one
+    /// The asynchronous alternative to <see cref="Parser"/>, for example to call a vault. It runs for up to 16 keys concurrently, and all calls for one
     /// revision must complete within <see cref="EtcdConfigurationSource.LoadTimeout"/>. A result is kept until the key changes, a reload is requested,
     /// or <see cref="EtcdConfigurationSource.ParserRefreshInterval"/> has passed. It must not wait for a reload of its own provider.
     /// </summary>
     public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser { get; init; }
 
-    /// <summary>Whether a user without permission does without it. The grants of release 0.2.0 lack the layer of a service in its environment.</summary>
+    /// <summary>
+    /// Whether the selection is skipped if the user may not read it. Permissions granted by release 0.2.0 do not cover a service's
+    /// environment-specific layer.
+    /// </summary>
     internal bool IsSkippedIfDenied { get; init; }
 
     /// <summary>

@@ -1,6 +1,6 @@
 namespace Etcd.Configuration;
 
-/// <summary>Why a change, a check or a rollout has failed, for programs.</summary>
+/// <summary>The machine-readable reason why a change, a check or a rollout has failed.</summary>
 public enum EtcdSettingsFailure
 {
     /// <summary>None of the other reasons.</summary>

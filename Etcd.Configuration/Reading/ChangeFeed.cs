@@ -17,13 +17,13 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     private volatile bool _hasHeard;
     private volatile IReadOnlyList<EtcdRange> _skipped = [];
 
-    /// <summary>Whether the application is holding up the delivery, so that silence is not etcd's.</summary>
+    /// <summary>Whether the application is blocking the delivery of changes, in which case silence is not etcd's fault.</summary>
     public Func<bool> IsHeldUp { private get; init; } = static () => false;
 
     /// <summary>Whether all keys are in one range, so that a single watch reports every change.</summary>
     public bool IsSingle => roots.Count == 1;
 
-    /// <summary>When the range that has been silent for longest was last confirmed, as a timestamp of the clock; null if none ever was.</summary>
+    /// <summary>The timestamp of the oldest confirmation among the ranges; null if no range was ever confirmed.</summary>
     public long? OldestWord =>
         _hasHeard ? roots.Select((root, i) => _skipped.Contains(root) ? long.MaxValue : Volatile.Read(ref _heard[i])).Min() : null;
 
@@ -45,7 +45,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     /// <param name="known">Returns the revision up to which everything is known.</param>
     /// <param name="isKnown">Whether everything up to a revision is known.</param>
     /// <param name="cancellation">Ends the feed.</param>
-    /// <exception cref="StoreReplacedException">The store's revision is lower than before, or another cluster answered.</exception>
+    /// <exception cref="StoreReplacedException">The store's revision is lower than before, or another cluster responded.</exception>
     /// <exception cref="EtcdClusterChangedException">The watch reached another cluster.</exception>
     public async Task RunAsync(
         StoreView view,
@@ -86,7 +86,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     // A deployment may start a service before the members have its new grants.
     private async Task AwaitGrantAsync(EtcdRange range, CancellationToken cancellation)
     {
-        // Not recorded, because no user made these requests.
+        // The activity keeps these requests out of traces, because the application did not make them.
         using Activity unrecorded = new Activity("etcd.configuration.ask").Start();
         for (int attempt = 1; ; attempt++)
         {
@@ -134,12 +134,13 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
         }
     }
 
-    // If the store is not newer than what is known, there is nothing to report. etcd would then not answer a progress request, since the watch starts
-    // in the future. If the store is newer, the watch itself must confirm it: an answered read proves nothing about the watch.
+    // If the store is not newer than the known revision, there is nothing to report, and etcd would ignore a progress request
+    // because the watch starts in the future. If the store is newer, the watch itself must confirm that it is current: a successful
+    // read proves nothing about the watch.
     private async Task AskOnceAsync(ulong cluster, long highest, Func<long, bool> isKnown, CancellationToken cancellation)
     {
         var options = new EtcdRangeOptions { CountOnly = true, Timeout = staleAfter / QuestionsPerLimit };
-        // Runs in an activity that is not recorded, because no user made this request.
+        // The activity keeps this request out of traces, because the application did not make it.
         using Activity unrecorded = new Activity("etcd.configuration.ask").Start();
         try
         {
@@ -156,7 +157,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
         }
         catch (EtcdException)
         {
-            // Ignore it: if etcd stays silent, AskAsync times out.
+            // Ignore the failure: if etcd stays silent, the probe loop times out.
         }
     }
 }

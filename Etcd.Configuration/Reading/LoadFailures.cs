@@ -12,7 +12,8 @@ internal static class LoadFailures
     public static bool IsAbsence(Exception e) =>
         e is TimeoutException or EtcdUnavailableException or EtcdTimeoutException or EtcdException { IsTransient: true };
 
-    // Attempts of one outage fail in different ways: refused, timed out, without a leader.
+    // All outages have the same reason, because the attempts of one outage fail in different ways: refused, timed out, or without a
+    // leader.
     public static string ReasonOf(Exception e) => IsAbsence(e) ? "" : e.Message;
 
     public static string? KeyOf(Exception e) => (e as EtcdConfigurationException)?.Key;

@@ -2,7 +2,10 @@ using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Reading;
 
-/// <summary>The layers that a provider reads: all but the <see cref="EtcdKeySelection.IsSkippedIfDenied">skipped</see> ones. Any thread.</summary>
+/// <summary>
+/// The layers that a provider reads: all but the <see cref="EtcdKeySelection.IsSkippedIfDenied">skipped</see> ones.
+/// Thread-safe.
+/// </summary>
 internal sealed class ReadLayers(IReadOnlyList<SelectedKeys> selections)
 {
     private readonly Dictionary<string, TaskCompletionSource> _firstReads = selections.Where(static s => s.IsSkippedIfDenied).Select(static s => s.Layer)
@@ -17,10 +20,12 @@ internal sealed class ReadLayers(IReadOnlyList<SelectedKeys> selections)
     /// <summary>The current layers that would be skipped if they were denied.</summary>
     public string[] Optional => [.. Current.Where(_firstReads.ContainsKey)];
 
-    /// <summary>The optional layers whose candidates it may not read. It still takes part in the rollouts of the others.</summary>
+    /// <summary>
+    /// The optional layers whose candidates the provider may not read. It still takes part in the rollouts of the other layers.
+    /// </summary>
     public string[]? WithoutRollouts { get; set; }
 
-    /// <summary>Completes once the layer is known to be readable, or at once if it is required.</summary>
+    /// <summary>Completes once the layer is known to be readable, or immediately if it is required.</summary>
     public Task WhenReadAsync(string layer) => _firstReads.GetValueOrDefault(layer)?.Task ?? Task.CompletedTask;
 
     /// <summary>Takes over what a view has skipped, and returns the layers that were not skipped before.</summary>

@@ -7,7 +7,8 @@ namespace Etcd.Configuration.Reading;
 /// <summary>Reads views: from scratch, or from the previous view and a change.</summary>
 internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> roots, TimeSpan timeout, TimeProvider clock)
 {
-    // The client's own timeout explains better why a load failed. This one only ends loads of many pages that are each in time.
+    // The client's own timeout gives a better error message, so it should fire first. This limit only ends a load of many pages
+    // that each arrive in time.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
 
     /// <summary>Whether a range counts as empty if the user may not read it.</summary>
@@ -89,7 +90,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     /// their watches may lag behind.
     /// </summary>
     /// <exception cref="EtcdCompactedException">The revision was compacted before the other ranges were read.</exception>
-    /// <exception cref="StoreReplacedException">Another cluster answered.</exception>
+    /// <exception cref="StoreReplacedException">Another cluster responded.</exception>
     public async Task<StoreView> AdvanceAsync(StoreView view, int root, EtcdWatchBatch change, CancellationToken cancellation)
     {
         List<EtcdKeyValue> changed = StoreView.Change(view.Root(root), change.Events.Select(static e => (e.Key, e.Type == EtcdEventType.Put ? e.KeyValue : null)));
@@ -139,7 +140,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         },
         cancellation);
 
-    // Compare values too: data that was written again by the same steps has the same revisions.
+    // Compare the values too: a new store that was filled by the same steps has the same revisions.
     private static bool IsSame(List<EtcdKeyValue> known, List<EtcdKeyValue> found) =>
         known.Count == found.Count && known.Zip(found, static (a, b) => a.Key == b.Key && a.ModRevision == b.ModRevision && a.Value == b.Value).All(static isSame => isSame);
 
@@ -165,8 +166,8 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         }
     }
 
-    // Deletions leave no trace in a view. But since its newest put, only they can have changed the number of keys. So step back in growing strides
-    // until that number differs, then bisect.
+    // Deletions leave no trace in a view. But after the newest put, only deletions can have changed the number of keys. So step
+    // back in growing strides until that number differs, then bisect.
     private async Task<long> FindPreviousRevisionAsync(StoreView view, CancellationToken limit)
     {
         int count = view.Items.Count();

@@ -18,7 +18,7 @@ internal sealed class StoreReplacedException : Exception
     public static StoreReplacedException Different(long revision) => new(string.Create(
         CultureInfo.InvariantCulture, $"etcd has different data at revision {revision} than before: its data was replaced."));
 
-    /// <summary>Another cluster answered.</summary>
+    /// <summary>Another cluster responded.</summary>
     public static StoreReplacedException ByAnotherCluster(ulong known, ulong found) => new(string.Create(
         CultureInfo.InvariantCulture, $"Cluster {found:x} responded instead of cluster {known:x}."));
 }

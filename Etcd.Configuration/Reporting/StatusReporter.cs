@@ -75,7 +75,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
             _bell.Writer.TryWrite(true);
     }
 
-    /// <summary>Whether to leave the report at the end, until its lease expires.</summary>
+    /// <summary>Whether to leave the report in place on disposal, until its lease expires.</summary>
     public bool KeepsReport { private get; set; }
 
     public void OnState(ReloadState state)
@@ -143,7 +143,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
                 catch (Exception e) when (!cancellation.IsCancellationRequested)
                 {
                     written = null;
-                    // Other failures keep the lease: an instance that dropped off the list would no longer be waited for.
+                    // Keep the lease after other failures. If the report disappeared, commands would stop waiting for this instance.
                     if (session is not null && (session.IsLost || e is EtcdLeaseNotFoundException))
                     {
                         session.Orphan();

@@ -8,8 +8,8 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>
-/// Reads the candidate for a provider's layers. Watches only say when to read: a linearizable read sees all scopes of a rollout at one revision,
-/// and proves that the candidate still exists.
+/// Reads the rollout candidate for a provider's layers. Watches only trigger the reads: a linearizable read sees all scopes of
+/// a rollout at one revision, and proves that the candidate still exists.
 /// </summary>
 internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeProvider clock)
 {
@@ -17,10 +17,10 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
     private (EtcdKey, long)[] _versions = [];
     private Candidate? _known;
 
-    /// <summary>False if the latest read proves that the candidate before it was not committed.</summary>
+    /// <summary>False if the latest read proves that the previous candidate was not committed.</summary>
     public bool MayBeCommitted { get; private set; }
 
-    /// <summary>Ends the current or next <see cref="WaitAsync"/>. Any thread.</summary>
+    /// <summary>Ends the current or next <see cref="WaitAsync"/>. Thread-safe.</summary>
     public void Ring() => _bell.Writer.TryWrite(true);
 
     /// <summary>Watches for candidates, and passes checks on. If a watch fails, the next read finds the same cause, and reports it.</summary>
@@ -39,7 +39,7 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
         Task rung = _bell.Reader.ReadAsync(limit.Token).AsTask();
         await rung.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // A ring that was taken must not get lost.
+        // Do not throw after consuming a wake-up, or it would be lost.
         if (!rung.IsCompletedSuccessfully)
             cancellation.ThrowIfCancellationRequested();
     }
@@ -48,7 +48,7 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
     /// <exception cref="EtcdException">The read failed.</exception>
     public async Task<Candidate?> ReadAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        // Not recorded, because no user made this request.
+        // The activity keeps this request out of traces, because the application did not make it.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
         CandidateChange? witness = _known?.Changes.FirstOrDefault(change => layers.Current.Any(layer => RolloutKeys.Covers(layer, change.Key)));
         EtcdKeyValue[] items = await ReadAsync(keysOnly: true, witness, timeout, cancellation).ConfigureAwait(false);
@@ -79,7 +79,7 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
     {
         IEnumerable<EtcdRange> ranges = RolloutKeys.Outermost(layers.Current).Except(denied ?? []).Select(RolloutKeys.CandidatesOf);
         EtcdOp<EtcdRangeResult>[] reads = [.. ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
-        // A commit changes all of a candidate's keys, so one of them tells it from an abort.
+        // A commit changes all of a candidate's keys, so reading one of them distinguishes a commit from an abort.
         EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
             .ConfigureAwait(false);

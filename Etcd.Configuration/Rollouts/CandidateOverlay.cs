@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Rollouts;
 /// <summary>A candidate's changes on top of one provider's stored settings.</summary>
 internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options, SettingsFactory factory, SettingsValidator validator, ILogger log) : IOverlay
 {
-    // Changes of keys that this provider does not read are none of its business.
+    // Only the changes of keys that this provider reads.
     private readonly CandidateChange[] _changes = [.. candidate.Changes.Where(change => options.Keys.Any(s => s.Range.Contains(change.Key)))];
     private volatile Offer _outcome = new(CandidateState.Running);
 
@@ -22,7 +22,7 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
 
     public IEnumerable<string> Keys => _changes.Select(static change => change.Key);
 
-    /// <summary>Once it was shown: whether it still runs, or why not.</summary>
+    /// <summary>After the overlay was shown: whether the candidate still runs, or why it has ended.</summary>
     public Offer Outcome => _outcome;
 
     public bool Fits(StoreView view) => _changes.All(change => (view.Find(change.Key)?.ModRevision ?? 0) == change.BaseRevision);
@@ -53,8 +53,10 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
     }
 }
 
-/// <summary>What a provider has made of a candidate.</summary>
-/// <param name="State">Null if it does not fit the current settings, which may be older or newer than it.</param>
+/// <summary>The outcome of validating or running a candidate in a provider.</summary>
+/// <param name="State">
+/// Null if the candidate does not apply to the current settings, which may be older or newer than its base.
+/// </param>
 /// <param name="Reason">Why it is refused.</param>
 /// <param name="Settings">The settings that it would have, if it is valid and not in use.</param>
 internal sealed record Offer(CandidateState? State, string? Reason = null, SettingsSnapshot? Settings = null);

@@ -14,7 +14,8 @@ internal sealed class CandidateRunner(
 {
     private static readonly TimeSpan CommitReadTimeout = TimeSpan.FromSeconds(2);
 
-    // A check takes turns with reloads, for validators that are not thread-safe. One that takes longer continues beside them.
+    // How long a check may block the reload loop, which protects validators that are not thread-safe. A check that takes longer
+    // continues concurrently with reloads.
     private static readonly TimeSpan CheckTurn = TimeSpan.FromMilliseconds(500);
 
     public CandidateOverlay OverlayOf(Candidate candidate, HealthSampler? sampler = null) => new(candidate, options, factory, validator, log) { Sampler = sampler };
@@ -34,7 +35,10 @@ internal sealed class CandidateRunner(
         }
     }
 
-    /// <returns>Null if it was shown; its <see cref="CandidateOverlay.Outcome"/> then tells.</returns>
+    /// <returns>
+    /// Null if the overlay was shown, in which case its <see cref="CandidateOverlay.Outcome"/> has the result; otherwise why it was
+    /// not shown.
+    /// </returns>
     public async Task<Offer?> ShowAsync(CandidateOverlay overlay, CancellationToken cancellation)
     {
         try

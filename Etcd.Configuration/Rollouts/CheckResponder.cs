@@ -8,8 +8,8 @@ using Etcd.Configuration.Reporting;
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>
-/// A provider's part in checks: it validates each requested candidate, and reports the verdict. It never runs one, whatever the request says.
-/// It may drop any request, because a driver asks again.
+/// Responds to check requests: it validates each requested candidate and reports the verdict. It never runs a candidate,
+/// whatever the request says. It may drop any request, because the driver repeats it.
 /// </summary>
 internal sealed class CheckResponder(
     IEtcdClient client, ReadLayers layers, CandidateRunner runner, StatusReporter reporter, TimeProvider clock)
@@ -20,7 +20,7 @@ internal sealed class CheckResponder(
     // A validator that hangs keeps its thread. Further requests wait in the queue.
     private const int RunningMax = 4;
 
-    // Then the verdicts go, so that they do not weigh on the reports of ordinary changes.
+    // Verdicts are dropped after this idle time, so that they do not enlarge the reports of ordinary changes.
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
 
     private readonly string[] _layers = [.. RolloutKeys.Outermost(layers.All)];
@@ -31,7 +31,9 @@ internal sealed class CheckResponder(
     private readonly HashSet<string> _denied = [];
     private volatile CheckVerdict[] _verdicts = [];
 
-    /// <summary>Whether it takes no requests, because all the checks that it may run hang.</summary>
+    /// <summary>
+    /// Whether the responder accepts no requests, because the maximum number of checks are running and all of them hang.
+    /// </summary>
     public bool IsStuck { get; private set; }
 
     /// <summary>A folder's requests arrive on the watch of its candidates. Only a single key needs a watch of its own.</summary>
@@ -94,7 +96,7 @@ internal sealed class CheckResponder(
             Report(() => _verdicts = [.. _verdicts.TakeLast(ChecksMax - 1), verdict]);
     }
 
-    /// <returns>Null if it may have verdicts, and has been idle for a while.</returns>
+    /// <returns>The next request; null if there may be verdicts to drop and no request has arrived for a while.</returns>
     private async Task<EtcdKeyValue?> NextAsync(bool mayHaveVerdicts, CancellationToken cancellation)
     {
         using var idle = new CancellationTokenSource(mayHaveVerdicts ? IdleTime : Timeout.InfiniteTimeSpan, clock);
@@ -122,10 +124,10 @@ internal sealed class CheckResponder(
         }
     }
 
-    // One txn wrote them, and another check may have overwritten them since.
+    // Read at the request's revision: one txn wrote all scopes, and another check may have overwritten them since.
     private async Task<Candidate> ReadAllScopesAsync(Candidate part, long revision, CancellationToken cancellation)
     {
-        // Not recorded, because no user made this request.
+        // The activity keeps this request out of traces, because the application did not make it.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
         var options = new EtcdRangeOptions { Revision = revision, MinModRevision = revision };
         EtcdOp<EtcdRangeResult>[] reads =

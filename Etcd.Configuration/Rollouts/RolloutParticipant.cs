@@ -10,8 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>
-/// A provider's part in rollouts: it validates each candidate, runs it while it is chosen, and reports. It needs nobody's word to go back: a
-/// candidate runs only while reads confirm it, and never a second time.
+/// A provider's side of a rollout: it validates each candidate, runs it while this provider is a canary, and reports its state.
+/// It reverts without being told to: a candidate runs only while reads confirm that it exists, and never runs a second time.
 /// </summary>
 internal sealed class RolloutParticipant(
     IEtcdClient client, ReadLayers layers, CandidateRunner runner, StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
@@ -22,7 +22,7 @@ internal sealed class RolloutParticipant(
     private readonly TimeProvider _clock = source.TimeProvider;
     private readonly CandidateFeed _feed = new(client, layers, source.TimeProvider);
 
-    // A restore or a rollback of the store can bring an old candidate back.
+    // The candidates that have ended. They are remembered because a restore or a rollback of the store can bring one back.
     private readonly Queue<(string Id, string Reason)> _ended = new();
     private RolloutReport _report = RolloutReport.Of(reporter.ProviderId);
     private Candidate? _candidate;
@@ -36,10 +36,10 @@ internal sealed class RolloutParticipant(
 
     public CheckResponder Checks { get; } = new(client, layers, runner, reporter, source.TimeProvider);
 
-    /// <summary>What the host is judged by; null without one.</summary>
+    /// <summary>The health signals of the host; null if there is no host.</summary>
     public HostHealth? Health { get; set; }
 
-    /// <summary>Whether a background service has failed with a candidate. Any thread.</summary>
+    /// <summary>Whether a background service has failed while a candidate was running. Thread-safe.</summary>
     public bool HasFailedWorker => _sampler?.FailedWorker is not null;
 
     private bool IsRunning => _report.State == CandidateState.Running;
@@ -126,7 +126,7 @@ internal sealed class RolloutParticipant(
         HealthSampler sampler = _sampler = isNew ? new HealthSampler(Health) : _sampler!;
         if (sampler.Health is not null && (isNew || (_baselineFor != (isChosen, isControl) && (isChosen || isControl))))
         {
-            // The checks may be slow, so the candidate is confirmed again before it is used.
+            // The health checks may be slow, so the candidate is read again before it is used.
             await sampler.TakeBaselineAsync(timeout, cancellation).ConfigureAwait(false);
             _baselineFor = (isChosen, isControl);
             _feed.Ring();
@@ -191,7 +191,9 @@ internal sealed class RolloutParticipant(
         return work.IsCompleted ? await work.ConfigureAwait(false) : null;
     }
 
-    /// <summary>Takes the candidate back for good. Without a reason, its keys have changed: it was committed or overtaken.</summary>
+    /// <summary>
+    /// Withdraws the candidate permanently. A null reason means that its keys have changed, because it was committed or superseded.
+    /// </summary>
     private async Task RefuseAsync(string? reason, CancellationToken cancellation)
     {
         if (_candidate is not { } candidate)

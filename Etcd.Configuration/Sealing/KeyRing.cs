@@ -67,7 +67,7 @@ internal sealed class KeyRing
             return;
         try
         {
-            // An object is asked for its ID once, because that may call a vault.
+            // Each RSA object's ID is computed only once, because that may call a vault.
             await InTurnAsync(() => _provided = [.. provide().Select(key => _provided.FirstOrDefault(known => known.Rsa == key) ?? new(key))], cancellation).ConfigureAwait(false);
             _providerProblem = null;
         }
@@ -78,7 +78,7 @@ internal sealed class KeyRing
     }
 
     /// <exception cref="FormatException">The value is corrupt.</exception>
-    /// <exception cref="EtcdConfigurationException">Its key is missing or has failed, which may pass.</exception>
+    /// <exception cref="EtcdConfigurationException">The value's key is missing or has failed, which may be temporary.</exception>
     public async Task<string> OpenAsync(SealedValue value, CancellationToken cancellation)
     {
         if (Find() is null)
@@ -111,7 +111,7 @@ internal sealed class KeyRing
 
     private static Key[] Parse(string text, string origin) => [.. PemKeys.Parse(text, "PRIVATE", origin).Select(static key => new Key(key, IsLocal: true))];
 
-    // A silent vault holds one thread, however often a load is retried.
+    // One call at a time, so that an unresponsive vault blocks only one thread, however often a load is retried.
     private async Task<T> InTurnAsync<T>(Func<T> call, CancellationToken cancellation)
     {
         if (!await Turn.WaitAsync(_source.LoadTimeout, cancellation).ConfigureAwait(false))

@@ -17,7 +17,8 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
             ? OpenAsync(mapped, FindSealed(mapped, stored, context), context)
             : Task.FromResult(mapped);
 
-    // Only the first failure is named, and a stored fault must not hide one that an overlay adds.
+    // Only the first failure is reported, so an overlay's values come first: a stored fault must not hide one that the overlay
+    // adds.
     private static (string Setting, string[]? Names)[] FindSealed(SettingsSnapshot mapped, StoreView? stored, IReloadContext context)
     {
         return
@@ -39,7 +40,7 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
     /// <exception cref="EtcdConfigurationException">A value cannot be opened.</exception>
     public async Task<SettingsSnapshot> OpenAsync(SettingsSnapshot settings, (string Setting, string[]? Names)[] wanted, IReloadContext context)
     {
-        // The values in use need no key, so a vault's outage does not hold up other changes.
+        // Values that are already in use need no key, so a vault's outage does not block other changes.
         ReloadState state = context.State;
         ILookup<string, string> known = (from inUse in new[] { state.Settings, state.Visible }
                                          from value in inUse.Encoded

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Validation;
 
-/// <summary>A validator of the application for the whole configuration.</summary>
+/// <summary>An application's validator for the whole configuration, registered with <c>ValidateEtcdConfiguration</c>.</summary>
 /// <param name="Name">What it validates, for messages.</param>
 /// <param name="Validate">The validator.</param>
 internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext, ValueTask> Validate)
@@ -13,7 +13,7 @@ internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    // A start tries many revisions, and must not wait for each.
+    // When the validator last timed out. A start may try many revisions, and must not wait for the timeout each time.
     private long? _timedOutAt;
 
     public IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfiguration whole, IConfigurationProvider provider, SettingsSnapshot candidate)
@@ -34,13 +34,13 @@ internal sealed record ConfigurationHook(string Name, Func<EtcdValidationContext
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
-            // A check's values must not get a stored revision rejected.
+            // A timeout caused by a check's values must not cause a stored revision to be rejected.
             if (!UserCallbackRunner.IsDetached)
                 _timedOutAt = limit.IsCancellationRequested ? TimeProvider.System.GetTimestamp() : null;
             string rule = limit.IsCancellationRequested ? $"the validator took longer than {Timeout}."
                 : BrokenRule.IsConversion(e) ? BrokenRule.Describe(e, [])
                 : $"the validator failed with {FailureCause.Of(e)}.";
-            // It may have failed before it read anything, so any change may be one that it would have rejected.
+            // The validator may have failed before it read anything, so assume that any change could be one that it would have rejected.
             return [Failure(e, rule, BrokenRule.IsConversion(e) ? trial.Consulted : static _ => true)];
         }
         finally

@@ -22,7 +22,7 @@ internal sealed class DroppedValues : IDisposable
         AppDomain.CurrentDomain.FirstChanceException += OnException;
     }
 
-    /// <summary>For options that were created in spite of the exceptions.</summary>
+    /// <summary>Returns the dropped values as failures. Use it for options that were created despite the exceptions.</summary>
     public IEnumerable<OptionsFailure> AsFailures(Type options, SettingsSnapshot candidate) =>
     [
         .. _thrown.Select(thrown => thrown.Name is { } name
@@ -37,7 +37,10 @@ internal sealed class DroppedValues : IDisposable
 
     private static Func<string, bool> IsNamed(string name) => other => other.Equals(name, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>For a dictionary's key. A setter or converter of the application may handle its own exceptions.</summary>
+    /// <summary>
+    /// Whether the binder is about to swallow the current exception, as it does for a dictionary's key. A setter or converter of
+    /// the application may handle its own exceptions.
+    /// </summary>
     private static bool IsCaughtByBinder() => Environment.StackTrace.Split('\n', StringSplitOptions.TrimEntries)
         .FirstOrDefault(static frame => !frame.StartsWith("at System.", StringComparison.Ordinal) && !frame.Contains(nameof(DroppedValues), StringComparison.Ordinal))
         ?.Contains("Microsoft.Extensions.Configuration.ConfigurationBinder.", StringComparison.Ordinal) == true;
@@ -49,7 +52,7 @@ internal sealed class DroppedValues : IDisposable
         Exception error = thrown.Exception;
         if (error is InvalidOperationException { Source: Binder })
         {
-            // The converter's own exceptions came first.
+            // The converter's own exceptions were recorded before this wrapper, so remove them.
             for (Exception? cause = error.InnerException; cause is not null; cause = cause.InnerException)
                 _thrown.RemoveAll(earlier => earlier.Error == cause);
             _thrown.Add((error, BrokenRule.IsConversion(error) ? _trial.LastRead : null));

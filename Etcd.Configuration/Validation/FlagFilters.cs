@@ -59,8 +59,8 @@ internal sealed class FlagFilters(Type metadata)
         section.GetChildren().Where(child => !known.Contains(child.Key, StringComparer.OrdinalIgnoreCase));
 
     /// <summary>
-    /// Properties that the library ignores, so that a flag is on for everyone, or for nobody. Applications and Azure add their own, so only those in
-    /// the place of a condition, a list of filters or the switch count.
+    /// Finds misspelled properties, which the library ignores, so that a flag ends up on for everyone or for nobody. Applications
+    /// and Azure add their own properties, so only those that stand in place of a condition, a list of filters or the switch count.
     /// </summary>
     private static IEnumerable<(string Flag, IConfigurationSection Property)> MisspeltIn(IConfiguration configuration) =>
     [

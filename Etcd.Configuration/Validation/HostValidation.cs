@@ -8,7 +8,10 @@ using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Validation;
 
-/// <summary>A host's checks: every options type that is bound to configuration or has a validator, its feature filters and its hooks.</summary>
+/// <summary>
+/// Runs a host's validation: every options type that is bound to configuration or has a validator, the feature filters, and the
+/// validators of the whole configuration.
+/// </summary>
 internal sealed class HostValidation
 {
     // Marks a collection whose application has opted in.
@@ -53,7 +56,10 @@ internal sealed class HostValidation
 
     public bool SeesBindingsEnd { get; }
 
-    /// <summary>How often settings were withdrawn while the host was built. Options from before that are outdated.</summary>
+    /// <summary>
+    /// How often a provider has fallen back to other settings while the host was built. Options that were created before a fallback
+    /// are outdated.
+    /// </summary>
     public int Fallbacks { get; set; }
 
     /// <summary>The host's providers.</summary>

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Validation;
 
-/// <summary>The creation of an options instance, which tells whose reads these are.</summary>
+/// <summary>The creation of one options instance. While it runs, configuration reads are attributed to that instance.</summary>
 internal sealed class OptionsBinding(OptionsName instance, Reader reader)
 {
     // Not thread-static: no hook runs if binding throws, and the thread's later work must not count as this binding.
@@ -33,13 +33,13 @@ internal sealed class OptionsBinding(OptionsName instance, Reader reader)
     public static void AddTo(IServiceCollection registrations) =>
         registrations.Insert(0, ServiceDescriptor.Transient(typeof(IConfigureOptions<>), typeof(Begin<>)));
 
-    /// <summary>For a factory, where nothing can register <see cref="EndHook"/>.</summary>
+    /// <summary>Adds the end hook to a factory's validators, for hosts in which <see cref="EndHook"/> cannot be registered.</summary>
     public static IEnumerable<IValidateOptions<T>> WithEndHook<T>(IEnumerable<IValidateOptions<T>> validators)
         where T : class => validators.FirstOrDefault() is End<T> ? validators : validators.Prepend(new End<T>());
 
     public static bool IsHook(object validator) => validator.GetType().DeclaringType == typeof(OptionsBinding);
 
-    // Nothing else tells who calls a factory. The nearest cache counts, since options may depend on other options.
+    // Only the stack shows who calls an options factory. The nearest cache counts, because options may depend on other options.
     private static ReaderKind FindCaller()
     {
         string[] callers =
@@ -55,7 +55,7 @@ internal sealed class OptionsBinding(OptionsName instance, Reader reader)
         {
             { } cache when Has(cache, "Unnamed") => ReaderKind.Options,
 
-            // A step of other options is no cache: the one in between was inlined.
+            // A configure step or factory of other options is not a cache. If one is nearest, the cache in between was inlined.
             { } cache when !Has(cache, "Configure") && !Has(cache, "OptionsFactory") => ReaderKind.Monitor,
             _ => ReaderKind.Factory,
         };
@@ -63,7 +63,10 @@ internal sealed class OptionsBinding(OptionsName instance, Reader reader)
         static bool Has(string type, string part) => type.Contains(part, StringComparison.Ordinal);
     }
 
-    /// <summary>Transient like the factory, so each cache has its own, and the stack is inspected once for each singleton and never per request.</summary>
+    /// <summary>
+    /// Begins a binding. It is transient like the factory, so each cache has its own instance, and the stack is inspected once per
+    /// singleton instead of once per request.
+    /// </summary>
     private sealed class Begin<T>(IServiceProvider services, HostValidation validation) : IConfigureNamedOptions<T>
         where T : class
     {
@@ -93,7 +96,7 @@ internal sealed class OptionsBinding(OptionsName instance, Reader reader)
 
         private Reader ReaderOf(string name)
         {
-            // With validation, OptionsCaches keeps nothing of a trial, and IOptions nothing of an overlay.
+            // With validation, the options caches keep nothing from a validation scope, and IOptions keeps nothing from an overlay.
             ReaderKind kind = validation.Rejects && Trial.IsRunning ? ReaderKind.Snapshot
                 : _kind ??= validation.IsRoot(services) ? FindCaller() : ReaderKind.Snapshot;
             if (kind == ReaderKind.Options && validation is { Rejects: true, HasOverlay: true })

@@ -40,7 +40,8 @@ internal static class OptionsCaches
         private readonly Lock _gate = new();
         private volatile Entry? _entry;
 
-        // A trial uses a cached instance too, because the application's validators will. A rollout's candidate may be taken back, so it is not kept.
+        // A validation scope also uses a cached instance, because the application's validators will see it too. An instance created
+        // from a rollout's candidate is not cached, because the candidate may be withdrawn.
         public T Value => Cached ?? (Trial.IsRunning || validation.HasOverlay ? factory.Create(Options.DefaultName) : CreateOnce());
 
         private T? Cached => _entry is { } entry && entry.Fallbacks == validation.Fallbacks ? entry.Instance : null;
@@ -55,8 +56,9 @@ internal static class OptionsCaches
     }
 
     /// <summary>
-    /// With its own factory, .NET 11's ValidateOnStart checks attributes asynchronously, and then refuses any IOptions but its own. With a derived
-    /// one, it validates synchronously, as every reload does.
+    /// An options factory that validates synchronously. With .NET's own factory, .NET 11's ValidateOnStart checks attributes
+    /// asynchronously, and then refuses any IOptions implementation but its own. With a derived factory it validates synchronously,
+    /// as every reload does.
     /// </summary>
     private sealed class Synchronous<[DynamicallyAccessedMembers(Constructor)] T>(
         IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> postSetups, IEnumerable<IValidateOptions<T>> validators)

@@ -37,12 +37,14 @@ internal sealed record OptionsFailure(string Options, Exception Error, string Ru
     public bool ReadsChangeFrom(SettingsSnapshot baseline) => Settings.ChangedSince(baseline).Any(Consulted);
 
     /// <summary>
-    /// Whether the change from a baseline is to blame. It is if the options worked before, whichever settings they read. Options that fail anyway
-    /// block only changes to their own settings.
+    /// Whether the change from a baseline has caused this failure. It has if the options worked before, whichever settings they
+    /// read. Options that already failed block only changes to their own settings.
     /// </summary>
     /// <param name="baseline">The earlier settings.</param>
     /// <param name="before">Their failures.</param>
-    /// <param name="isStrict">If false, even such a change passes unless the failure mentions it, or is a new advisory one.</param>
+    /// <param name="isStrict">
+    /// If false, even a change to their own settings is accepted, unless the failure mentions it or is a new advisory failure.
+    /// </param>
     public bool IsCausedByChange(SettingsSnapshot baseline, IReadOnlyList<OptionsFailure> before, bool isStrict)
     {
         if (!before.Any(other => (other.Options, other.Instance) == (Options, Instance) && (IsAdvisory || !other.IsAdvisory)))
@@ -66,7 +68,7 @@ internal sealed record OptionsFailure(string Options, Exception Error, string Ru
         };
     }
 
-    // A record's own text would quote the error and the settings.
+    // A record's default ToString would quote the error and the settings.
     public override string ToString() => $"{Options}: {Rule}";
 
     private bool IsMentioned(string name) => BrokenRule.Mentions(Error.Message, ConfigurationPath.GetSectionKey(name))

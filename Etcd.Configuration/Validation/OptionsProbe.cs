@@ -16,7 +16,10 @@ internal abstract class OptionsProbe
     /// <summary>How many of .NET 11's asynchronous validators the options have.</summary>
     public abstract int CountAsyncValidators(IServiceProvider services);
 
-    /// <summary>Tries instances against a provider's candidate settings: optionally all whose names are registered, and the further ones of this type.</summary>
+    /// <summary>
+    /// Creates instances from a provider's candidate settings, and returns their failures. It covers all registered names if
+    /// <paramref name="hasOwnNames"/> is set, and the instances of this type in <paramref name="further"/>.
+    /// </summary>
     public abstract IEnumerable<OptionsFailure> Run(
         IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate, bool hasOwnNames, OptionsName[] further);
 
@@ -47,7 +50,7 @@ internal abstract class OptionsProbe
             string[] names;
             try
             {
-                // Resolved outside the trial, so that no singleton is constructed from the candidate.
+                // Resolve these outside the validation scope, so that no singleton is constructed from the candidate.
                 factory = services.GetRequiredService<IOptionsFactory<T>>();
                 validators = [.. services.GetServices<IValidateOptions<T>>().Where(static validator => !OptionsBinding.IsHook(validator))];
                 names = [.. NamesIn(services)];

@@ -20,7 +20,7 @@ internal enum ReaderKind
     /// <summary>Any other code outside options.</summary>
     Direct,
 
-    /// <summary>Options that end with their scope or their use.</summary>
+    /// <summary>Options that live only for one scope or one use, such as <c>IOptionsSnapshot</c>.</summary>
     Snapshot,
 
     /// <summary>An instance in a monitor's cache.</summary>
@@ -33,7 +33,10 @@ internal enum ReaderKind
     Factory,
 }
 
-/// <summary>Someone who reads settings. Each cached options instance is one; those of any other kind cannot be told apart, and are one together.</summary>
+/// <summary>
+/// A reader of settings. Each cached options instance is a separate reader. Readers of any other kind cannot be told apart, so
+/// each kind has one shared instance.
+/// </summary>
 internal sealed class Reader(ReaderKind kind, Type? options = null)
 {
     private static readonly Reader[] ByKind = [.. Enum.GetValues<ReaderKind>().Select(static kind => new Reader(kind))];

@@ -7,10 +7,16 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Validation;
 
-/// <summary>Returns the options that fail if a provider has the candidate's settings, among the host's usual ones and some further ones.</summary>
+/// <summary>
+/// Returns the options that fail if a provider has the candidate's settings. It checks the host's usual options and those in
+/// <paramref name="further"/>.
+/// </summary>
 internal delegate IReadOnlyList<OptionsFailure> OptionsCheck(IConfigurationProvider provider, SettingsSnapshot candidate, OptionsName[] further);
 
-/// <summary>Judges one provider's settings by comparing how the host's options fare with them and with earlier ones.</summary>
+/// <summary>
+/// Validates one provider's settings by comparing which of the host's options fail with them and which fail with earlier
+/// settings.
+/// </summary>
 /// <param name="provider">The provider.</param>
 /// <param name="withAssignments">Returns the settings in use with the values that the application has assigned to them.</param>
 /// <param name="findsFailures">Whether to look for options that fail with the settings in use, although no listener has thrown.</param>
@@ -42,10 +48,10 @@ internal sealed class SettingsValidator(
 
     public Task RequireValidAsync(SettingsSnapshot next, IReloadContext context) => RequireAsync(Strict, next, context);
 
-    /// <summary>Also for applications that do not validate revisions: a rollout asks whether they would work.</summary>
+    /// <summary>Validates a rollout's candidate. This also works in applications that do not validate revisions.</summary>
     public Task RequireWorkingAsync(SettingsSnapshot next, IReloadContext context) => RequireAsync(Strict ?? Lenient, next, context);
 
-    // A starting instance has no listener yet that could throw.
+    // Checks the options directly, because a starting instance has no change listener yet that could throw.
     public async Task<EtcdConfigurationException?> FindFailureAsync(IReloadContext context)
     {
         if (!findsFailures || Lenient is not { } check)
@@ -64,7 +70,7 @@ internal sealed class SettingsValidator(
         }
     }
 
-    // IOptionsMonitor binds on notification.
+    // IOptionsMonitor binds options in its change listener, so a listener's exception may come from invalid settings.
     public EtcdConfigurationException? Explain(Exception listenerFailure, ReloadState state)
     {
         if (new AggregateException(listenerFailure).Flatten().InnerExceptions.FirstOrDefault(BrokenRule.IsFromOptions) is not { } thrown)
@@ -88,7 +94,7 @@ internal sealed class SettingsValidator(
     {
         SettingsSnapshot baseline = BaselineOf(earlier, context);
 
-        // This one is to blame whatever the baseline's outcome is.
+        // Options that have read a changed setting are blamed without checking the baseline.
         OptionsFailure? blamed = failures.FirstOrDefault(f => isStrict && !f.IsIncidental && f.ReadsChangeFrom(baseline));
         if (blamed is null && failures.Count > 0)
         {
@@ -111,7 +117,7 @@ internal sealed class SettingsValidator(
             throw invalid;
     }
 
-    // Other settings discard the assignments, which is a change too.
+    // New settings discard the values that the application has assigned in code, which counts as a change too.
     private SettingsSnapshot BaselineOf(SettingsSnapshot earlier, IReloadContext context) =>
         ReferenceEquals(earlier, context.State.Settings) ? withAssignments(earlier) : earlier;
 

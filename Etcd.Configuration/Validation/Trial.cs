@@ -5,8 +5,9 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Validation;
 
 /// <summary>
-/// Candidate settings that stand in for a provider's on one thread. Binding and validation are synchronous, so the application's own code runs
-/// against the candidate, merged with all other sources, while every other thread still sees the current settings.
+/// A scope in which candidate settings replace a provider's settings on one thread. Binding and validation are synchronous, so
+/// the application's own code runs against the candidate, merged with all other sources, while every other thread still sees
+/// the current settings.
 /// </summary>
 internal sealed class Trial : ConfigurationProvider
 {
@@ -33,12 +34,12 @@ internal sealed class Trial : ConfigurationProvider
     /// <summary>The setting that was read last.</summary>
     public string? LastRead { get; private set; }
 
-    /// <summary>Returns the trial that replaces a provider's settings on this thread, if any.</summary>
+    /// <summary>Returns the validation scope that replaces a provider's settings on this thread, if any.</summary>
     public static Trial? Of(IConfigurationProvider provider) => _current is { } trial && trial._provider == provider ? trial : null;
 
     /// <summary>
-    /// For applications that keep .NET's options caches. If the options under trial need others, those would be cached with the candidate's values,
-    /// so the trial ends here, and its outcome is unknown.
+    /// Abandons the current scope if the options under validation create other options. It is for applications that keep .NET's
+    /// options caches, which would cache those with the candidate's values. The outcome of the validation is then unknown.
     /// </summary>
     public static void AbandonIfNested(Func<IConfigurationProvider, IDictionary<string, string?>, bool> isInUse)
     {
@@ -46,7 +47,7 @@ internal sealed class Trial : ConfigurationProvider
             (trial._isAbandoned, _current) = (true, null);
     }
 
-    /// <summary>Creates options from the candidate. Returns nothing if that succeeds.</summary>
+    /// <summary>Creates options from the candidate, and returns the failures; empty if there are no failures.</summary>
     public static IEnumerable<OptionsFailure> Run(
         IConfigurationProvider provider, SettingsSnapshot candidate, Type options, IReadOnlyList<object> validators, Action create)
     {
@@ -84,7 +85,9 @@ internal sealed class Trial : ConfigurationProvider
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
-    /// <summary>Whether the outcome depends on a setting. A removed list element is never read, only missed when its section is listed.</summary>
+    /// <summary>
+    /// Whether the outcome depends on a setting. A removed list element is never read, so it counts if its section was listed.
+    /// </summary>
     public bool Consulted(string name)
     {
         lock (_gate)

@@ -5,7 +5,9 @@ namespace Etcd.Configuration.Values;
 
 /// <summary>Collects the settings of one document. Each name may occur once.</summary>
 /// <param name="allowed">What the outermost value may be.</param>
-/// <param name="isFile">Whether an empty property name is a level of its own, as in .NET's file providers. In a key it adds none.</param>
+/// <param name="isFile">
+/// Whether an empty property name adds a level, as in .NET's file providers. In the document of an etcd key, it does not.
+/// </param>
 internal sealed class DocumentSettings(DocumentTop allowed, bool isFile) : IEnumerable<KeyValuePair<string, string?>>
 {
     /// <summary>The maximum number of settings, more than any real configuration has. A short YAML document can expand to billions.</summary>
@@ -27,11 +29,11 @@ internal sealed class DocumentSettings(DocumentTop allowed, bool isFile) : IEnum
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 
     /// <summary>
-    /// Checks the outermost value. Any other than the expected one would silently remove all settings that the document had before.
+    /// Checks the kind of the root value. An unexpected kind would silently remove all settings that the document had before.
     /// </summary>
-    /// <param name="top">What the outermost value is.</param>
-    /// <param name="found">The same in words.</param>
-    /// <exception cref="FormatException">It is not allowed to be that.</exception>
+    /// <param name="top">The kind of the root value.</param>
+    /// <param name="found">A description of that kind, for the error message.</param>
+    /// <exception cref="FormatException">That kind of root value is not allowed.</exception>
     public void RequireTop(DocumentTop top, string found)
     {
         if (top < allowed)

@@ -19,7 +19,7 @@ internal static class YamlValues
             settings.IgnoredTags.AddRange(YamlSyntax.Check(yaml));
             var stream = new YamlStream();
             stream.Load(new StringReader(yaml));
-            // Comments alone are a file without settings. Nothing at all is more likely a file that was not written.
+            // A file with only comments has no settings on purpose. An empty file was more likely never written.
             if (string.IsNullOrWhiteSpace(yaml))
                 settings.RequireTop(DocumentTop.Any, "empty");
             foreach (YamlDocument document in SingleDocumentOf(stream))

@@ -4,7 +4,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Etcd.Testing.Faults;
 
-/// <summary>A member's faults, from a start to the next stop. The accepting end of a connection enforces those of both ends.</summary>
+/// <summary>
+/// The faults injected into one member, from its start to its next stop. The accepting end of a connection enforces the faults
+/// of both ends.
+/// </summary>
 /// <param name="dials">Shared by the cluster's members; null for a standalone server.</param>
 internal sealed class MemberFaults(PeerDials? dials) : IFaultInjector
 {

@@ -5,7 +5,10 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Etcd.Testing.Faults;
 
-/// <summary>Tells which member opened a connection. All share one address, and not every request names its sender. Thread-safe.</summary>
+/// <summary>
+/// Records which member opened each peer connection. All members share one IP address, and not every request names its sender.
+/// Thread-safe.
+/// </summary>
 internal sealed class PeerDials
 {
     private readonly ConcurrentDictionary<(int From, int To), MemberFaults> _dialers = new();

@@ -3,12 +3,13 @@ using System.Diagnostics;
 namespace Etcd.Testing.Time;
 
 /// <summary>
-/// Estimates whether hosted services, and the application's code in them, are still reacting to something. It sees code on the thread pool, but no
-/// I/O. Any thread may track work; one at a time asks.
+/// Estimates whether hosted services, and the application's code in them, are still reacting to an event. It detects code that
+/// runs on the thread pool, but not pending I/O. Any thread may track work, but only one thread at a time may query it.
 /// </summary>
 internal sealed class BackgroundWork
 {
-    // After a write, watchers get this long, or less if the pool falls idle. Other tests may keep it busy.
+    // After a write, watchers get between these two times to react: the shorter one if the pool becomes idle. Other tests may keep
+    // it busy.
     private static readonly (TimeSpan Least, TimeSpan Most) Reaction = (TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(50));
 
     private readonly AsyncLocal<bool> _isTracked;
@@ -23,7 +24,10 @@ internal sealed class BackgroundWork
 
     private bool IsRunning => Volatile.Read(ref _threads) > 0;
 
-    /// <summary>Async, so that the mark stays with the work and not with the caller.</summary>
+    /// <summary>
+    /// Tracks the work that a delegate starts. The method is async so that the AsyncLocal marker flows into the work and not back
+    /// to the caller.
+    /// </summary>
     public async Task TrackAsync(Func<Task> start)
     {
         _isTracked.Value = true;

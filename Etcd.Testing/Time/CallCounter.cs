@@ -29,7 +29,7 @@ internal sealed class CallCounter : Interceptor
         _ = call.ResponseAsync.ContinueWith(
             ended =>
             {
-                // The caller continues inside, so its next call is counted before this one ends.
+                // The caller's continuation runs inline here, so its next call is counted before this one ends.
                 response.SetFromTask(ended);
                 Interlocked.Decrement(ref _open);
             },

@@ -3,12 +3,14 @@ using System.Diagnostics;
 
 namespace Etcd.Testing.Time;
 
-/// <summary>The work that a clock waits for before each step. Any thread may add some; one at a time asks.</summary>
+/// <summary>
+/// The work that a test clock waits for before each step. Any thread may add work, but only one thread at a time may query it.
+/// </summary>
 internal sealed class ClockHolds(ClockedServers servers)
 {
-    // Work that stays busy may be waiting for the test, or for time in a way that the clock cannot see.
-    // That is to be expected of a job, and of a client whose member is down. Anything else is more likely slowed by a busy machine.
-    // After its limit, work is ignored until it rests, or until the next advance.
+    // Work that stays busy may be waiting for the test, or for time in a way that the clock cannot see. That is expected of a job,
+    // and of a client whose member is down, so they get the short limit. Other work is more likely slowed down by a busy machine.
+    // After its limit, work is ignored until it becomes idle, or until the next advance.
     private static readonly TimeSpan ShortLimit = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan LongLimit = TimeSpan.FromMinutes(1);
 
@@ -23,7 +25,7 @@ internal sealed class ClockHolds(ClockedServers servers)
             bool isBusy = false;
             foreach (Hold hold in holds)
                 isBusy |= hold.Applies();
-            // Work that began or ended meanwhile may have woken some that was already asked.
+            // Work that began or ended in the meantime may have woken other work that was already checked.
             return isBusy || holds != _holds;
         }
     }

@@ -18,7 +18,7 @@ internal sealed class ClockedServers
 
     public bool AreElecting => _servers.Any(static server => server.HasQuorum && LeasesOf(server) is null);
 
-    /// <summary>The timestamp at which the next lease expires. It is past until that lease is revoked.</summary>
+    /// <summary>The timestamp at which the next lease expires. It lies in the past until an expired lease has been revoked.</summary>
     public long NextExpiry => _servers.Aggregate(long.MaxValue, static (next, server) => Math.Min(next, OwnLeases(server)?.FindNextExpiry() ?? next));
 
     public long SumOfRevisions => _servers.Aggregate(0L, static (sum, server) => sum + (server.ReachableMember?.Revision ?? 0));
@@ -34,6 +34,6 @@ internal sealed class ClockedServers
 
     private static LeaseManager? OwnLeases(EtcdTestServer server) => server.ReachableMember?.Leases is { IsPrimary: true } leases && server.HasQuorum ? leases : null;
 
-    // A leader that has just come back from a pause may not know of its successor yet.
+    // Requires exactly one leader, because a leader that has just resumed from a pause may not know of its successor yet.
     private static LeaseManager? LeasesOf(EtcdTestServer server) => server.Cluster.Select(OwnLeases).OfType<LeaseManager>().ToArray() is [var only] ? only : null;
 }

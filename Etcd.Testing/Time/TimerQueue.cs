@@ -1,7 +1,10 @@
 namespace Etcd.Testing.Time;
 
-/// <summary>A time in ticks, and timers that fire one by one: by their due time, then in the order in which they were set. Thread-safe.</summary>
-/// <param name="onDueNow">Called when a timer is set to fire at once.</param>
+/// <summary>
+/// A virtual time in ticks, with timers that fire one by one: by due time, then in the order in which they were set.
+/// Thread-safe.
+/// </summary>
+/// <param name="onDueNow">Called when a timer is set to fire immediately.</param>
 internal sealed class TimerQueue(Action? onDueNow = null)
 {
     private readonly Lock _gate = new();

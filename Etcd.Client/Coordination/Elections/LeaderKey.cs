@@ -1,6 +1,6 @@
 namespace Etcd.Client;
 
-/// <summary>A candidate's key, whose value it can change. Safe for concurrent use.</summary>
+/// <summary>The key of an election candidate, who can change its value by proclaiming. Safe for concurrent use.</summary>
 internal sealed class LeaderKey(EtcdSession session, LineKey key, long modRevision) : ILeaderKey
 {
     private readonly SemaphoreSlim _proclaiming = new(1);

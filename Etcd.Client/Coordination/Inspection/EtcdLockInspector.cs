@@ -1,8 +1,8 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// Shows operators the locks and elections of all clients, also those of Go's, and evicts holders. It recognizes them by the names of their keys. Use
-/// an instance for one call at a time; it remembers the times that it has found.
+/// Lists the locks and elections of all clients, including Go clients, and evicts holders. It recognizes locks by the names of
+/// their keys. An instance caches the times that it has found, and is not safe for concurrent use.
 /// </summary>
 /// <example>
 /// <code>
@@ -16,7 +16,8 @@ public sealed class EtcdLockInspector
     // Half of the server's default --max-txn-ops.
     private const int ReadsPerTxn = 64;
 
-    // Servers generate leases far above this, and ordinary keys such as "orders/17" stay below it.
+    // Lease IDs that servers generate are far above this number, and the last part of an ordinary key such as "orders/17" is below
+    // it.
     private const long GeneratedLeaseMin = 1L << 40;
 
     private readonly IEtcdClient _client;
@@ -31,10 +32,12 @@ public sealed class EtcdLockInspector
         _times = new HoldTimes(client);
     }
 
-    /// <summary>Lists the locks that have holders or waiters, by name. It takes several reads, so a busy lock may have moved on meanwhile.</summary>
+    /// <summary>
+    /// Lists the locks that have holders or waiters, by name. It takes several reads, so a busy lock may have moved on meanwhile.
+    /// </summary>
     /// <param name="range">
-    /// Where to look. All key names in it are read, so narrow it in a large store. The key of a lease that was given a small ID by hand is
-    /// recognized only if it is the whole range.
+    /// The keys to search. All key names in the range are read, so narrow it in a large store. A key whose lease has a small,
+    /// manually chosen ID is recognized only if the range is that single key.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="EtcdException">The range cannot be read.</exception>
@@ -58,7 +61,7 @@ public sealed class EtcdLockInspector
         var locks = new List<EtcdLockInfo>();
         IEnumerable<(LockKey Form, EtcdKeyValue Stored)[]> lines = found.GroupBy(key => (key.Form.Name, key.Form.Kind)).OrderBy(line => line.Key)
             .Select(line => line.OrderBy(key => key.Stored.CreateRevision).ToArray());
-        // Locks count every key in their folder, so only the folder tells who is ahead.
+        // A lock waits for every key below its name, so the whole prefix must be read to tell who is ahead.
         foreach ((LockKey Form, EtcdKeyValue Stored)[][] some in lines.Chunk(ReadsPerTxn))
         {
             EtcdOp<EtcdRangeResult>[] reads = [.. some.Select(line => EtcdOp.Get(
@@ -70,11 +73,13 @@ public sealed class EtcdLockInspector
         return locks;
     }
 
-    /// <summary>Finds for how long a holder has had its lock, from the store's history and the time in its key.</summary>
+    /// <summary>Finds how long a holder has had its lock, from the store's history and the time in its key.</summary>
     /// <param name="info">A listed lock.</param>
     /// <param name="holder">One of its entries.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Null if the entry is no holder, or if neither the server nor the key tells a time, as with an election on etcd.</returns>
+    /// <returns>
+    /// Null if the entry does not hold the lock, or if neither the server nor the key records a time, as for an election on etcd.
+    /// </returns>
     /// <exception cref="EtcdException">The lock cannot be read.</exception>
     public ValueTask<EtcdHoldTime?> FindHoldTimeAsync(EtcdLockInfo info, EtcdLockEntry holder, CancellationToken cancellationToken = default)
     {
@@ -84,8 +89,9 @@ public sealed class EtcdLockInspector
     }
 
     /// <summary>
-    /// Deletes the key of a holder or waiter. The next waiter gets the lock at once, up to a second before the evicted holder's
-    /// <see cref="EtcdLock.LostToken"/> fires; its fenced writes fail immediately. Its session and its other locks are not affected.
+    /// Deletes the key of a holder or waiter. The next waiter gets the lock immediately, up to a second before the evicted holder's
+    /// <see cref="EtcdLock.LostToken"/> fires; its fenced writes fail immediately. Its session and its other locks are not
+    /// affected.
     /// </summary>
     /// <param name="entry">A listed entry.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

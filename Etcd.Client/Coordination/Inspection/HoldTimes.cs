@@ -4,14 +4,14 @@ using Grpc.Core;
 namespace Etcd.Client;
 
 /// <summary>
-/// Finds when holders got their locks. A handoff writes nothing but the predecessor's delete, so the time is that of a revision in the history.
-/// Used from one thread at a time.
+/// Finds when holders got their locks. A handoff only deletes the predecessor's key, so the time must be looked up from that
+/// delete's revision in the history. Not safe for concurrent use.
 /// </summary>
 internal sealed class HoldTimes
 {
     private const int KnownMax = 10_000;
 
-    // The deletes lie in the past. They fail to come only if the store was replaced since the lock was listed.
+    // The watch replays past deletes. They fail to arrive only if the store was replaced after the lock was listed.
     private static readonly TimeSpan ReplayTimeout = TimeSpan.FromSeconds(5);
 
     private readonly IEtcdClient _client;
@@ -35,7 +35,8 @@ internal sealed class HoldTimes
         }
         catch (EtcdException e) when (e.IsTransient)
         {
-            // Who holds the lock matters most when the cluster is busy. The next call searches again.
+            // Fall back to the time of the request instead of failing: operators need to see the holder most when the cluster is busy. The
+            // next call searches again.
             return holder.RequestedAt is { } requested ? new EtcdHoldTime(requested, EtcdHoldTimeBound.AtMost) : null;
         }
 

@@ -4,11 +4,11 @@ using System.Text.RegularExpressions;
 
 namespace Etcd.Client;
 
-/// <summary>What a key's name says about the lock that it may belong to. The store has no other record of locks.</summary>
+/// <summary>The lock that a key may belong to, parsed from the key's name. The store has no other record of locks.</summary>
 /// <param name="Name">The lock's name.</param>
-/// <param name="Kind">The kind. An election has the keys of a mutex.</param>
+/// <param name="Kind">The kind of lock. An election's keys look like those of a mutex.</param>
 /// <param name="IsReader">Whether it is a reader's key.</param>
-/// <param name="Lease">The lease that the key names, if it is a mutex's.</param>
+/// <param name="Lease">The lease in the key's name, for a mutex.</param>
 internal readonly partial record struct LockKey(EtcdKey Name, EtcdLockKind Kind, bool IsReader, EtcdLeaseId Lease)
 {
     /// <returns>Null if no lock has such a key.</returns>
@@ -28,13 +28,13 @@ internal readonly partial record struct LockKey(EtcdKey Name, EtcdLockKind Kind,
             bool isReader = folder.Span.EndsWith("/read"u8);
             if (isReader || folder.Span.EndsWith("/write"u8))
                 return new LockKey(folder.Memory[..folder.Span.LastIndexOf((byte)'/')], EtcdLockKind.ReadWrite, isReader, default);
-            // Go has no semaphore, and the other folder is a double barrier's.
+            // Only this client has semaphores, and its key names contain a '-'. Keys below "waiters" belong to a double barrier.
             return last.Contains('-', StringComparison.Ordinal) && !folder.Span.EndsWith("/waiters"u8)
                 ? new LockKey(folder, EtcdLockKind.Semaphore, false, default)
                 : null;
         }
 
-        // The instances of schedules and partitions are named after their leases too.
+        // The member keys of schedules and partitions are also named after their leases, but are not locks.
         if (folder.Span.EndsWith("/members"u8) && folder.ToString().Split('/') is [.., "schedules", _, _] or [.., "partitions", _, _, _])
             return null;
         return long.TryParse(last, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long lease)
@@ -42,10 +42,11 @@ internal readonly partial record struct LockKey(EtcdKey Name, EtcdLockKind Kind,
             : null;
     }
 
-    /// <summary>Whether a key of this name with this lease is a lock's.</summary>
+    /// <summary>Whether a key with this name and the given lease belongs to a lock.</summary>
     public bool Accepts(EtcdLeaseId lease) => !lease.IsNone && (Kind != EtcdLockKind.Mutex || lease == Lease);
 
-    // As UniqueKeys writes them; Go's have only the time. A leading zero marks a successor's key.
+    // Matches the names that UniqueKeys creates, and Go's, which have only the time. A leading zero would be a successor's mutex
+    // key.
     [GeneratedRegex(@"\A[1-9][0-9]{16,18}(-[0-9a-f]{16})?\z")]
     private static partial Regex UniqueName();
 }

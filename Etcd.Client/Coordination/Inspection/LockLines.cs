@@ -1,10 +1,10 @@
 namespace Etcd.Client;
 
-/// <summary>Works out who holds a lock and who waits, by the rules that its <see cref="Line"/> applies.</summary>
+/// <summary>Determines who holds a lock and who waits for it, by the same rules as the lock's <see cref="Line"/>.</summary>
 internal static class LockLines
 {
-    /// <param name="own">The keys that were recognized as the lock's, oldest first, with their values.</param>
-    /// <param name="folder">All keys below its name that are not newer than those.</param>
+    /// <param name="own">The keys that were recognized as belonging to the lock, oldest first, with their values.</param>
+    /// <param name="folder">All keys below the lock's name that are not newer than the recognized ones.</param>
     public static EtcdLockInfo Describe((LockKey Form, EtcdKeyValue Stored)[] own, IReadOnlyList<EtcdKeyValue> folder)
     {
         (EtcdKey name, EtcdLockKind kind, _, _) = own[0].Form;
@@ -38,7 +38,8 @@ internal static class LockLines
         return new EtcdLockInfo(name, kind, places, entries);
     }
 
-    // The folders of IEtcdLocks and of hosted elections decide. Elsewhere, a value that is not a holder's is a proclamation.
+    // Below "locks" and "elections", the prefix decides. Elsewhere, it is an election if every value is a proclamation, that is,
+    // neither empty nor a holder's description.
     private static bool IsElection(EtcdKey name, IEnumerable<bool> hasOtherValue) =>
         name.ToString().Split('/').SkipLast(1).FirstOrDefault(folder => folder is "locks" or "elections") is { } known
             ? known == "elections"

@@ -19,18 +19,18 @@ public enum EtcdLockKind
 /// <summary>Whether a key holds its lock.</summary>
 public enum EtcdLockState
 {
-    /// <summary>It holds the lock, or leads.</summary>
+    /// <summary>The key's owner holds the lock, or leads the election.</summary>
     Holding,
 
-    /// <summary>It waits.</summary>
+    /// <summary>The key's owner waits for the lock.</summary>
     Waiting,
 
-    /// <summary>It belongs to a semaphore whose keys do not say how many places there are.</summary>
+    /// <summary>The key belongs to a semaphore whose keys do not record the number of slots.</summary>
     Unknown,
 
     /// <summary>
-    /// It is not recognizable as this lock's key, but newer keys wait for it: other data below the lock's name, a key that has lost its lease, or
-    /// that of a lock with a longer name.
+    /// The key is not recognizable as one of this lock's, but newer keys wait for it. It may be other data below the lock's name, a
+    /// key that has lost its lease, or the key of a lock with a longer name.
     /// </summary>
     Blocking,
 }
@@ -38,21 +38,24 @@ public enum EtcdLockState
 /// <summary>How a measured duration relates to the true one.</summary>
 public enum EtcdHoldTimeBound
 {
-    /// <summary>It is the true one, to about a second.</summary>
+    /// <summary>The duration is accurate to about a second.</summary>
     Exact,
 
-    /// <summary>The true one is at least as long: the history does not reach back further.</summary>
+    /// <summary>The true duration is at least this long, because the history does not reach back further.</summary>
     AtLeast,
 
-    /// <summary>The true one is at most as long: it includes the time of waiting.</summary>
+    /// <summary>The true duration is at most this long, because the measurement includes the time spent waiting.</summary>
     AtMost,
 }
 
 /// <summary>A lock or an election, with its holders and waiters.</summary>
 /// <param name="Name">The name, as for <see cref="EtcdMutex"/> or <c>etcdctl lock</c>.</param>
 /// <param name="Kind">The kind.</param>
-/// <param name="Places">The places of a semaphore, if its keys tell.</param>
-/// <param name="Entries">Its keys, oldest first. Callers that share a session wait for a mutex in their process, with one key between them.</param>
+/// <param name="Places">The number of slots of a semaphore; null unless its keys record it.</param>
+/// <param name="Entries">
+/// The lock's keys, oldest first. Callers that share a session share one key for a mutex, and wait for each other in their
+/// process.
+/// </param>
 public sealed record EtcdLockInfo(EtcdKey Name, EtcdLockKind Kind, int? Places, IReadOnlyList<EtcdLockEntry> Entries);
 
 /// <summary>A holder or waiter of a lock.</summary>
@@ -61,8 +64,8 @@ public sealed record EtcdLockInfo(EtcdKey Name, EtcdLockKind Kind, int? Places, 
 /// <param name="FencingRevision">The revision that created the key.</param>
 /// <param name="State">Whether it holds the lock.</param>
 /// <param name="IsReader">Whether it is a reader of a read-write lock.</param>
-/// <param name="Owner">Who it is: service, host and process, or else the key's value. Empty if the client stored none.</param>
-/// <param name="RequestedAt">When it asked for the lock, by its own clock; null if it did not say.</param>
+/// <param name="Owner">The owner's service, host and process, or else the key's value. Empty if the client stored no value.</param>
+/// <param name="RequestedAt">When the owner requested the lock, by its own clock; null if the key does not record that.</param>
 public sealed record EtcdLockEntry(
     EtcdKey Key, EtcdLeaseId Lease, long FencingRevision, EtcdLockState State, bool IsReader, string Owner, DateTimeOffset? RequestedAt);
 

@@ -3,12 +3,12 @@ using Etcd.Protocol.Threading;
 namespace Etcd.Client;
 
 /// <summary>
-/// Reports the loss of a <see cref="LineKey"/> that is deleted, replaced or overtaken while its session lives. Runs until the key is lost or
-/// the monitor is disposed of. An outage is no loss: the session's TTL decides that.
+/// Reports the loss of a <see cref="LineKey"/> that is deleted, replaced or overtaken while its session is alive. Runs until
+/// the key is lost or the monitor is disposed of. An outage does not count as a loss; the session's TTL decides that.
 /// </summary>
 internal sealed class KeyMonitor : IDisposable
 {
-    // A lock that is released sooner costs no request.
+    // Monitoring starts after this delay, so that a lock that is held only briefly costs no extra request.
     private static readonly TimeSpan StartDelay = TimeSpan.FromMilliseconds(250);
 
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromMilliseconds(500);
@@ -86,7 +86,8 @@ internal sealed class KeyMonitor : IDisposable
         }
     }
 
-    // A restore can revive an earlier holder and leave this key as it was, back when it was waiting.
+    // Also check the key's position: a restore can revive an earlier holder and leave this key unchanged, from when it was still
+    // waiting.
     private async Task<EtcdHeader?> ConfirmAsync(CancellationToken cancellation)
     {
         EtcdHeader? seen = await _own.FindAsync(cancellation).ConfigureAwait(false);
@@ -105,7 +106,8 @@ internal sealed class KeyMonitor : IDisposable
         {
             if (batch.Events.Any(change => !_own.Matches(change.KeyValue)))
                 return true;
-            // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
+            // Read again after a reconnect: a resumed watch cannot detect a restored cluster that has the same ID and has passed the old
+            // revision.
             if (batch.Kind == EtcdWatchBatchKind.Created && ++connections > 1)
                 break;
         }

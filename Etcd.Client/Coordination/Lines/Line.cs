@@ -1,13 +1,15 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// A waiting line of keys, ordered by create revision. A key waits until fewer than <paramref name="places"/> older ones are left. Immutable.
+/// A wait queue of keys, ordered by create revision. A key is at the front once fewer than <paramref name="places"/> older keys
+/// are left. Immutable.
 /// </summary>
 /// <param name="client">The client to use.</param>
-/// <param name="folder">The prefix of the keys that count as ahead of a newer one, with its trailing slash.</param>
-/// <param name="places">How many keys may be at the front at a time.</param>
+/// <param name="folder">The prefix of the keys in the queue, with its trailing slash.</param>
+/// <param name="places">The number of slots: how many keys may be at the front at a time.</param>
 /// <param name="isFlat">
-/// Ignores keys that have a further slash, because they belong to a lock with a longer name. Only for lines with one place.
+/// Whether to ignore keys that have a further slash, because they belong to a lock with a longer name. Only for queues with one
+/// slot.
 /// </param>
 internal sealed class Line(IEtcdClient client, EtcdKey folder, int places = 1, bool isFlat = false)
 {
@@ -24,7 +26,7 @@ internal sealed class Line(IEtcdClient client, EtcdKey folder, int places = 1, b
 
     public bool IsFlat => isFlat;
 
-    /// <summary>The read that returns the keys at the front. The server sorts the whole line for it.</summary>
+    /// <summary>The read that returns the keys at the front. The server sorts the whole queue for it.</summary>
     public EtcdOp<EtcdRangeResult> Look() => EtcdOp.Get(Range, new EtcdRangeOptions
     {
         SortBy = EtcdSortBy.CreateRevision,
@@ -36,10 +38,13 @@ internal sealed class Line(IEtcdClient client, EtcdKey folder, int places = 1, b
     /// <summary>Whether a key created at this revision is at the front.</summary>
     public bool IsFront(EtcdRangeResult look, long revision) => look.Items.Count(item => item.CreateRevision < revision) < places;
 
-    /// <summary>The read that counts the keys, which the server answers from its index.</summary>
+    /// <summary>The read that counts the keys, which the server serves from its index.</summary>
     public EtcdOp<EtcdRangeResult> Count() => EtcdOp.Get(Range, Counted);
 
-    /// <summary>Whether a count that saw this key proves that it is at the front. If not, it may still be.</summary>
+    /// <summary>
+    /// Whether a count taken after the key was created proves that the key is at the front. If not, the key may still be at the
+    /// front.
+    /// </summary>
     public bool IsShort(EtcdRangeResult count, EtcdKey key) => count.Count - (Contains(key) ? 1 : 0) < places;
 
     /// <summary>Asks the store whether a key created at this revision is at the front.</summary>
@@ -52,13 +57,13 @@ internal sealed class Line(IEtcdClient client, EtcdKey folder, int places = 1, b
         return found.Items.Count(item => Contains(item.Key)) < places;
     }
 
-    /// <summary>Whether a key counts in this line.</summary>
+    /// <summary>Whether a key belongs to this queue.</summary>
     public bool Contains(EtcdKey key) => key.StartsWith(folder) && !(isFlat && key.Span[folder.Length..].Contains((byte)'/'));
 
     /// <summary>Waits until a key is deleted, or until compaction hides whether it was.</summary>
     /// <param name="client">The client to use.</param>
     /// <param name="key">The key.</param>
-    /// <param name="seen">The header of the answer that contained the key.</param>
+    /// <param name="seen">The header of the response that contained the key.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Whether the delete was seen.</returns>
     public static async ValueTask<bool> UntilDeletedAsync(IEtcdClient client, EtcdKey key, EtcdHeader seen, CancellationToken cancellation)

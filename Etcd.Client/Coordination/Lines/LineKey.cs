@@ -4,16 +4,17 @@ using Etcd.Protocol.Threading;
 namespace Etcd.Client;
 
 /// <summary>
-/// A session's key in a waiting line. However often the create request is lost, the key is created at most once. It is always removed in the end:
-/// now, once the cluster can be reached again, or with the session's lease. A create request without an answer may still be carried out later, so for
-/// a while the client watches for such a key and removes it too. Safe for concurrent use once it is created and monitored.
+/// A session's key in a wait queue. The key is created at most once, however often the create request is lost. It is always
+/// removed eventually: immediately, once the cluster is reachable again, or with the session's lease. A create request that got
+/// no response may still be applied later, so the client watches for such a key for a while and removes it too. Safe for
+/// concurrent use once the key is created and monitored.
 /// </summary>
 /// <param name="session">The session whose lease the key has.</param>
 /// <param name="key">The key.</param>
-/// <param name="hold">Keeps other callers with this session away; released once the key is gone.</param>
+/// <param name="hold">The local lock that excludes other callers with this session. It is released once the key is gone.</param>
 internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold? hold) : IHeldKey
 {
-    // A release must not block on a cluster that does not answer.
+    // A release waits only this long for the cluster. After that, the removal continues in the background.
     private static readonly TimeSpan AtOnce = TimeSpan.FromSeconds(1);
 
     // No server holds a request for longer than this.
@@ -22,10 +23,10 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     private readonly EtcdPutOptions _put = new() { Lease = session.LeaseId };
     private readonly LossSignal _loss = new(session.Loss);
     private KeyMonitor? _monitor;
-    // The key that this one's release has created, or may have.
+    // The successor's key, which the release of this key has created or may have created.
     private (Successor Caller, LineKey Key)? _next;
 
-    // Whether a create request has had no answer, and whether it may still be carried out.
+    // Whether a create request got no response, and whether it may still be applied.
     private bool _wasUnknown;
     private bool _mayArriveLate;
     private int _removed;
@@ -56,7 +57,9 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
 
     public bool IsReleased => Volatile.Read(ref _removed) != 0;
 
-    /// <summary>The name that a <see cref="Successor"/>'s key has in place of this one; null if the line has no successors.</summary>
+    /// <summary>
+    /// The name that a <see cref="Successor"/>'s key uses instead of this key's name; null if the queue has no successors.
+    /// </summary>
     public EtcdKey? Alternate { get; init; }
 
     /// <summary>The successor for which the release has tried to create a key, unless it has given up since.</summary>
@@ -84,7 +87,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         if (reads is not [_, var other] || result.ResultOf(other).Items is not [var revived] || revived.Lease != session.LeaseId)
             return new LineLook(result.ResultOf(look), found);
 
-        // A restore has brought back a successor's key. It has no owner, since this caller has the session's turn.
+        // A restore has brought back a successor's key. It has no owner, because this caller holds the session's local lock.
         await RemoveAsync(revived.Key, revived.CreateRevision, null, cancellation).ConfigureAwait(false);
         return await CreateAsync(condition, value, look, cancellation).ConfigureAwait(false);
     }
@@ -92,7 +95,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     /// <summary>Makes <see cref="LostToken"/> follow the created key, not only the session.</summary>
     public void Monitor() => _monitor ??= new KeyMonitor(session, this, heldIn: null);
 
-    /// <summary>Makes <see cref="LostToken"/> follow the key and its place at the front of the line.</summary>
+    /// <summary>Makes <see cref="LostToken"/> follow the key and its position at the front of the queue.</summary>
     public void MonitorAsHolder(Line line)
     {
         _monitor?.Dispose();
@@ -125,7 +128,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             throw Lose();
     }
 
-    /// <summary>Waits until the key is at the front of the line.</summary>
+    /// <summary>Waits until the key is at the front of the queue.</summary>
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Line line, CancellationToken cancellation)
     {
@@ -134,7 +137,10 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             throw Lose();
     }
 
-    /// <summary>Waits for the front of the line until the timeout has elapsed. A read then decides, since a watch is silent in an outage too.</summary>
+    /// <summary>
+    /// Waits for the front of the queue until the timeout has elapsed. A read then decides, because a silent watch may also mean an
+    /// outage.
+    /// </summary>
     /// <returns>False if others are ahead.</returns>
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask<bool> TryWaitAsync(Line line, CancellationToken elapsed, CancellationToken cancellation)
@@ -158,8 +164,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         return true;
     }
 
-    /// <summary>Joins a line, and removes the key again unless it reaches the front.</summary>
-    /// <param name="line">The line.</param>
+    /// <summary>Joins a queue, and removes the key again unless it reaches the front.</summary>
+    /// <param name="line">The queue.</param>
     /// <param name="join">Creates the key, and returns whether it has reached the front.</param>
     /// <param name="overdue">Ends the wait for the removal, which then continues in the background.</param>
     public async ValueTask<EtcdLock?> LockAsync(Line line, Func<ValueTask<bool>> join, CancellationToken overdue)
@@ -182,7 +188,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         }
     }
 
-    /// <summary>Runs a wait that only counts if the key outlasts it.</summary>
+    /// <summary>Runs a wait, and then verifies that the key still exists.</summary>
     /// <exception cref="EtcdSessionLostException">The key was lost meanwhile.</exception>
     public async ValueTask WaitAsync(Func<CancellationToken, ValueTask> wait, CancellationToken cancellation)
     {
@@ -271,7 +277,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
             _ = Background.Run(RemoveLateCreateAsync);
     }
 
-    // Even if the session is lost: a leader gives all leases their whole time again when it takes over, and others would have to wait for that.
+    // Keep trying even if the session is lost: a new leader resets all lease TTLs, so other waiters would have to wait for another
+    // TTL.
     private async Task RemoveLaterAsync()
     {
         var backoff = new Backoff(session.Retry, session.Time);
@@ -306,14 +313,16 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         }
         catch (EtcdException e)
         {
-            // The create was denied too, unless the grant has just been revoked. The watch for a late key covers that for a while.
+            // If the removal is denied, so was the create, unless the permission has just been revoked. The watch for a late key covers
+            // that case for a while.
             return Revision == 0 && e.ErrorId == EtcdErrorId.PermissionDenied;
         }
     }
 
     /// <summary>
-    /// Removes this key and creates the successor's in one transaction, or finds that an earlier attempt has. That requires this key, so it cannot
-    /// be carried out once the key is gone. After a failure it is therefore enough to remove this key first, and then the other.
+    /// Removes this key and creates the successor's key in one transaction, or detects that an earlier attempt has done so. The
+    /// transaction requires this key to exist, so it cannot be applied once the key is gone. After a failure it is therefore enough
+    /// to remove this key first, and then the successor's.
     /// </summary>
     private async ValueTask<bool> TryReplaceAsync(Successor successor, TimeSpan? timeout)
     {
@@ -344,7 +353,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         }
     }
 
-    // The last look comes after the time limit: a successor's key may have kept the turn until then, while the late key waited behind it.
+    // Check once more after the time limit: a successor may have held the local lock until then, while the late key waited behind
+    // its key.
     private async Task RemoveLateCreateAsync()
     {
         try
@@ -373,7 +383,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException or EtcdException)
         {
-            // The session has ended and its keys with it, or it may not touch them.
+            // The session has ended and its keys are gone with it, or the user has no permission for them.
         }
     }
 
@@ -407,8 +417,8 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     private ValueTask<EtcdRangeResult> ReadAsync(TimeSpan? timeout, CancellationToken cancellation) =>
         session.Client.Kv.GetRangeAsync(EtcdRange.Single(key), new EtcdRangeOptions { Timeout = timeout }, cancellation);
 
-    // A delayed delete must not remove a later key of the same name, or one that another lease has taken over. A key that a plain put has
-    // detached from its lease has no other owner, and would block the line forever.
+    // A delayed delete must not remove a later key of the same name, or one that another lease has taken over. A key that a plain
+    // put has detached from its lease has no other owner, and would block the queue forever.
     private async ValueTask RemoveAsync(EtcdKey name, long revision, TimeSpan? timeout, CancellationToken cancellation)
     {
         if (!(await DeleteAsync(session.LeaseId).ConfigureAwait(false)).Succeeded)

@@ -4,14 +4,15 @@ using Etcd.Protocol.Threading;
 namespace Etcd.Client;
 
 /// <summary>
-/// A copy of a <see cref="Line"/>, kept by one watch for all waiters of a client. A handoff then costs one commit and no read: the event of the
-/// holder's delete wakes the next key. Safe for concurrent use.
+/// A local copy of a <see cref="Line"/>, kept current by one watch for all waiters of a client. A handoff then costs one commit
+/// and no read, because the holder's delete event wakes the next waiter. Safe for concurrent use.
 /// </summary>
 /// <remarks>
-/// The copy is always the line as it was at one revision. New keys join at the back, so a key that was at the front stays there, and a copy that lags
-/// can only delay a waiter. It never decides that a key is lost, since it may be of a cluster that has been replaced; a read does.
+/// The copy always shows the queue as it was at one revision. New keys join at the back, so a key that was at the front stays
+/// there, and a lagging copy can only delay a waiter. The copy never decides that a key is lost, because it may come from a
+/// cluster that has been replaced. Only a read decides that.
 /// </remarks>
-/// <param name="line">The line.</param>
+/// <param name="line">The queue.</param>
 /// <param name="connection">The client's connection.</param>
 /// <param name="linger">How long the watch stays open without waiters.</param>
 /// <param name="closed">Called once no more waiters are accepted.</param>
@@ -34,7 +35,8 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
 
     /// <summary>Adds a waiter, which must call <see cref="Leave"/>.</summary>
     /// <returns>
-    /// Null if this watch is closed. Otherwise a task that ends with the key's turn: true if the key is at the front, false if the copy lacks it.
+    /// Null if this watch is closed. Otherwise a task that completes when no older key is left to wait for: with true if the key is
+    /// at the front, and with false if the copy lacks the key.
     /// </returns>
     public Task<bool>? TryJoin(LineKey own)
     {
@@ -73,7 +75,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
         Close(null);
     }
 
-    /// <param name="failure">What the waiters get; null to close only if there are none.</param>
+    /// <param name="failure">The exception for the waiters; null to close only if there are no waiters.</param>
     private void Close(Exception? failure)
     {
         lock (_gate)
@@ -137,7 +139,8 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
                 connections = 0;
             if (batch.Kind != EtcdWatchBatchKind.Created)
                 Apply(batch);
-            // A resumed watch cannot detect a restored cluster that has the same id and has passed the old revision.
+            // Read again after a reconnect: a resumed watch cannot detect a restored cluster that has the same ID and has passed the old
+            // revision.
             else if (++connections > 1)
                 return;
             else
@@ -162,7 +165,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
                     _order.Remove((old.Revision, change.Key));
                 if (change.Type != EtcdEventType.Put || !line.Contains(change.Key))
                     continue;
-                // The key is a slice of a response, which it would keep alive.
+                // Copy the key: it is a slice of a response, which it would keep in memory.
                 EtcdKey key = change.Key.Span.ToArray();
                 _keys.Add(key, (change.KeyValue.CreateRevision, change.KeyValue.Lease));
                 _order.Add((change.KeyValue.CreateRevision, key));

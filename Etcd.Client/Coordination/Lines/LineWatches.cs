@@ -2,23 +2,25 @@ using System.Collections.Concurrent;
 
 namespace Etcd.Client;
 
-/// <summary>The <see cref="LineWatch"/> of each line that callers of one client wait in. Safe for concurrent use.</summary>
+/// <summary>Holds a <see cref="LineWatch"/> for each queue in which a client's callers wait. Safe for concurrent use.</summary>
 internal sealed class LineWatches(EtcdConnection connection)
 {
-    // Under contention, the next caller is back long before that, and needs neither a read nor a new watch.
+    // How long a watch stays open without waiters. Under contention the next caller arrives much sooner, and needs neither a read
+    // nor a new watch.
     private static readonly TimeSpan Linger = TimeSpan.FromSeconds(1);
 
     private readonly ConcurrentDictionary<Name, LineWatch> _open = [];
 
-    /// <summary>Waits until the key is at the front of the line.</summary>
-    /// <param name="prefix">The namespace of the line's client.</param>
-    /// <param name="line">The line.</param>
+    /// <summary>Waits until the key is at the front of the queue.</summary>
+    /// <param name="prefix">The namespace of the queue's client.</param>
+    /// <param name="line">The queue.</param>
     /// <param name="own">The key, which has been created.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="EtcdSessionLostException">The key is lost.</exception>
     public async ValueTask WaitAsync(EtcdKey prefix, Line line, LineKey own, CancellationToken cancellation)
     {
-        // The count includes locks with longer names. If only those are there, watching all of them would be wasted.
+        // The caller's count includes the keys of locks with longer names. If only those are ahead, one read saves watching all of
+        // them.
         var name = new Name(prefix, line.Folder, line.Places, line.IsFlat);
         if (line.IsFlat && !_open.ContainsKey(name) && await IsFrontAsync(line, own, cancellation).ConfigureAwait(false))
         {
@@ -26,7 +28,8 @@ internal sealed class LineWatches(EtcdConnection connection)
             return;
         }
 
-        // A reader's key is not in the writers' line. No event tells it that a shared copy is recent enough, or that its key still exists.
+        // A reader's key is not in the writers' queue, so no event shows that a shared copy is recent enough or that the key still
+        // exists. Such a key gets its own watch, and is verified with a read.
         bool isInLine = line.Contains(own.Key);
         for (bool isShared = isInLine; ; isShared = false)
         {
@@ -46,7 +49,7 @@ internal sealed class LineWatches(EtcdConnection connection)
         }
         catch (EtcdException e) when (e.IsTransient)
         {
-            // The watch outlasts an outage.
+            // Fall back to the watch, which survives an outage.
             return false;
         }
     }

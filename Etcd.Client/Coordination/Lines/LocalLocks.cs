@@ -8,19 +8,19 @@ internal sealed class LocalLocks
 {
     private readonly Lock _gate = new();
 
-    // A key is here while a caller has its turn.
+    // A key has an entry while a caller holds its local lock.
     private readonly Dictionary<(long Lease, EtcdKey Key), Entry> _entries = [];
 
     /// <summary>Waits for the key's local lock. Dispose of the result to release it.</summary>
     /// <param name="lease">The lease.</param>
     /// <param name="key">The key.</param>
-    /// <param name="successor">Lets the previous caller create this one's key; null if it may not.</param>
+    /// <param name="successor">Lets the previous caller create this caller's key; null to prevent that.</param>
     /// <param name="elapsed">
-    /// Ends the wait, but only once there is proof that the lock is taken: another caller has the key, or has been refused since. One that is still
-    /// creating or already removing the key proves nothing.
+    /// Ends the wait, but only once the lock is known to be taken: another caller has the key, or has since found another session
+    /// ahead. A caller that is still creating or already removing the key proves nothing.
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <returns>Null with that proof.</returns>
+    /// <returns>The local lock; null if the timeout has elapsed and the lock is known to be taken.</returns>
     public async ValueTask<Hold?> EnterAsync(EtcdLeaseId lease, EtcdKey key, Successor? successor, CancellationToken elapsed, CancellationToken cancellation)
     {
         Entry? entry;
@@ -51,7 +51,7 @@ internal sealed class LocalLocks
         return await turn.ConfigureAwait(false);
     }
 
-    /// <returns>False if it has got its turn.</returns>
+    /// <returns>False if the waiter has already been given the lock.</returns>
     private bool TryLeave(LinkedListNode<Waiter> waiter)
     {
         lock (_gate)
@@ -68,7 +68,7 @@ internal sealed class LocalLocks
         public TaskCompletionSource<Hold> Turn { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
 
-    /// <summary>Only the caller whose turn it is changes what is known of the lock.</summary>
+    /// <summary>The state of one local lock. Only the current holder changes what is known about the lock in the store.</summary>
     internal sealed class Entry((long Lease, EtcdKey Key) name)
     {
         private TaskCompletionSource _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -81,16 +81,19 @@ internal sealed class LocalLocks
         /// <summary>Guarded by the lock of <see cref="LocalLocks"/>.</summary>
         public LinkedList<Waiter> Waiters { get; } = [];
 
-        /// <summary>How many turns have begun.</summary>
+        /// <summary>How many callers have held the local lock so far.</summary>
         public long Turns => Volatile.Read(ref _turns);
 
         /// <summary>Completes when <see cref="IsTakenAfter"/> may have become true.</summary>
         public Task News => Volatile.Read(ref _news).Task;
 
-        /// <summary>Whether a caller has the key now, as holder or waiter, or a later turn than this one has found a foreign key.</summary>
+        /// <summary>
+        /// Whether a caller has the key now, as holder or waiter, or a holder after <paramref name="turn"/> has found another session's
+        /// key.
+        /// </summary>
         public bool IsTakenAfter(long turn) => _hasKey || Volatile.Read(ref _refusedTurn) > turn;
 
-        /// <summary>Begins the turn of the first waiter.</summary>
+        /// <summary>Passes the lock to the first waiter.</summary>
         public void PassTurn(Hold hold)
         {
             Waiter next = Waiters.First!.Value;
@@ -116,12 +119,15 @@ internal sealed class LocalLocks
         private void Announce() => Interlocked.Exchange(ref _news, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
     }
 
-    /// <summary>The local lock. It passes from caller to caller with a <see cref="Successor"/>'s key, and otherwise ends with a turn.</summary>
+    /// <summary>
+    /// A held local lock. It passes to the next caller together with a <see cref="Successor"/>'s key, and otherwise ends when its
+    /// holder releases it.
+    /// </summary>
     internal sealed class Hold(LocalLocks locks, Entry entry) : IDisposable
     {
         private bool _isReleased;
 
-        /// <summary>The caller whose turn is next, if it lets this one create its key.</summary>
+        /// <summary>The next caller, if it lets the current holder create its key.</summary>
         public Successor? Successor
         {
             get
@@ -135,7 +141,7 @@ internal sealed class LocalLocks
 
         public void OnKeyReleased() => entry.OnKeyReleased();
 
-        /// <summary>Shares the answer that another session is ahead with the callers that asked before this turn.</summary>
+        /// <summary>Tells the callers that were already waiting that another session is ahead.</summary>
         public void OnRefused() => entry.OnRefused();
 
         /// <summary>Passes the lock on, with the key that was created for this successor. Returns false if it no longer waits.</summary>

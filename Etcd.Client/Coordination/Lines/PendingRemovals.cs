@@ -21,7 +21,7 @@ internal sealed class PendingRemovals
         }
     }
 
-    /// <returns>A task that completes when the keys that are now pending in this line are gone; null if there are none.</returns>
+    /// <returns>A task that completes when the keys of this queue that are pending now are gone; null if no key is pending.</returns>
     public Task? In(Line line)
     {
         lock (_gate)

@@ -8,7 +8,7 @@ internal static class SessionCalls
     public static async ValueTask<T> RunAsync<T>(EtcdSession session, Func<CancellationToken, ValueTask<T>> work, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        // Asking for the connection refuses a session from EtcdModelFactory.
+        // Reading the connection throws for a fake session from EtcdModelFactory.
         _ = session.Connection;
         if (session.LostToken.IsCancellationRequested || session.IsLost)
             throw new EtcdSessionLostException(session.LeaseId);

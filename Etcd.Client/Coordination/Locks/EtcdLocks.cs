@@ -35,7 +35,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
         ArgumentNullException.ThrowIfNull(client);
         TimeSpan timeToLive = (options ?? new EtcdLocksOptions()).TimeToLive;
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeToLive, TimeSpan.Zero, nameof(options));
-        // A client that was written by others, such as a fake, has no connection of ours.
+        // Other implementations of the client, such as mocks, have no EtcdConnection.
         _connection = (client.Leases as LeaseClient)?.Connection;
         _retry = _connection?.Options.Retry ?? new EtcdRetryOptions();
         _time = _connection?.Time ?? TimeProvider.System;
@@ -111,7 +111,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     private string Expand(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        // Once, not per name: names may contain ids.
+        // Warn only once, not once per name, because names may contain IDs.
         if (!_hasLoggedPlaceholder && WorkNames.HasPlaceholder(name) && !Interlocked.Exchange(ref _hasLoggedPlaceholder, true))
         {
             if (string.IsNullOrEmpty(_serviceName))
@@ -126,7 +126,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
         return expanded;
     }
 
-    // These locks count all keys below their name, so names must not contain each other.
+    // These locks count all keys below their name, so escape slashes to keep one name from being nested in another.
     private string OneLevel(string name) => WorkNames.Escape(Expand(name));
 
     private ValueTask<EtcdLock?> TakeAsync(Func<EtcdSession, LockCalls.Take> lockIn, TimeSpan timeout, CancellationToken cancellation) =>
@@ -144,12 +144,12 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
                 EtcdLock? held = await TakeAsync(session, lockIn(session), timeout).ConfigureAwait(false);
                 if (held is not { IsLost: true })
                     return held;
-                // The process was suspended, or the answer took too long.
+                // The process was suspended, or the response took too long.
                 await held.DisposeAsync().ConfigureAwait(false);
             }
             catch (EtcdSessionLostException)
             {
-                // The next session takes a new place in the line.
+                // Retry with the next session, from the back of the queue.
             }
             catch (EtcdException e) when (e.IsTransient && !timeout.IsZero)
             {

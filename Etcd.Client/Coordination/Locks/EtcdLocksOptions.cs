@@ -4,8 +4,8 @@ namespace Etcd.Client;
 public sealed class EtcdLocksOptions
 {
     /// <summary>
-    /// How long others wait for the locks of a process that died, and how long an outage may last until locks are lost: at least two thirds of this
-    /// time, less a second. Rounded up to whole seconds; the default is 15 seconds.
+    /// The session's time to live: how long other processes wait for the locks of a process that has died. Locks survive outages of
+    /// at least two thirds of this time, less one second. Rounded up to whole seconds; the default is 15 seconds.
     /// </summary>
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(15);
 
@@ -16,8 +16,8 @@ public sealed class EtcdLocksOptions
     public bool ThrowIfUnavailable { get; set; }
 
     /// <summary>
-    /// What <c>[service]</c> in a lock's name stands for. A host builder's <c>AddEtcdClient</c> sets it to the service's name. Without it, such
-    /// names are taken literally, with a warning.
+    /// The value of <c>[service]</c> in a lock's name. A host builder's <c>AddEtcdClient</c> sets it to the service's name. If it
+    /// is not set, such names are taken literally, and a warning is logged.
     /// </summary>
     public string? ServiceName { get; set; }
 }

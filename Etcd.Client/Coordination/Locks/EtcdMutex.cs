@@ -8,8 +8,9 @@ namespace Etcd.Client;
 /// <para>Prefer <see cref="IEtcdLocks.AcquireAsync"/>, unless you need your own session or key layout.</para>
 /// </summary>
 /// <remarks>
-/// The holder's key is <c>name/</c> followed by the lease id in hexadecimal. The lock lasts as long as its session, which renews its lease. After an
-/// outage that outlasts the session, a new session and a new mutex are needed; <see cref="IEtcdLocks"/> looks after that.
+/// The holder's key is <c>name/</c> followed by the lease id in hexadecimal. The lock lasts as long as its session, which
+/// renews its lease. After an outage that outlasts the session, a new session and a new mutex are needed;
+/// <see cref="IEtcdLocks"/> handles that.
 /// </remarks>
 /// <example>
 /// <code>
@@ -37,8 +38,8 @@ public sealed class EtcdMutex
     }
 
     /// <summary>
-    /// Whether a release may create the next local caller's key, which then has another name. Only for a lease that nobody else uses: whoever
-    /// shares or resumes it would not recognize that key as its own.
+    /// Whether a release may also create the next local caller's key, which then has an alternate name. Use it only with a lease
+    /// that nobody else uses: a process that shares or resumes the lease would not recognize that key as its own.
     /// </summary>
     internal bool CombinesTurns { get; init; }
 
@@ -50,7 +51,7 @@ public sealed class EtcdMutex
     /// <summary>Takes the lock if it becomes free within the timeout.</summary>
     /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is not to wait.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if another holder kept it, or after an outage that is logged.</returns>
+    /// <returns>The lock; null if another holder kept it, or if the cluster was unavailable, which is logged.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         LockCalls.TakeAsync(_session, TakeAsync, timeout, cancellationToken);
@@ -66,7 +67,7 @@ public sealed class EtcdMutex
             _session, timeout, token => _session.TryEnterAsync(_key, timeout.IsZero ? null : successor, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
         if (hold is null)
         {
-            // The other caller may be no holder, but a waiter in an outage.
+            // The other local caller may not hold the lock, but only be waiting out an outage. This read fails in that case.
             if (!timeout.IsZero)
                 await _session.Client.Kv.GetAsync(_key, null, cancellation).ConfigureAwait(false);
             return null;
@@ -100,7 +101,7 @@ public sealed class EtcdMutex
         LineLook look = await own.CreateAsync(nobody, _session.DescribeHolder(), _line.Look(), cancellation).ConfigureAwait(false);
         if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
             return true;
-        // A condition cannot leave out the keys of locks with longer names, so join the line and see who is ahead.
+        // A condition cannot leave out the keys of locks with longer names, so join the queue and see who is ahead.
         if (look.Others.Items is [{ } first] && !_line.Contains(first.Key))
             return await JoinAsync(own, timeout, cancellation).ConfigureAwait(false);
         hold.OnRefused();

@@ -39,7 +39,7 @@ public sealed class EtcdReadWriteLock
         (await Readers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock for reading if that is possible within the timeout. The default is not to wait.</summary>
-    /// <returns>The lock; null if a writer kept it, or after an outage that is logged.</returns>
+    /// <returns>The lock; null if a writer kept it, or if the cluster was unavailable, which is logged.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryReadLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Readers.TakeAsync(timeout, cancellationToken);
@@ -50,7 +50,7 @@ public sealed class EtcdReadWriteLock
         (await Writers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock for writing if that is possible within the timeout. The default is not to wait.</summary>
-    /// <returns>The lock; null if another holder kept it, or after an outage that is logged.</returns>
+    /// <returns>The lock; null if another holder kept it, or if the cluster was unavailable, which is logged.</returns>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryWriteLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Writers.TakeAsync(timeout, cancellationToken);

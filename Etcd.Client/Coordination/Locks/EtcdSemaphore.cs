@@ -1,8 +1,8 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// A cluster-wide semaphore; first come, first served. All users must pass the same number of places. One session may hold several places. Safe for
-/// concurrent use.
+/// A cluster-wide semaphore; first come, first served. All users must pass the same number of slots. One session may hold
+/// several slots. Safe for concurrent use.
 /// <para>Prefer <see cref="IEtcdLocks.AcquireSemaphoreAsync"/>, unless you need your own session or key layout.</para>
 /// </summary>
 /// <remarks>Keys are <c>name/</c> followed by a unique name. The oldest keys are the holders'.</remarks>
@@ -16,7 +16,7 @@ namespace Etcd.Client;
 public sealed class EtcdSemaphore
 {
     /// <summary>Creates a handle to a semaphore. Sends no request.</summary>
-    /// <param name="session">The session that holds the places. When it ends, they are released.</param>
+    /// <param name="session">The session that holds the slots. When it ends, they are released.</param>
     /// <param name="name">The semaphore's name, in the namespace of the session's client.</param>
     /// <param name="places">The maximum number of holders.</param>
     public EtcdSemaphore(EtcdSession session, EtcdKey name, int places)
@@ -32,14 +32,14 @@ public sealed class EtcdSemaphore
 
     internal SharedLine Slots { get; }
 
-    /// <summary>Waits for a free place and takes it.</summary>
-    /// <exception cref="EtcdSessionLostException">The session was lost before a place was taken.</exception>
+    /// <summary>Waits for a free slot and takes it.</summary>
+    /// <exception cref="EtcdSessionLostException">The session was lost before a slot was taken.</exception>
     public async ValueTask<EtcdLock> AcquireAsync(CancellationToken cancellationToken = default) =>
         (await Slots.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
-    /// <summary>Takes a place if one becomes free within the timeout. The default is not to wait.</summary>
-    /// <returns>The place; null if all stayed taken, or after an outage that is logged.</returns>
-    /// <exception cref="EtcdSessionLostException">The session was lost before a place was taken.</exception>
+    /// <summary>Takes a slot if one becomes free within the timeout. The default is not to wait.</summary>
+    /// <returns>The slot; null if all slots stayed taken, or if the cluster was unavailable, which is logged.</returns>
+    /// <exception cref="EtcdSessionLostException">The session was lost before a slot was taken.</exception>
     public ValueTask<EtcdLock?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Slots.TakeAsync(timeout, cancellationToken);
 }

@@ -3,13 +3,13 @@ using System.ComponentModel;
 namespace Etcd.Client;
 
 /// <summary>
-/// Cluster-wide locks by name. All locks of one instance share a session, which is opened for the first lock. If it is lost in an outage, the next
-/// lock gets a new one. Safe for concurrent use.
+/// Cluster-wide locks by name. All locks of one instance share a session, which is opened for the first lock. If it is lost in
+/// an outage, the next lock gets a new one. Safe for concurrent use.
 /// </summary>
 /// <remarks>
-/// Waiting survives outages: the methods throw only for failures that time does not cure, such as a missing permission. When a session expires, the
-/// <see cref="EtcdLock.LostToken"/> of each of its locks fires before another process can take the lock. No lock is reentrant: a second caller waits,
-/// even in the same process.
+/// Waiting survives outages: the methods throw only for permanent failures, such as a missing permission. When a session
+/// expires, the <see cref="EtcdLock.LostToken"/> of each of its locks fires before another process can take the lock. No lock
+/// is reentrant: a second caller waits, even in the same process.
 /// </remarks>
 /// <example>
 /// <code>
@@ -34,18 +34,25 @@ public interface IEtcdLocks
 
     /// <summary>Takes a lock if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">
+    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if another holder kept it, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>
+    /// The lock; null if another holder kept it, or if the cluster was unavailable, which is logged (see
+    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
+    /// </returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The timeout is negative and not infinite.</exception>
-    /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.</exception>
+    /// <exception cref="EtcdUnavailableException">
+    /// The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.
+    /// </exception>
     /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a lock that many readers or one writer can hold, for reading. Waits for the writers that came before.</summary>
-    /// <param name="name">The lock's name. It has nothing to do with a lock of that name from <see cref="AcquireAsync"/>.</param>
+    /// <param name="name">The lock's name. It is unrelated to a lock of the same name from <see cref="AcquireAsync"/>.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The lock. Dispose of it to release it.</returns>
     /// <inheritdoc cref="AcquireAsync" path="/exception"/>
@@ -53,9 +60,14 @@ public interface IEtcdLocks
 
     /// <summary>Takes a read lock, like <see cref="AcquireReadAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">
+    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if another holder kept it, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>
+    /// The lock; null if another holder kept it, or if the cluster was unavailable, which is logged (see
+    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
+    /// </returns>
     /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireReadAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
@@ -68,9 +80,14 @@ public interface IEtcdLocks
 
     /// <summary>Takes a write lock, like <see cref="AcquireWriteAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name, as for <see cref="AcquireReadAsync"/>.</param>
-    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">
+    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if another holder kept it, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>
+    /// The lock; null if another holder kept it, or if the cluster was unavailable, which is logged (see
+    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
+    /// </returns>
     /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireWriteAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
@@ -89,12 +106,19 @@ public interface IEtcdLocks
     /// <summary>Takes a slot of a semaphore if one becomes free within the timeout.</summary>
     /// <param name="name">The semaphore's name.</param>
     /// <param name="places">How many can hold a slot at a time. All users of the semaphore must pass the same number.</param>
-    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.</param>
+    /// <param name="timeout">
+    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
+    /// </param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The slot; null if all stayed taken, or after an outage that is logged (see <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).</returns>
+    /// <returns>
+    /// The slot; null if all stayed taken, or if the cluster was unavailable, which is logged (see
+    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
+    /// </returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">There is less than one slot, or the timeout is negative and not infinite.</exception>
-    /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.</exception>
+    /// <exception cref="EtcdUnavailableException">
+    /// The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.
+    /// </exception>
     /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>

@@ -10,7 +10,7 @@ namespace Etcd.Client;
 internal static class LockCalls
 {
     /// <summary>Takes a lock in a session.</summary>
-    /// <returns>Null only with proof that somebody else was ahead.</returns>
+    /// <returns>The lock; null only if another holder or waiter is known to be ahead.</returns>
     public delegate ValueTask<EtcdLock?> Take(LockTimeout timeout, CancellationToken cancellation);
 
     /// <exception cref="EtcdSessionLostException">The session is lost.</exception>
@@ -22,8 +22,8 @@ internal static class LockCalls
         SessionCalls.RunAsync(session, token => take(limit, token), limit.Token);
 
     /// <summary>
-    /// Waits for other requests of this client, such as a release that is being retried. An attempt without a timeout waits no longer for them than
-    /// for a request of its own.
+    /// Waits for this client's earlier requests, such as a release that is being retried. If the lock attempt has a zero timeout,
+    /// the wait is limited to the timeout of one call.
     /// </summary>
     public static async ValueTask<T> AfterEarlierRequestsAsync<T>(
         EtcdSession session, LockTimeout limit, Func<CancellationToken, ValueTask<T>> wait, CancellationToken cancellation)

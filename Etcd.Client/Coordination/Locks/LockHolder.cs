@@ -5,8 +5,8 @@ using System.Text.Json;
 namespace Etcd.Client;
 
 /// <summary>
-/// The default value of a lock's key: <c>{"service":"orders","host":"web-1","pid":42,"requested":"2026-05-01T14:00:00Z"}</c>, with
-/// <c>"places"</c> for a semaphore. It only informs people: no client decides anything by it, and Go's ignore it.
+/// The default value of a lock's key: <c>{"service":"orders","host":"web-1","pid":42,"requested":"2026-05-01T14:00:00Z"}</c>,
+/// with <c>"places"</c> for a semaphore. It is informational: no client bases a decision on it, and Go clients ignore it.
 /// </summary>
 internal sealed record LockHolder(string Service, string Host, int ProcessId, DateTimeOffset Requested, int? Places)
 {
@@ -18,7 +18,7 @@ internal sealed record LockHolder(string Service, string Host, int ProcessId, Da
         : Assembly.GetEntryAssembly()?.GetName().Name ?? "unknown";
 
     /// <param name="now">The time of the request.</param>
-    /// <param name="places">The places of a semaphore; 0 for other locks.</param>
+    /// <param name="places">The number of slots of a semaphore; 0 for other locks.</param>
     public static EtcdValue OfThisProcess(DateTimeOffset now, int places)
     {
         var bytes = new ArrayBufferWriter<byte>();

@@ -4,8 +4,8 @@ using Etcd.Protocol.Threading;
 namespace Etcd.Client;
 
 /// <summary>
-/// The limits of one attempt to take a lock. The caller's timeout ends only the wait for a holder: a request that it cut off would say nothing about
-/// the lock. Requests get a grace period beyond it, and needing more than that is an outage.
+/// The time limits of one attempt to take a lock. The caller's timeout ends only the wait for a holder, because a canceled
+/// request would say nothing about the lock. Requests get an additional grace period, and exceeding that counts as an outage.
 /// </summary>
 internal sealed class LockTimeout : IDisposable
 {

@@ -1,10 +1,13 @@
 namespace Etcd.Client;
 
-/// <summary>Locks that one session can hold several times: each has its own key below a folder. Safe for concurrent use.</summary>
+/// <summary>
+/// A lock that one session can hold several times, such as a semaphore or a read lock. Each acquisition has its own key below a
+/// prefix. Safe for concurrent use.
+/// </summary>
 /// <param name="session">The session that holds the locks.</param>
 /// <param name="folder">The folder of the keys, without a trailing slash.</param>
-/// <param name="line">The line that each key waits in.</param>
-/// <param name="places">The places of a semaphore, for the keys' values; 0 for other locks.</param>
+/// <param name="line">The queue in which each key waits.</param>
+/// <param name="places">The number of slots of a semaphore, for the keys' values; 0 for other locks.</param>
 internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line, int places = 0)
 {
     /// <summary>Takes the lock; null if the timeout elapsed.</summary>
@@ -14,7 +17,8 @@ internal sealed class SharedLine(EtcdSession session, EtcdKey folder, Line line,
     /// <inheritdoc cref="LockCalls.Take"/>
     public async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
-        // A key that this session has released may still be in the store. It is no holder, so a refusal counts only once it is gone.
+        // A key that this session has released may still be in the store. It holds nothing, so a failed attempt counts only once it is
+        // gone.
         bool isRemoving = session.Removals.In(line) is not null;
         EtcdLock? taken = await TakeOnceAsync(timeout, cancellation).ConfigureAwait(false);
         if (taken is not null || !isRemoving)

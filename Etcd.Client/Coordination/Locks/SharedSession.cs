@@ -52,7 +52,7 @@ internal sealed class SharedSession(IEtcdLeases leases, TimeSpan timeToLive) : I
             await last.Result.DisposeAsync().ConfigureAwait(false);
     }
 
-    // A user who gives up leaves the opening to the others, so none of them can cancel it.
+    // The session is opened without any user's token, so that a user who cancels does not cancel it for the others.
     private Task<EtcdSession> Open()
     {
         Task<EtcdSession> opening = Background.Run(OpenAsync);

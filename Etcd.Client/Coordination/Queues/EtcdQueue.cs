@@ -6,7 +6,7 @@ namespace Etcd.Client;
 /// </summary>
 /// <remarks>
 /// An item's key is <c>name/</c> followed by a unique name. Each item is delivered to one reader, at most once: it is deleted first, so a reader that
-/// then dies loses it. If the answer to the delete is lost, <see cref="EtcdException.OutcomeUnknown"/> is true.
+/// then dies loses it. If the response to the delete is lost, <see cref="EtcdException.OutcomeUnknown"/> is true.
 /// </remarks>
 /// <example>
 /// <code>

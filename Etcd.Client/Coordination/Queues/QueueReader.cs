@@ -3,7 +3,7 @@ namespace Etcd.Client;
 /// <summary>Takes items off a queue. Each item goes to one caller. Safe for concurrent use.</summary>
 internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortBy order)
 {
-    // Read a few items at once: if another reader wins the first, try the next without another request.
+    // Read a few items per request: if another reader wins the first, try the next without another request.
     private const int Looks = 4;
 
     private static readonly EtcdWatchOptions Puts = new() { NoDeletes = true };

@@ -133,7 +133,7 @@ public sealed class EtcdStm
         }
         catch (EtcdException e) when (any && e.ErrorId == Protocol.Errors.EtcdErrorId.FutureRevision)
         {
-            // This member lags behind the one that answered the first read.
+            // This member lags behind the one that served the first read.
             await FetchAsync(keys, serializable: false).ConfigureAwait(false);
         }
     }

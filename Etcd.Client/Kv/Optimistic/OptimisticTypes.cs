@@ -11,7 +11,7 @@ public sealed record EtcdOptimisticOptions : EtcdCallOptions
 }
 
 /// <summary>The result of a conditional put or delete.</summary>
-/// <param name="Header">The member that answered. Its revision is the change's, or the store's if nothing was changed.</param>
+/// <param name="Header">The member that responded. Its revision is the change's, or the store's if nothing was changed.</param>
 /// <param name="Succeeded">Whether the key was unchanged, so that the put or delete was carried out.</param>
 /// <param name="Current">
 /// The current key if the condition failed and <see cref="EtcdOptimisticOptions.GetOnFailure"/> was set; null if it does not exist.

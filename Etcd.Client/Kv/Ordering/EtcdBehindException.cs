@@ -23,6 +23,6 @@ public sealed class EtcdBehindException : EtcdException
     /// <summary>The highest revision seen before.</summary>
     public long SeenRevision { get; }
 
-    /// <summary>The revision of the last answer.</summary>
+    /// <summary>The revision of the last response.</summary>
     public long Revision { get; }
 }

@@ -4,7 +4,7 @@ namespace Etcd.Client;
 public sealed record EtcdOrderingOptions
 {
     /// <summary>
-    /// How many outdated answers to discard, trying the next endpoint after each, before <see cref="OnBehind"/> applies. The default is 3.
+    /// How many outdated responses to discard, trying the next endpoint after each, before <see cref="OnBehind"/> applies. The default is 3.
     /// </summary>
     public int MaxAttempts { get; init; } = 3;
 

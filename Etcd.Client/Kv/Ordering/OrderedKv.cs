@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Etcd.Client;
 
 /// <summary>
-/// See <see cref="EtcdOrderingExtensions.WithOrdering"/>. An outdated answer is discarded and the read repeated, which goes to the next endpoint.
+/// See <see cref="EtcdOrderingExtensions.WithOrdering"/>. An outdated response is discarded and the read repeated, which goes to the next endpoint.
 /// Safe for concurrent use.
 /// </summary>
 internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcdKv
@@ -13,7 +13,7 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
 
     public async ValueTask<EtcdKeyValue?> GetAsync(EtcdKey key, EtcdGetOptions? get, CancellationToken cancellationToken)
     {
-        // The answer for a missing key has no revision, but that for an empty range does.
+        // The response for a missing key has no revision, but that for an empty range does.
         EtcdRangeResult result = await GetRangeAsync(EtcdRange.Single(key), RangeOf(get), cancellationToken).ConfigureAwait(false);
         return result.Items.Count == 0 ? null : result.Items[0];
     }
@@ -129,7 +129,7 @@ internal sealed class OrderedKv(IEtcdKv kv, EtcdOrderingOptions options) : IEtcd
     // The read gets the endpoints that were asked if it may be serializable, and null if it must be linearizable.
     private async ValueTask<T> ReadAsync<T>(Func<List<Endpoint>?, ValueTask<T>> read, Func<T, EtcdHeader> headerOf, bool isSerializable, bool isPinned)
     {
-        // Answers that arrive while this read is under way may be ordered before or after it.
+        // Responses that arrive while this read is under way may be ordered before or after it.
         long seen = Volatile.Read(ref _seen);
         List<Endpoint>? asked = isSerializable ? [] : null;
         for (int attempt = 1; ; attempt++)

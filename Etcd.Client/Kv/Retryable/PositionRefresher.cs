@@ -7,9 +7,9 @@ using Grpc.Core;
 namespace Etcd.Client;
 
 /// <summary>
-/// Keeps the position recent between the writes of a client that is far from its endpoint, so that the next write need not wait for one. An old
-/// position is no substitute: if an attempt with it gets no response, no member may remember enough to tell whether it was applied. Safe for
-/// concurrent use.
+/// Keeps the log position recent between the writes of a client that is far from its endpoint, so that the next write need not
+/// wait for a position. An old position is not enough: if an attempt with it gets no response, the members may no longer
+/// remember whether the write was applied. Safe for concurrent use.
 /// </summary>
 internal sealed class PositionRefresher(RecentPosition recent, TimeProvider time)
 {
@@ -38,7 +38,8 @@ internal sealed class PositionRefresher(RecentPosition recent, TimeProvider time
         bool hasFailed = false;
         while (true)
         {
-            // Half to three quarters of a position's life: the rest is for the response, and clients that wrote together drift apart.
+            // Refresh after half to three quarters of the maximum age. The rest leaves time for the response, and the jitter spreads out
+            // clients that wrote at the same time.
             TimeSpan dueAge = RecentPosition.AgeMax * (0.5 + (time.Random.NextDouble() / 4));
             while (!hasFailed && dueAge - recent.Age is { TotalMilliseconds: >= 1 } left)
                 await Task.Delay(left, time).ConfigureAwait(false);
@@ -56,7 +57,7 @@ internal sealed class PositionRefresher(RecentPosition recent, TimeProvider time
         }
     }
 
-    // A failure changes nothing: the next write asks for itself, and decides what its answer means.
+    // A failure is ignored: the next write queries the position itself, and interprets the result.
     private async Task<bool> TryRefreshAsync(Endpoint endpoint, Metadata? headers)
     {
         if (!endpoint.TryEnter())

@@ -3,7 +3,8 @@ using Etcd.Protocol.Oncepb;
 namespace Etcd.Client;
 
 /// <summary>
-/// The log position that the client received last. Not the highest: an offline restore moves positions backwards. Safe for concurrent use.
+/// The log position that the client received last. It is not necessarily the highest, because an offline restore moves
+/// positions backward. Safe for concurrent use.
 /// </summary>
 internal sealed class RecentPosition(TimeProvider time)
 {

@@ -147,7 +147,8 @@ internal sealed class WriteState<TRequest, TResponse>(
             return position;
         if (failure is { ErrorId: null, Advice: RetryAdvice.IfRepeatable })
         {
-            // A failing member, or a proxy's way to refuse an unknown method. If the method has worked before, assume the former once.
+            // Either the member is failing, or this is how a proxy refuses an unknown method. If the method has worked before, assume a
+            // failing member the first time.
             _failedQueries ??= [];
             bool isFirst = !_failedQueries.Contains(endpoint);
             if (isFirst)
@@ -164,7 +165,7 @@ internal sealed class WriteState<TRequest, TResponse>(
     {
         _step = Step.Plain;
         endpoint.IsLeader = false;
-        // It cannot be sent again, so its best chance is to wait even for a member that hangs.
+        // A plain write cannot be resent, so its best chance is to keep waiting, even for a hung member.
         TResponse response = await endpoint.Invoker
             .AsyncUnaryCall(method.Plain.Method, null, options.WithCancellationToken(cancellation), request).ResponseAsync.ConfigureAwait(false);
         if (_failedQueries?.Contains(endpoint) == true)
@@ -193,7 +194,8 @@ internal sealed class WriteState<TRequest, TResponse>(
         {
             _ when trailer is not null => RetryAdvice.Elsewhere,
             _ when ErrorMapper.IsAnswerTooLong(failure) => RetryAdvice.No,
-            // Once a member has said that it cannot know, do not wait for one that is down: results are kept in memory only.
+            // Once a member has reported that it cannot know the result, do not wait for a member that is down: results are kept only in
+            // memory.
             { ErrorId: null, Advice: RetryAdvice.Always } when WasRefused => RetryAdvice.Elsewhere,
             { Advice: RetryAdvice.AfterPause } => RetryAdvice.AfterPause,
             { IsTransient: true, Advice: not RetryAdvice.Elsewhere } => RetryAdvice.Always,

@@ -18,7 +18,7 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     private static readonly TimeSpan FirstQueryTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(30);
 
-    // A write takes several times as long, so saving this is not worth a query in the background.
+    // A write takes several times this long, so saving such a query is not worth refreshing the position in the background.
     private static readonly TimeSpan CheapQueryMax = TimeSpan.FromMilliseconds(2);
 
     private readonly Lock _gate = new();
@@ -27,13 +27,14 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
     private volatile bool _isQueryCheap;
     private volatile Refusal? _refusal;
 
-    // Since the last response to Position. Counting inferences would not do: concurrent writes share one failed call.
+    // Whether missing support was inferred since the last response to Position. A counter would be wrong, because concurrent writes
+    // share one failed call.
     private volatile bool _wasInferred;
     private volatile bool _hasRecheckFailed;
 
     public bool IsConfirmed => _isConfirmed;
 
-    /// <summary>Whether the endpoint is so near that a write may as well ask for its position. One quick response proves that.</summary>
+    /// <summary>Whether the endpoint is so near that each write can query the position itself. One fast response proves that.</summary>
     public bool IsQueryCheap => _isQueryCheap;
 
     /// <summary>Whether support was missing recently. This expires, because members get upgraded and leaders change.</summary>
@@ -43,7 +44,10 @@ internal sealed class WriteSupport(Endpoint endpoint, TimeProvider time)
 
     public void MissingAtLeader() => Missing(LeaderRecheck);
 
-    /// <summary>Position failed but a plain write succeeded. The first time, the cause may be a lost connection or a slow member.</summary>
+    /// <summary>
+    /// Records that Position failed but a plain write succeeded. The first time, the cause may be a lost connection or a slow
+    /// member.
+    /// </summary>
     public void InferMissing()
     {
         Missing(_hasRecheckFailed ? EndpointRecheck : InferredRecheck);

@@ -23,7 +23,7 @@ internal sealed class ScheduleKeys(string name)
     // Writing all outcomes must fit into a transaction's 128 operations.
     public const int HistoryMax = 50;
 
-    // The value of a trigger without a time that may have been answered before a restore.
+    // Marks a trigger that has no time, and whose run may already have happened before a restore.
     public const string RestoredTrigger = "restored";
 
     public string All { get; } = $"{Root}{WorkNames.Escape(name)}/";
@@ -57,7 +57,7 @@ internal sealed class ScheduleKeys(string name)
 /// <summary>The value of a member key.</summary>
 /// <param name="Instance">The instance's name.</param>
 /// <param name="Schedule">Its expression and time zone, or its interval.</param>
-/// <param name="Reached">A time that its clock has passed.</param>
+/// <param name="Reached">A time that the instance's clock has already passed.</param>
 /// <param name="Joined">When its process first took part; null for version 0.2.0.</param>
 internal sealed record ScheduleMember(string Instance, string Schedule, DateTimeOffset Reached, DateTimeOffset? Joined = null) : WorkMember;
 

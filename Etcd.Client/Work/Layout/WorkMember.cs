@@ -1,6 +1,9 @@
 namespace Etcd.Client;
 
-/// <summary>What every member key of an election, a schedule or a group of partitions says about its instance. 0.2.0 writes none of it.</summary>
+/// <summary>
+/// The fields that every member key of an election, a schedule or a partition group has about its instance. Release 0.2.0 does
+/// not write them.
+/// </summary>
 internal record WorkMember
 {
     public const int CurrentVersion = 1;
@@ -13,7 +16,9 @@ internal record WorkMember
     /// <summary>Whether the service shares the name on purpose.</summary>
     public bool IsShared { get; init; }
 
-    /// <summary>The prefix of an election's member keys. It is beside the election's folder, in which every key counts as a candidate.</summary>
+    /// <summary>
+    /// The prefix of an election's member keys. It lies outside the election's own prefix, where every key counts as a candidate.
+    /// </summary>
     public static string OfElection(string name) => $"{name}@hosted/members/";
 
     public static bool IsKey(EtcdKeyValue key) => !key.Lease.IsNone && key.Key.Span.IndexOf("/members/"u8) >= 0;

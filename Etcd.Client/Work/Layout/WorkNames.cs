@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Etcd.Client;
 
-/// <summary>Expands names, and turns them into one level of a key and back, so that "a" and "a/b" share no keys. The escaping is that of semaphores.</summary>
+/// <summary>
+/// Expands the placeholder in names, and escapes a name into one segment of a key and back, so that "a" and "a/b" share no
+/// keys. Semaphores use the same escaping.
+/// </summary>
 internal static partial class WorkNames
 {
     public static string Escape(string name) => name.Replace("%", "%25", StringComparison.Ordinal).Replace("/", "%2F", StringComparison.Ordinal);

@@ -35,7 +35,10 @@ internal sealed record Finding(
 
     public static Finding Unknown(string why) => new(EtcdSettingEffect.Unknown, why);
 
-    /// <summary>For the providers of one process. One that has the value in effect never outweighs one that may not.</summary>
+    /// <summary>
+    /// Ranks effects for combining the providers of one process. A provider that has the value in effect never outweighs one that
+    /// may not.
+    /// </summary>
     public static int Precedence(EtcdSettingEffect effect) => effect switch
     {
         EtcdSettingEffect.NeedsRestart => 4,

@@ -14,13 +14,16 @@ namespace Etcd.Configuration;
 public sealed record EtcdInstanceReport(
     string Service, string Instance, IReadOnlyList<string> Layers, long Revision, long? RejectedRevision = null, string? Reason = null)
 {
-    /// <summary>Why its options fail with <see cref="Revision"/>, which it uses because it does not validate; null if they do not.</summary>
+    /// <summary>
+    /// Why the instance's options fail with <see cref="Revision"/>, which it uses anyway because it does not validate revisions;
+    /// null if they work.
+    /// </summary>
     public string? Problem { get; init; }
 
     [JsonInclude]
     internal RolloutReport? Rollout { get; init; }
 
-    /// <summary>Its verdicts on recent checks; null if it takes no requests for them, as in release 0.2.0.</summary>
+    /// <summary>The instance's verdicts on recent checks; null if it does not accept check requests, as in release 0.2.0.</summary>
     [JsonInclude]
     internal IReadOnlyList<CheckVerdict>? Checks { get; init; }
 
@@ -35,19 +38,24 @@ public sealed record EtcdInstanceReport(
     /// <summary>Where the report is stored.</summary>
     internal (EtcdKey Key, EtcdLeaseId Lease) Origin { get; init; }
 
-    /// <summary>Whose the layers are, by the reports that were read with this one; null to believe all that it claims.</summary>
+    /// <summary>
+    /// The owners of the layers, according to the reports that were read with this one; null to trust all layers that this report
+    /// names.
+    /// </summary>
     internal LayerOwners? Owners { get; init; }
 
     /// <summary>The other service that a key or prefix belongs to; null if there is none. Only Orders can report as Orders/worker.</summary>
     internal string? OtherOwnerOf(string key) => Owners?.Of(key) is { } owner && owner != Service.Split('/')[0] ? owner : null;
 
-    /// <summary>Whether it counts as a reader. For another service's key, its word is not enough.</summary>
+    /// <summary>
+    /// Whether the instance counts as a reader of a key. For a key that belongs to another service, naming its layer is not enough.
+    /// </summary>
     internal bool Reads(string key) => Claims(key) && OtherOwnerOf(key) is null;
 
     internal bool Claims(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
 
-    /// <summary>The layer for its service in its environment that follows its other layers, whether or not it reads that.</summary>
+    /// <summary>The service's environment-specific layer, derived from its other layers, whether or not the instance reads it.</summary>
     internal IEnumerable<string> EnvironmentLayers() =>
         from layers in Layers.Zip(Layers.Skip(1), Layers.Skip(2))
         where layers.First.EndsWith("common/", StringComparison.Ordinal)

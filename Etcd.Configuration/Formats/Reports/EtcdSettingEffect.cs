@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Etcd.Configuration;
 
-/// <summary>What a stored value does in an instance.</summary>
+/// <summary>The effect of a stored value in an instance.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<EtcdSettingEffect>))]
 public enum EtcdSettingEffect
 {

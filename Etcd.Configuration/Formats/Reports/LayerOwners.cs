@@ -1,8 +1,9 @@
 namespace Etcd.Configuration.Formats;
 
 /// <summary>
-/// Tells which service a key belongs to. A report may claim any layer, but only a service's own user can store one under its name. So
-/// <c>config/Orders/</c> and <c>config/Orders@Production/</c> belong to Orders as long as a report of Orders names such a layer.
+/// Determines which service a key belongs to. A report may name any layer, but only a service's own user can store a report
+/// under that service's name. So <c>config/Orders/</c> and <c>config/Orders@Production/</c> belong to Orders as long as a
+/// report of Orders names such a layer.
 /// </summary>
 internal sealed class LayerOwners(IEnumerable<EtcdInstanceReport> reports)
 {
@@ -14,16 +15,21 @@ internal sealed class LayerOwners(IEnumerable<EtcdInstanceReport> reports)
            select folder.Path,
     ];
 
-    /// <summary>The layers that all services read. That of an environment with another name looks like a service's.</summary>
+    /// <summary>
+    /// The layers that all services read. The layer of an environment with any other name looks like a service's layer.
+    /// </summary>
     public static IReadOnlyList<string> Shared { get; } = ["common", "Development", "Staging", "Production"];
 
     /// <summary>The services that the folders of a key or prefix may be named for, outermost first.</summary>
     public static IEnumerable<string> ServicesNamedBy(string key) => FoldersOf(key).Select(static folder => folder.Service).Distinct();
 
-    /// <summary>Null if it belongs to none. The outermost folder decides, or Billing could claim <c>config/Orders/Billing/</c>.</summary>
+    /// <summary>
+    /// The service that owns a key; null if no service does. The outermost folder decides, or Billing could claim
+    /// <c>config/Orders/Billing/</c>.
+    /// </summary>
     public string? Of(string key) => _owned.Count == 0 ? null : FoldersOf(key).FirstOrDefault(folder => _owned.Contains(folder.Path)).Service;
 
-    // Not the top folder, which has the layers of all services. A path has neither the environment nor the final slash.
+    // Skips the top folder, which contains the layers of all services. A path has neither the environment nor the final slash.
     private static IEnumerable<(string Path, string Service, int End)> FoldersOf(string key)
     {
         // Layers come from reports, and the work for one grows with the square of its depth.

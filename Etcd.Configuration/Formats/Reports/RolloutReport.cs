@@ -12,11 +12,13 @@ internal enum CandidateState
     /// <summary>It is in use.</summary>
     Running,
 
-    /// <summary>It failed validation, or the provider has taken it back. Final for this rollout.</summary>
+    /// <summary>The candidate failed validation, or the provider has withdrawn it. This is final for the rollout.</summary>
     Refused,
 }
 
-/// <summary>A provider's part in rollouts, in its status report. Earlier releases send none.</summary>
+/// <summary>
+/// The part of a provider's status report that describes its participation in rollouts. Earlier releases do not send it.
+/// </summary>
 /// <param name="Provider">The ID by which a driver chooses it. A restarted instance has a new one.</param>
 internal sealed record RolloutReport(string Provider)
 {
@@ -28,7 +30,7 @@ internal sealed record RolloutReport(string Provider)
     /// <summary>Why it cannot take part; null if it can.</summary>
     public string? Obstacle { get; init; }
 
-    /// <summary>The layers whose candidates it may not read. That is an obstacle only to their rollouts.</summary>
+    /// <summary>The layers whose candidates the provider may not read. That excludes it only from rollouts in those layers.</summary>
     public IReadOnlyList<string>? DeniedLayers { get; init; }
 
     /// <summary>The rollout that it has validated, if any.</summary>
@@ -43,12 +45,15 @@ internal sealed record RolloutReport(string Provider)
     public bool IsUnaffected { get; init; }
 
     /// <summary>
-    /// The candidate's keys that this provider selects, but that are not in effect; null if it does not say, as in release 0.2.0. Until the
-    /// candidate runs, only the overridden ones. A report is bounded: if there are too many, the empty key stands for all that are not named.
+    /// The candidate's keys that this provider selects but that are not in effect; null if the provider does not report them, as in
+    /// release 0.2.0. Until the candidate runs, only overridden keys are listed. A report's size is bounded: if there are too many
+    /// keys, the empty key stands for all that are not listed.
     /// </summary>
     public IReadOnlyDictionary<string, EtcdSettingEffect>? Untried { get; init; }
 
-    /// <summary>Counts the samples of a canary or control. Each is newer than the state beside it.</summary>
+    /// <summary>
+    /// The number of health samples that a canary or control has taken. Each sample is newer than the state in the same report.
+    /// </summary>
     public long Sample { get; init; }
 
     /// <summary>The health checks that are worse than they were before the candidate.</summary>
@@ -59,7 +64,9 @@ internal sealed record RolloutReport(string Provider)
 
     public IReadOnlyDictionary<string, SignalReport> Signals { get; init; } = ReadOnlyDictionary<string, SignalReport>.Empty;
 
-    /// <summary>Further signals, which a command of release 0.2.0 would take for traffic; null from that release.</summary>
+    /// <summary>
+    /// Additional signals, kept separate because a command of release 0.2.0 would count them as traffic. Null from that release.
+    /// </summary>
     public IReadOnlyDictionary<string, SignalReport>? Details { get; init; }
 
     /// <summary>For each signal that had steady traffic before a canary got the candidate, its calls per second.</summary>
@@ -82,12 +89,16 @@ internal sealed record RolloutReport(string Provider)
 /// <param name="Candidate">The calls with the candidate.</param>
 internal readonly record struct SignalReport(Calls Current, Calls Candidate);
 
-/// <summary>Something that an instance itself has found to be worse than before, because a report has no room for all that it compares.</summary>
+/// <summary>
+/// A regression that an instance has detected itself, because a report is too small for all the data that it compares.
+/// </summary>
 /// <param name="Subject">What is worse, such as a route.</param>
-/// <param name="Effect">The expected effect that would accept it.</param>
-/// <param name="Evidence">The rest of the sentence.</param>
-/// <param name="IsObjection">Whether it is the application's response to the change itself.</param>
-/// <param name="IsTentative">Whether it may still be a spike, so that it only keeps a stage from ending.</param>
+/// <param name="Effect">The name by which a rollout can declare this an expected effect.</param>
+/// <param name="Evidence">The measurements, as text that follows the subject in a message.</param>
+/// <param name="IsObjection">
+/// Whether the application reacted to the change itself, for example by logging an error. That fails the stage immediately.
+/// </param>
+/// <param name="IsTentative">Whether it may still be a spike. A tentative symptom only keeps the stage from ending.</param>
 internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false);
 
 internal readonly record struct CallRate(double Before, double Now);
@@ -95,10 +106,10 @@ internal readonly record struct CallRate(double Before, double Now);
 /// <summary>A number of calls, and how many of them failed.</summary>
 internal readonly record struct Calls(long Total, long Failed)
 {
-    // The G statistic for p of about 0.00005: the test is repeated every second.
+    // The G-test statistic for a p-value of about 0.00005. It is this strict because the test is repeated every second.
     private const double Significance = 15;
 
-    // Successes that a small reference is assumed to have had.
+    // A reference with fewer calls than this is padded with successes.
     private const int ReferenceMin = 20;
 
     [JsonIgnore]
@@ -110,7 +121,10 @@ internal readonly record struct Calls(long Total, long Failed)
 
     public static Calls Sum(IEnumerable<Calls> all) => all.Aggregate(default(Calls), static (sum, calls) => sum + calls);
 
-    /// <summary>Whether the failure rate is a multiple of another, plus an excess. Near 100%, a ratio is out of reach; there the successes must halve.</summary>
+    /// <summary>
+    /// Whether the failure rate is at least <paramref name="ratio"/> times the usual rate, plus <paramref name="excess"/>. Near
+    /// 100% that ratio cannot be reached, so there it is enough for the success rate to halve.
+    /// </summary>
     public bool Exceeds(double usual, double ratio, double excess) => FailureRate >= Math.Min(ratio * usual, (1 + usual) / 2) + excess;
 
     /// <summary>Whether the failure rates differ by more than chance explains.</summary>

@@ -5,14 +5,18 @@ internal static class SignalNames
 {
     public const string Http = "HTTP requests";
 
-    /// <summary>The same requests again, failed if they are slow. Apart from the others, so that streams and long polls hide no 5xx.</summary>
+    /// <summary>
+    /// The HTTP requests again, counted as failed if they are slow. It is a separate signal, so that streams and long polls do not
+    /// hide 5xx responses.
+    /// </summary>
     public const string SlowHttp = "Responses within 5 s";
 
-    // The effects of those two.
+    // The names by which a rollout declares changes in the two signals above as expected effects.
     public const string Errors = "errors";
     public const string Latency = "latency";
 
-    // The rest is in RolloutReport.Details. All but Outgoing and Connections count only the requests of Http that they apply to, as failed.
+    // The remaining signals are in RolloutReport.Details. Except for Outgoing and Connections, they count only failures, and are
+    // compared with the total of Http.
     public const string Refused = "4xx";
     public const string Redirected = "3xx";
     public const string Outgoing = "outgoing";

@@ -77,7 +77,7 @@ public sealed class EtcdSealingKey
         ArgumentNullException.ThrowIfNull(value);
         if (!SealedValue.IsName(name))
             throw new EtcdConfigurationException("The setting's name is empty, too long, or has control characters.");
-        // Nobody could see these mistakes afterwards.
+        // Reject these mistakes now, because nobody could notice them once the value is encrypted.
         if (value.Length == 0 || SealedValue.OccursIn(value))
             throw new EtcdConfigurationException($"The value to seal is {(value.Length == 0 ? "empty" : "already sealed")}.");
         using var key = RSA.Create(_numbers);

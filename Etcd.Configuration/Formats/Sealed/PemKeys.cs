@@ -22,7 +22,7 @@ internal static class PemKeys
 
     public static string ReadFile(string path)
     {
-        // The error would quote it.
+        // The path may be a key that was passed by mistake, and the file error would quote it.
         if (path.Length > 1024 || path.Contains("-----", StringComparison.Ordinal))
             throw new EtcdConfigurationException("A key was given in place of the path of its file.");
         try

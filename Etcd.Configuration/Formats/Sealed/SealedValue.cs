@@ -36,7 +36,7 @@ internal sealed partial class SealedValue
         if (Field("alg") != Algorithm || Field("enc") != Encryption || header.RootElement.EnumerateObject().Any(static p => p.Name is "zip" or "crit"))
             throw new FormatException();
 
-        // Messages quote the name and the key ID.
+        // Validate the fields, because error messages quote the name and the key ID.
         string Field(string name) => header.RootElement.GetProperty(name).GetString() is { } value && IsName(value) ? value : throw new FormatException();
     }
 
@@ -117,7 +117,7 @@ internal sealed partial class SealedValue
         return Utf8.IsValid(text) ? Encoding.UTF8.GetString(text) : throw new FormatException("its content is not UTF-8");
     }
 
-    // A writer who reads the reports must not tell a bad padding from a bad tag (RFC 7516, section 11.5).
+    // A user who can write values and read reports must not be able to tell bad padding from a bad tag (RFC 7516, section 11.5).
     private byte[]? Unwrap(RSA key)
     {
         try

@@ -1,6 +1,6 @@
 namespace Etcd.Configuration.Management;
 
-/// <summary>The settings of a file, with what their names and values cannot express.</summary>
+/// <summary>The settings of a file, with additional information that their names and values cannot express.</summary>
 internal sealed class FileSettings(IEnumerable<KeyValuePair<string, string?>> settings)
     : Dictionary<string, string?>(settings, StringComparer.OrdinalIgnoreCase)
 {
@@ -14,6 +14,6 @@ internal sealed class FileSettings(IEnumerable<KeyValuePair<string, string?>> se
     public static bool IsFlat(IReadOnlyDictionary<string, string?> settings, string name) =>
         settings is not FileSettings { Lists: not null } file || file.Flat.Contains(name);
 
-    /// <summary>What the file may mean differently than it is read. They contain no values.</summary>
+    /// <summary>Warnings about parts of the file that may be read differently than their author meant. They contain no values.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 }

@@ -1,6 +1,6 @@
 namespace Etcd.Configuration;
 
-/// <summary>What <see cref="EtcdSettingsStore.PurgeAsync"/> has removed, and what it could not.</summary>
+/// <summary>The result of <see cref="EtcdSettingsStore.PurgeAsync"/>: what was removed, and what could not be.</summary>
 public sealed class EtcdPurgeResult
 {
     internal EtcdPurgeResult(long revision, IReadOnlyList<string> keys, IReadOnlyList<string> keysInClear, IReadOnlyList<string> deniedPrefixes) =>

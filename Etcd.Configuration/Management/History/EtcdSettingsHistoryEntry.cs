@@ -11,7 +11,10 @@ namespace Etcd.Configuration;
 public sealed record EtcdSettingsHistoryEntry(
     long Revision, DateTimeOffset? Time, string? Author, string? Comment, IReadOnlyList<EtcdSettingChange> Changes)
 {
-    /// <summary>Why its rollout was aborted; null for a change that was stored. An aborted one changed nothing, and its revision is that of its start.</summary>
+    /// <summary>
+    /// Why the change's rollout was aborted; null for a change that was stored. An aborted rollout changed nothing, and the entry's
+    /// revision is that of its start.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public string? AbortReason { get; init; }
 

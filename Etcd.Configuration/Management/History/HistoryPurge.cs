@@ -7,12 +7,13 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Replaces the old values of some settings in the history with placeholders. It first records all outside changes, without their values:
-/// otherwise the next writer, of any release, would reconstruct them from earlier revisions. Every step can be repeated. For one use.
+/// Replaces the old values of some settings in the history with placeholders. It first records all outside changes, without
+/// their values: otherwise the next writer, of any release, would reconstruct them from earlier revisions. Every step can be
+/// repeated. Use each instance once.
 /// </summary>
 internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnapshot now, IReadOnlyList<string> sections, bool isDryRun)
 {
-    // Shorter values occur in others by chance.
+    // Do not search for copies of shorter secrets, which would occur in other values by chance.
     private const int SearchedCharsMin = 6;
 
     private readonly SortedSet<string> _purged = new(StringComparer.Ordinal);
@@ -123,7 +124,9 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
         }
     }
 
-    /// <summary>The new value of a key of the history; null to keep it. Hashes go too, because they confirm a guessed password.</summary>
+    /// <summary>
+    /// The new value of a history key; null to keep it. Hashes are removed too, because they could confirm a guessed password.
+    /// </summary>
     private byte[]? Rewrite(EtcdKeyValue item, string[] keys)
     {
         if (EntryOf(item) is { } entry)

@@ -7,20 +7,21 @@ using Etcd.Configuration.Formats;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Tells the values that files have set from those that people have. The history alone cannot: it expires, and does not show that a file has
-/// adopted an edit. So imports also keep what they last said about each setting: eight bytes of its name's hash, and eight of its value's.
+/// Distinguishes values that were imported from files from values that people have edited. The history alone cannot do that: it
+/// expires, and it does not show that a file has adopted an edit. So each import also stores the settings that it contained, as
+/// eight bytes of each name's hash and eight bytes of its value's hash.
 /// </summary>
 internal static class ManualEdits
 {
     private const int PairBytes = 2 * sizeof(ulong);
 
-    // In place of a name's hash: the revision of the import, once a purge has rewritten the key.
+    // A reserved name hash. Its entry holds the revision of the import, once a purge has rewritten the key.
     private const ulong RevisionSlot = 0;
 
-    // The hashes share a request with the import. With more settings, only the history counts.
+    // The hashes must fit into the import's request. With more settings than this, only the history is used.
     private const int SettingsMax = 8192;
 
-    /// <summary>What a plan adds to its txn.</summary>
+    /// <summary>The operations that record a plan's imported values, for the plan's transaction.</summary>
     public static EtcdOp[] RecordImport(EtcdSettingsPlan plan, HistorySnapshot history)
     {
         string key = HistoryKeys.Import(plan.Prefix);
@@ -101,7 +102,7 @@ internal static class ManualEdits
         .DistinctBy(static last => last.Key).Where(static last => last.IsManual).Select(static last => last.Key)
         .Concat(history.UnrecordedKeys(plan.Basis)).Any(key => key.StartsWith(plan.Prefix, StringComparison.Ordinal) && plan.Decides(key));
 
-    // Up to release 0.2.0, only the default comments tell.
+    // Entries from release 0.2.0 and earlier have no flag, so they are recognized by their default comments.
     private static bool IsFromFile(EtcdSettingsHistoryEntry entry) =>
         entry.IsFromFile ?? entry.Comment?.Split(' ') is ["Import", _, ..] or ["Seed", "from", ..];
 

@@ -5,8 +5,8 @@ using Etcd.Configuration.Formats;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Reconstructs the changes that bypassed the history. The latest come one by one from earlier revisions. Before those, and before the
-/// compact revision, only the net change of each key is known.
+/// Reconstructs the changes that bypassed the history, such as plain puts. The latest changes are recovered one by one from
+/// earlier revisions. For older changes, and those before the compact revision, only the net change of each key is known.
 /// </summary>
 internal static class OutsideChanges
 {

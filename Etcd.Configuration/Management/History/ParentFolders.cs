@@ -3,7 +3,10 @@ using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>The enclosing folders whose history is worth asking for. Every denied call is in the audit log, so none is repeated. Thread-safe.</summary>
+/// <summary>
+/// Tracks the enclosing folders whose history the user may be able to read. Every denied call appears in the audit log, so a
+/// denied read is never repeated. Thread-safe.
+/// </summary>
 internal sealed class ParentFolders(string prefix)
 {
     private readonly ConcurrentDictionary<string, bool> _isDenied = new(HistoryKeys.ParentsOf(prefix).Select(static p => KeyValuePair.Create(p, false)));

@@ -3,8 +3,9 @@ using Etcd.Client;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Notices the instances whose reports disappear before they have applied a change. One that stops revokes its lease. If the lease may have
-/// expired instead, the instance may be frozen or cut off, and still run the earlier settings.
+/// Tracks the instances whose reports disappear before they have applied a change. An instance that shuts down revokes its
+/// lease. If the lease may have expired instead, the instance may be frozen or disconnected, and still use the earlier
+/// settings.
 /// </summary>
 internal sealed class Departures(IEtcdClient client, TimeProvider clock)
 {

@@ -1,6 +1,9 @@
 namespace Etcd.Configuration;
 
-/// <summary>What a key's stored value, or its deletion, does in some instances. A key has several of these if its instances differ.</summary>
+/// <summary>
+/// The effect of a key's stored value, or of its deletion, in a set of instances. A key has several effects if its instances
+/// differ.
+/// </summary>
 public sealed class EtcdKeyEffect
 {
     /// <summary>The full key.</summary>

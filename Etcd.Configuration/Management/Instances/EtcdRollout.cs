@@ -13,25 +13,34 @@ public sealed record EtcdRollout(
     /// <summary>The instances that have accepted the settings, but keep an earlier value until they restart.</summary>
     public IReadOnlyList<EtcdInstanceReport> NeedsRestart { get; init; } = [];
 
-    /// <summary>The instances that run a gradual rollout's candidate on top of the settings. A wait for a change does not list them apart.</summary>
+    /// <summary>
+    /// The instances that run a gradual rollout's candidate on top of the settings. The result of waiting for a change does not
+    /// list them separately.
+    /// </summary>
     public IReadOnlyList<EtcdInstanceReport> Canaries { get; init; } = [];
 
     /// <summary>The instances whose reports expired during a wait. They may be frozen or cut off, and still use the earlier settings.</summary>
     public IReadOnlyList<EtcdInstanceReport> Vanished { get; init; } = [];
 
-    /// <summary>The instances that miss the settings in their layer, such as <c>config/Orders@Production/</c>: they run 0.2.0, or may not read it.</summary>
+    /// <summary>
+    /// The instances that do not get the settings in their environment-specific layer, such as <c>config/Orders@Production/</c>,
+    /// because they run release 0.2.0 or may not read the layer.
+    /// </summary>
     public IReadOnlyList<EtcdInstanceReport> WithoutLayer { get; init; } = [];
 
     /// <summary>The instances that shut down during a wait, before they applied the settings. They do not count.</summary>
     public IReadOnlyList<EtcdInstanceReport> Stopped { get; init; } = [];
 
     /// <summary>
-    /// The instances that report that they read these settings, although those belong to another service. They do not count, because any
-    /// service can report that.
+    /// The instances of other services that report reading these settings, although the settings belong to one service. They do not
+    /// count, because any service can make that claim.
     /// </summary>
     public IReadOnlyList<EtcdInstanceReport> OtherReaders { get; init; } = [];
 
-    /// <summary>The effects of the changed keys. Without a change, those of the keys written last and of all that are reported as not in effect.</summary>
+    /// <summary>
+    /// The effects of the changed keys. Without a change, the effects of the most recently written keys and of all keys that are
+    /// reported as not in effect.
+    /// </summary>
     public IReadOnlyList<EtcdKeyEffect> Effects { get; init; } = [];
 
     /// <summary>The number of instances.</summary>

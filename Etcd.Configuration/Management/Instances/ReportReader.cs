@@ -6,20 +6,24 @@ using static Etcd.Configuration.Formats.BookkeepingKeys;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// The only reader of status reports. It drops those that are not stored under their service's name, because permissions protect only the
-/// key. Thread-safe.
+/// The only reader of status reports. It ignores reports that are not stored under their own service's name, because
+/// permissions protect only the key and not its content. Thread-safe.
 /// </summary>
 /// <param name="kv">The keys.</param>
-/// <param name="prefix">The settings. If not all reports may be read, those of the service that it names are.</param>
+/// <param name="prefix">
+/// The settings' prefix. If the user may not read all reports, only those of the service that it names are read.
+/// </param>
 /// <param name="services">The only services to ask for; null for all.</param>
 internal sealed class ReportReader(IEtcdKv kv, string prefix, IReadOnlyList<string>? services)
 {
     private volatile string[]? _services = services?.Distinct().ToArray();
 
-    /// <summary>Keeps a statement about instances true if only some reports are read: " of Orders", or else empty.</summary>
+    /// <summary>
+    /// A qualifier for messages about instances, such as " of Orders", if only some services' reports are read; otherwise empty.
+    /// </summary>
     public string OfServices => _services is [_, ..] some ? $" of {string.Join(" or ", some)}" : "";
 
-    /// <summary>A sentence for whoever relies on a part of the reports; null if all are read.</summary>
+    /// <summary>A warning that only some services' reports are read; null if all are.</summary>
     public string? Gap => _services is [_, ..] some
         ? $"Only the reports of {string.Join(", ", some)} were read, so other services that read these settings are not checked."
         : null;
@@ -48,7 +52,7 @@ internal sealed class ReportReader(IEtcdKv kv, string prefix, IReadOnlyList<stri
                 }
                 catch (EtcdConfigurationException)
                 {
-                    // The first denial names the grant that always helps.
+                    // Rethrow the first error instead, because it names the permission that always helps.
                 }
             }
 

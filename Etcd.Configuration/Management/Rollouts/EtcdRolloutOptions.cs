@@ -3,7 +3,10 @@ namespace Etcd.Configuration;
 /// <summary>How <see cref="EtcdSettingsStore.RollOutAsync"/> proceeds.</summary>
 public sealed record EtcdRolloutOptions
 {
-    /// <summary>The stages; by default one instance, 25% and 100%. One that adds no instance is skipped. The commit reaches all that are left.</summary>
+    /// <summary>
+    /// The stages; by default one instance, 25% and 100%. A stage that adds no instance is skipped. The commit reaches all
+    /// remaining instances.
+    /// </summary>
     public IReadOnlyList<EtcdRolloutStage> Stages { get; init; } = [EtcdRolloutStage.Count(1), EtcdRolloutStage.Percent(25), EtcdRolloutStage.Percent(100)];
 
     /// <summary>How long each stage is observed; one minute by default.</summary>
@@ -16,23 +19,28 @@ public sealed record EtcdRolloutOptions
     public int CallsMin { get; init => field = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(CallsMin), value, "It must not be negative."); }
 
     /// <summary>
-    /// What the change is meant to cause, and is therefore not judged: <c>errors</c>, <c>4xx</c>, <c>3xx</c>, <c>latency</c>, <c>traffic</c>,
-    /// <c>outgoing</c>, <c>work</c>, or the name of one of the application's <see cref="EtcdRolloutSignals"/>.
+    /// The effects that the change is meant to cause, which therefore do not fail the rollout: <c>errors</c>, <c>4xx</c>,
+    /// <c>3xx</c>, <c>latency</c>, <c>traffic</c>, <c>outgoing</c>, <c>work</c>, or the name of one of the application's
+    /// <see cref="EtcdRolloutSignals"/>.
     /// </summary>
     public IReadOnlyList<string> ExpectedEffects { get; init => field = [.. value ?? throw new ArgumentNullException(nameof(ExpectedEffects))]; } = [];
 
-    /// <summary>Whether to abort instead of warning if no stage could try a key, for example because it is read only at startup.</summary>
+    /// <summary>
+    /// Whether to abort instead of warning if a key took effect in no stage, for example because it is read only at startup.
+    /// </summary>
     public bool RequiresAllKeysTried { get; init; }
 
-    /// <summary>Called about twice a second, and once with the end. If it throws, the rollout is aborted.</summary>
+    /// <summary>
+    /// Receives the progress about twice a second, and once more with the final state. If it throws, the rollout is aborted.
+    /// </summary>
     public Action<EtcdRolloutProgress>? OnProgress { get; init; }
 
-    /// <summary>How long a stage may be in doubt. It outlasts a spike or a failover.</summary>
+    /// <summary>How long a stage may stay inconclusive. It is longer than a spike or a failover.</summary>
     internal TimeSpan DoubtTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>How often canaries report, unless there are hundreds.</summary>
     internal TimeSpan Interval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a driver or a canary may be silent. It outlasts an election.</summary>
+    /// <summary>How long a driver or a canary may be unresponsive. It is longer than a leader election.</summary>
     internal TimeSpan Patience { get; init; } = TimeSpan.FromSeconds(10);
 }

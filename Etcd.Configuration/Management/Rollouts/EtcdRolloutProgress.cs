@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Etcd.Configuration;
 
-/// <summary>Where a gradual rollout stands.</summary>
+/// <summary>The phase of a gradual rollout.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<EtcdRolloutPhase>))]
 public enum EtcdRolloutPhase
 {
@@ -22,22 +22,22 @@ public enum EtcdRolloutPhase
     Aborted,
 }
 
-/// <summary>An instance's part in a rollout.</summary>
+/// <summary>An instance's role in a rollout.</summary>
 public enum EtcdRolloutRole
 {
-    /// <summary>It cannot take part, and gets the change with the commit.</summary>
+    /// <summary>The instance cannot take part, and gets the change with the commit.</summary>
     Outside,
 
-    /// <summary>It has not validated the candidate yet.</summary>
+    /// <summary>The instance has not validated the candidate yet.</summary>
     Pending,
 
-    /// <summary>It accepts the candidate, and runs the current settings.</summary>
+    /// <summary>The instance accepts the candidate, and runs the current settings.</summary>
     Current,
 
-    /// <summary>It runs the candidate.</summary>
+    /// <summary>The instance runs the candidate.</summary>
     Canary,
 
-    /// <summary>It has rejected the candidate, or gone back by itself.</summary>
+    /// <summary>The instance has rejected the candidate, or has returned to the current settings by itself.</summary>
     Refused,
 }
 
@@ -47,19 +47,25 @@ public enum EtcdRolloutRole
 /// <param name="Role">Its part in the rollout.</param>
 public sealed record EtcdRolloutInstance(string Service, string Instance, EtcdRolloutRole Role)
 {
-    /// <summary>Why it is outside or refuses, or which health checks have become worse; null if nothing is wrong.</summary>
+    /// <summary>
+    /// Why the instance cannot take part or has refused the candidate, or which of its health checks have become worse; null if
+    /// nothing is wrong.
+    /// </summary>
     public string? Problem { get; init; }
 
-    /// <summary>Its HTTP requests and own signals with the settings that it runs. Only canaries and some others keep this up to date.</summary>
+    /// <summary>
+    /// The number of HTTP requests and application signals that the instance has counted with the settings that it runs. Only
+    /// canaries and the instances that they are compared with keep this up to date.
+    /// </summary>
     public long Calls { get; init; }
 
     /// <summary>How many of <see cref="Calls"/> failed.</summary>
     public long Failures { get; init; }
 }
 
-/// <summary>The state of a gradual rollout. It has no values of settings.</summary>
+/// <summary>The state of a gradual rollout. It contains no setting values.</summary>
 /// <param name="Id">Identifies the rollout, also in the history and in the instances' logs.</param>
-/// <param name="Phase">Where it stands.</param>
+/// <param name="Phase">The current phase.</param>
 public sealed record EtcdRolloutProgress(string Id, EtcdRolloutPhase Phase)
 {
     /// <summary>The name that the author gave, unverified.</summary>
@@ -77,19 +83,24 @@ public sealed record EtcdRolloutProgress(string Id, EtcdRolloutPhase Phase)
     /// <summary>The number of the latest stage, from 1; 0 before the first.</summary>
     public int Stage { get; init; }
 
-    /// <summary>When that stage will have baked, by the driver's clock; null until all its instances run the candidate.</summary>
+    /// <summary>
+    /// When that stage's bake time ends, by the clock of the process that drives the rollout; null until all of the stage's
+    /// instances run the candidate.
+    /// </summary>
     public DateTimeOffset? BakesUntil { get; init; }
 
-    /// <summary>What has become worse, and keeps the stage from passing; null if nothing has.</summary>
+    /// <summary>A description of the regression that keeps the stage from passing; null if there is no regression.</summary>
     public string? Doubt { get; init; }
 
-    /// <summary>What has happened so far, as sentences for people. The list only grows. Warnings start with <c>Warning:</c>.</summary>
+    /// <summary>
+    /// Human-readable messages about what has happened so far. The list only grows. Warnings start with <c>Warning:</c>.
+    /// </summary>
     public IReadOnlyList<string> Events { get; init; } = [];
 
     /// <summary>Why it was aborted; null otherwise.</summary>
     public string? AbortReason { get; init; }
 
-    /// <summary>The kind of <see cref="AbortReason"/>, for programs; null unless it was aborted.</summary>
+    /// <summary>The machine-readable kind of <see cref="AbortReason"/>; null unless the rollout was aborted.</summary>
     [JsonIgnore]
     public EtcdSettingsFailure? Failure { get; init; }
 

@@ -15,8 +15,8 @@ public sealed class EtcdRunningRollout
     public EtcdRolloutProgress Progress { get; }
 
     /// <summary>
-    /// What it would commit below the prefix that was asked for; empty if the user may not read that. As in the history, a very long value
-    /// reads <c>(not recorded: ...)</c>.
+    /// The changes that the rollout would commit below the requested prefix; empty if the user may not read them. As in the
+    /// history, a very long value reads <c>(not recorded: ...)</c>.
     /// </summary>
     public IReadOnlyList<EtcdSettingChange> Changes { get; }
 

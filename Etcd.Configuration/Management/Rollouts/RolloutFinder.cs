@@ -5,8 +5,9 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Finds the rollouts that would change a folder, at the revision of its snapshot: its own, and those of enclosing and nested prefixes. Where
-/// the user may not read the history, the candidates tell, and failing those the instances' reports. For one use.
+/// Finds the rollouts that would change a folder, at the revision of its snapshot: the folder's own, and those of enclosing and
+/// nested prefixes. If the user may not read the history, it uses the candidates instead, and failing that the instances'
+/// reports. Use each instance once.
 /// </summary>
 internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now, ParentFolders parents, ReportReader reports)
 {
@@ -64,7 +65,8 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now, ParentFolder
             AddTrace(scopes.Key, scopes.First().Canaries.Count > 0, changes);
         }
 
-        // The candidate of an instance that reads an enclosing folder is not among this folder's.
+        // Also consult the reports: an instance that reads an enclosing folder may run a candidate that is not stored under this
+        // folder.
         IEnumerable<IGrouping<string, RolloutReport>> reported =
             from report in await ReadReportsAsync(cancellation).ConfigureAwait(false)
             where report is { Rollout: { Id: not null, State: not CandidateState.Refused } } && report.Overlaps(now.Prefix)

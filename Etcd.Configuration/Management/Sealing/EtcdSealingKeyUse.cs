@@ -1,6 +1,8 @@
 namespace Etcd.Configuration;
 
-/// <summary>Who has a private key, and what still needs it.</summary>
+/// <summary>
+/// The usage of one sealing key: how many instances have its private key, and which instances and values still need it.
+/// </summary>
 public sealed class EtcdSealingKeyUse
 {
     internal EtcdSealingKeyUse(string keyId) => KeyId = keyId;
@@ -14,7 +16,10 @@ public sealed class EtcdSealingKeyUse
     /// <summary>The number of reporting instances whose settings or candidate need it, in any of their layers.</summary>
     public int UsedBy { get; internal init; }
 
-    /// <summary>How many instances need it but no longer have it, or can no longer read its file. They keep their values, but could not start again.</summary>
+    /// <summary>
+    /// The number of instances that need the key but no longer have it, or can no longer read its file. They keep their values, but
+    /// could not restart.
+    /// </summary>
     public int MissingOn { get; internal init; }
 
     /// <summary>The number of values below the prefix that are sealed for it, including overridden ones.</summary>

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Predicts from their reports whether instances could open the sealed values that a plan puts in effect. Values that are already in effect
-/// do not count, so one fault never blocks the fix of another.
+/// Predicts from the instances' reports whether they could open the sealed values that a plan puts into effect. Values that are
+/// already in effect are ignored, so one faulty value never blocks the fix of another.
 /// </summary>
 internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportReader source)
 {
@@ -21,11 +21,16 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
 
     public List<string> Warnings { get; } = [];
 
-    /// <summary>A setting that is deleted, also from a document, may uncover a sealed value in a lower layer. A kill switch must not wait for this.</summary>
+    /// <summary>
+    /// Whether the review must read the reports. Deleting a setting, also from a document, may expose a sealed value in a lower
+    /// layer. Feature flags are exempt, because a kill switch must not wait for the review.
+    /// </summary>
     public bool NeedsReports => Sealing.Length > 0 || plan.Changes.Any(change =>
         change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && !IsFlag(change));
 
-    /// <summary>A new key may override a sealed value. That is only a warning, so a write does not read the reports for it.</summary>
+    /// <summary>
+    /// Whether a new key may override a sealed value. That causes only a warning, so a write does not read the reports for it.
+    /// </summary>
     public bool MayOverride => plan.Changes.Any(change => change.OldValue is null && !IsFlag(change));
 
     public static EtcdConfigurationException Refusal(string reason) => new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
@@ -37,7 +42,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         // Thousands of instances share a few configurations.
         foreach (EtcdInstanceReport report in concerned.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
         {
-            // That would read the whole store for each deletion.
+            // Skip instances that select all keys, because reviewing them would read the whole store for each deletion.
             if (Sealing.Length == 0 && report.Layers.Contains(""))
                 continue;
             bool isExact = report.Sealing?.Mapping is not null;
@@ -53,7 +58,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
                     Warnings.Add($"{key} overrides an unsealed value in {clear.Item.Key}. If that is the secret, delete and change it.");
             }
 
-            // It is unknown which of its layers override each other.
+            // Without the instance's mapping, it is unknown which of its layers override each other.
             foreach (EtcdSettingChange change in Sealing.Where(change => !isExact && report.Reads(change.Key)))
                 Require(report, change.Key, NewValuesOf(change, mayBeDocument: true), null);
         }
@@ -196,7 +201,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         }
         catch (EtcdAuthException)
         {
-            // An editor needs no access to other layers. They then override nothing.
+            // An editor needs no permission for other layers. Unreadable layers are assumed to override nothing.
             return [.. plan.Basis.Items.Values.Where(item => range.Contains(item.Key))];
         }
     }

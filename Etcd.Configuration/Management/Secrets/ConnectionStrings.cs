@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Finds the credentials in a connection string. Every part must be known, because an unknown one may be a credential, or the rest of a
-/// password that contains a separator. That is also why <c>DbConnectionStringBuilder</c>, which accepts any keyword, does not do.
+/// Finds the credentials in a connection string. Every part must be known, because an unknown one may be a credential, or the
+/// rest of a password that contains a separator. That is also why <c>DbConnectionStringBuilder</c>, which accepts any keyword,
+/// is not suitable.
 /// </summary>
 /// <example>
 /// <code language="text">

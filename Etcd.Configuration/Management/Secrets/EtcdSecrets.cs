@@ -8,10 +8,10 @@ namespace Etcd.Configuration;
 /// <summary>A heuristic that keeps secrets off screens and out of CI logs. It is not access control.</summary>
 public static class EtcdSecrets
 {
-    /// <summary>What stands for a secret.</summary>
+    /// <summary>The placeholder that replaces a secret.</summary>
     public const string Hidden = "(secret)";
 
-    /// <summary>What stands for a sealed value.</summary>
+    /// <summary>The placeholder that replaces a sealed value.</summary>
     public const string Sealed = "(sealed)";
 
     /// <summary>Whether a setting looks like a password, key or token, or like a connection string or document that contains one.</summary>
@@ -39,7 +39,10 @@ public static class EtcdSecrets
         return masked == value && IsInDocument(name, value) ? Hidden : masked;
     }
 
-    /// <summary>Whether to warn about storing a value. Masking also hides what it merely cannot judge.</summary>
+    /// <summary>
+    /// Whether to warn that a secret is stored in plaintext. This is narrower than masking, which also hides values that it cannot
+    /// classify.
+    /// </summary>
     internal static bool IsInClear(EtcdSettingChange change) => !string.IsNullOrWhiteSpace(change.NewValue)
         && SecretValues.WithoutSealed(change.NewValue) is var clear
         && Mask(change.Key, clear, change.IsLabeledSecret ?? SecretLabels.IsProbablySecret(change.Key, clear)) != clear;

@@ -4,8 +4,9 @@ using System.Text.RegularExpressions;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Judges a value whose name is in a sibling, its label: <c>{ "RequestHeader": "X-Api-Key", "Set": "..." }</c>, or the argument after
-/// <c>--password</c>. Where the label is unknown, as in a single key or in another layer, the value may be a secret.
+/// Classifies a value whose real name is in a sibling setting, its label: <c>{ "RequestHeader": "X-Api-Key", "Set": "..."
+/// }</c>, or the argument after <c>--password</c>. If the label is unknown, as for a single key or a label in another layer,
+/// the value may be a secret.
 /// </summary>
 internal static partial class SecretLabels
 {
@@ -26,7 +27,7 @@ internal static partial class SecretLabels
     [GeneratedRegex(@"\A(true|false|[0-9]{0,3}(\.[0-9]{1,3})?|--[a-z-]+)\z", AnyCase)]
     private static partial Regex Trivial { get; }
 
-    /// <summary>Whether a setting's label names a secret; null if it needs none, or if it is missing.</summary>
+    /// <summary>Whether a setting's label names a secret; null if the setting needs no label, or if the label is missing.</summary>
     /// <param name="name">The setting's name.</param>
     /// <param name="valuesOf">The values of another setting, such as the old and the new one.</param>
     public static bool? Judge(string name, Func<string, IEnumerable<string?>> valuesOf)
@@ -64,7 +65,10 @@ internal static partial class SecretLabels
     public static bool MayBeSecret(string name, string value) =>
         Labeled.IsMatch(name.Replace('/', ':').Replace("__", ":", StringComparison.Ordinal)) && !Trivial.IsMatch(value);
 
-    /// <summary>A header's value that is kept apart from its name is probably kept apart because it is a secret.</summary>
+    /// <summary>
+    /// Whether a value is probably a secret although its label is unknown. A header's value is usually stored apart from its name
+    /// for that reason.
+    /// </summary>
     public static bool IsProbablySecret(string name, string value) => Header.IsMatch(name) && MayBeSecret(name, value);
 
     /// <summary>Whether the assignments in a text of any syntax have both the label of a secret and a value for it.</summary>

@@ -4,9 +4,10 @@ using Etcd.Configuration.Mapping;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Judges a setting by the words of its name. A name that mentions a secret is one, unless it is known to describe it, as
-/// <c>PasswordLength</c> does: showing a secret costs more than masking a harmless value. The patterns match lowercase words with spaces.
-/// A name such as <c>DBPASS</c> is one word, so a secret's pattern may begin anywhere in a word, and its spaces are optional.
+/// Classifies a setting by the words in its name. A name that mentions a secret counts as a secret, unless it is known to only
+/// describe one, as <c>PasswordLength</c> does: showing a secret costs more than masking a harmless value. The patterns match
+/// lowercase words separated by spaces. A name such as <c>DBPASS</c> is one word, so a pattern may begin anywhere in a word,
+/// and its spaces are optional.
 /// </summary>
 internal static partial class SecretNames
 {
@@ -63,7 +64,7 @@ internal static partial class SecretNames
     [GeneratedRegex(@"\A\s*-?[0-9]{1,9}([.:][0-9]+)*(ms|[smhd])?\s*\z", Words)]
     private static partial Regex Amount { get; }
 
-    // A GUID, or a long run of letters and digits: no name says that such a value is harmless.
+    // A GUID, or a long run of letters and digits. Such a value is not considered harmless just because of its name.
     [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Opaque { get; }
 
@@ -76,7 +77,10 @@ internal static partial class SecretNames
     [GeneratedRegex("conn(ection)?[_-]?str(ings?)?|dsn", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Connection { get; }
 
-    /// <summary>Whether a name says more than that it is a connection string: a password may look like one.</summary>
+    /// <summary>
+    /// Whether a name indicates a secret for any reason other than naming a connection string. A password may look like a
+    /// connection string.
+    /// </summary>
     public static bool MatchesBeyondConnection(string name, string value) =>
         Connection.IsMatch(name) ? StrongWord.IsMatch(WordsOf(Connection.Replace(name, " "))) : Matches(name, value);
 

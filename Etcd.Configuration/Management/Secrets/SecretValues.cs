@@ -41,7 +41,7 @@ internal static partial class SecretValues
     [GeneratedRegex(@"sealed:jwe:[\w.-]+")]
     private static partial Regex SealedValue { get; }
 
-    /// <summary>The text with a boolean, which is never a secret, for each sealed value.</summary>
+    /// <summary>Replaces each sealed value in a text with a boolean, which is never classified as a secret.</summary>
     public static string WithoutSealed(string text) => SealedValue.Replace(text, "true");
 
     public static bool AreIn(string value) => Credential.IsMatch(value) || Token.IsMatch(value)

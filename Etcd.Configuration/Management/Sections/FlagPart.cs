@@ -21,7 +21,7 @@ internal sealed record FlagPart(string Root, string Flag, string Entry, string[]
     /// <summary>Whether it is a filter's parameter, which means nothing without the rest of the flag.</summary>
     public bool IsParameter => Path is ["ENABLEDFOR", _, "PARAMETERS", ..] or ["CONDITIONS", "CLIENT_FILTERS", _, "PARAMETERS", ..];
 
-    /// <summary>Whether it makes a flag by itself: a switch, an id, or the first filter.</summary>
+    /// <summary>Whether the setting alone defines a flag: it is a switch, an ID, or the first filter.</summary>
     public bool IsDefining => Path is [] or ["ENABLED" or "ID" or "ENABLEDFOR"] or ["ENABLEDFOR", "0", "NAME"];
 
     public bool HasIndex => IsListed && Entry.All(char.IsAsciiDigit);

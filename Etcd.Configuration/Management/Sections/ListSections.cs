@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>Recognizes lists among settings, where they are only names that count from 0 without a gap.</summary>
+/// <summary>Recognizes lists among flat settings, where a list is just a section whose names count up from 0 without a gap.</summary>
 internal static class ListSections
 {
     // Deleted items leave gaps in a list. Higher numbers with gaps are names, such as status codes.
@@ -22,8 +22,9 @@ internal static class ListSections
         FlatListsIn(file).Except(PatchedBy(file, stored), Names).Concat((file as FileSettings)?.Lists ?? []);
 
     /// <summary>
-    /// The lists of which a file without list syntax sets only a part of an item. <c>WriteTo__0__Args__path</c> is the usual way to override one
-    /// property, and the rest of the list must survive it. So must a stored section that is no list, such as limits by status code.
+    /// The lists in which a file without list syntax sets only part of an item. <c>WriteTo__0__Args__path</c> is the usual way to
+    /// override one property, and the rest of the list must be kept. So must a stored section that is not a list, such as limits by
+    /// status code.
     /// </summary>
     public static IEnumerable<string> PatchedBy(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored)
     {

@@ -47,7 +47,7 @@ internal static class WholeSections
         where part is { Path: ["ENABLEDFOR", _, "NAME"] } && FlagValues.ParseSwitch(stored.GetValueOrDefault(part.Flag) ?? "") is not null
         select part.Flag;
 
-    // Both schemas can define a flag, so its entry in the other one goes too.
+    // Both schemas can define a flag, so its entry in the other schema is replaced too.
     private static IEnumerable<string> FlagsOf(string prefix, IReadOnlyDictionary<string, string?> file, IReadOnlyDictionary<string, string?> stored)
     {
         (string Flag, string Id)[] defined = [.. DefinitionsIn(prefix, file)];

@@ -56,7 +56,10 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
         return merge(replacesFilters ? [] : earlier, section);
     }
 
-    /// <summary>For a setting of a flag's filters, the names that can switch those off. A flag's own false does so only if they are deleted.</summary>
+    /// <summary>
+    /// For a setting within a flag's filters, the names of the switches that can turn those filters off. The flag's own false value
+    /// does so only if the filters are deleted.
+    /// </summary>
     public static string[] SwitchesOf(string name, bool isDeleted)
     {
         if (SettingName.Below(MicrosoftSection, name)?.Split(':') is [string entry, string part, ..] && Names.Equals(part, "conditions"))

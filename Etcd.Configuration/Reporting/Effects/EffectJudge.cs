@@ -8,8 +8,9 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Reporting;
 
 /// <summary>
-/// Derives the effect of a key from the application's reads. A value is in effect only if someone has it, and nobody may still have another one.
-/// It compares values, not times, so going back to the value that the application keeps needs no restart. One instance serves one report.
+/// Derives the effect of a key from the application's reads. A value is in effect only if some reader has it, and no reader may
+/// still hold a different value. It compares values instead of times, so returning to the value that the application still
+/// holds needs no restart. Use one instance per report.
 /// </summary>
 internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neighbors neighbors)
 {
@@ -18,12 +19,15 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
     private static readonly Finding SectionNotReadAgain = Finding.Unknown("its section was not read since the change");
     private static readonly Finding ReadByListener = Finding.Unknown("read by a change listener, which may have refused it");
 
-    // Without a running host, nothing tells startup code from the rest.
+    // Without a running host, startup code cannot be distinguished from other code.
     private bool HasStarted => reads.Phase == ReaderKind.Direct;
 
     private string[] ReadNames => field ??= [.. reads.ReadNames];
 
-    /// <summary>For a document, the worst among the settings of its latest change and those that still wait for a restart.</summary>
+    /// <summary>
+    /// The effect of a key. For a document, it is the worst effect among the settings of its latest change and those that still
+    /// wait for a restart.
+    /// </summary>
     public Finding Of(EtcdKey key)
     {
         long latest = contents.ChangedAt(key);
@@ -48,7 +52,7 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
             ? finding with { Detail = NearestName.Of(finding.Setting ?? first.Name, ReadNames) }
             : finding;
 
-    /// <summary>Whether all settings of a key's latest change are hidden.</summary>
+    /// <summary>Whether all settings of a key's latest change are overridden.</summary>
     public bool IsOverridden(EtcdKey key)
     {
         long latest = contents.ChangedAt(key);
@@ -90,19 +94,19 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
         return finding.Effect is EtcdSettingEffect.NotRead or EtcdSettingEffect.Unknown && OffSwitchOf(setting) is { } off ? Of(off, content) : finding;
     }
 
-    /// <returns>Null if the reader neither has the value nor keeps another one.</returns>
+    /// <returns>Null if the reader neither has the current value nor keeps an older one.</returns>
     private Finding? OfReader(Setting setting, Reader reader, Read read)
     {
-        // A deleted item is never read again, only missed when its section is listed.
+        // A deleted item is never read again. A reader notices the deletion only by listing its section.
         bool hasIt = IsSame(setting, read.Value) || (setting.Value is null && ListingOf(setting.Name, reader, setting.Content.ShownAt) is not null);
         return reader.Kind switch
         {
             ReaderKind.Factory => KeptBy(reader, setting),
 
-            // That such a reader has read the value does not show that it uses it.
+            // These readers may read a value without using it.
             ReaderKind.Listener or ReaderKind.Enumerator => hasIt ? null : KeptBy(reader, setting),
 
-            // Each stands for many readers that run once, so a later read does not replace an earlier one.
+            // These kinds each stand for many readers that run once, so a later read does not replace an earlier one.
             ReaderKind.Building or ReaderKind.Starting when read.HasDiffered && HasStarted => KeptBy(reader, setting),
             ReaderKind.Direct when hasIt => OfOneTimeReads(setting),
             _ when hasIt => Finding.InEffect,
@@ -116,7 +120,10 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
         ? Finding.Unknown($"{site} has read another value, and may keep it")
         : Finding.InEffect;
 
-    /// <summary>Judges those who listed its section before the setting existed. It may be a new item of their list or dictionary.</summary>
+    /// <summary>
+    /// Evaluates the readers that listed the setting's section before the setting existed. It may be a new item of their list or
+    /// dictionary.
+    /// </summary>
     private Finding? OfReadersThatMissedIt(Setting setting)
     {
         Finding? worst = null;
@@ -145,7 +152,7 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
         return worst;
     }
 
-    /// <summary>What it means that a reader has, or may have, another value.</summary>
+    /// <summary>The effect if a reader holds, or may hold, an outdated value.</summary>
     private Finding KeptBy(Reader reader, Setting setting) => reader.Kind switch
     {
         ReaderKind.Options => new(EtcdSettingEffect.NeedsRestart, $"IOptions<{reader.Options!.Name}>"),
@@ -173,7 +180,10 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
             : NotRead);
     }
 
-    /// <summary>For a filter of a flag that is off, the setting that says so. The feature manager stops reading there.</summary>
+    /// <summary>
+    /// For a filter of a disabled flag, the name of the setting that disables the flag. The feature manager reads no further than
+    /// that.
+    /// </summary>
     private string? OffSwitchOf(Setting setting) => !FlagValues.IsFlag(setting.Name) ? null : FlagOverrides.SwitchesOf(setting.Name, setting.Value is null)
         .FirstOrDefault(other => bool.TryParse(neighbors.ValueOf(other, contents.Settings), out bool isOn) && !isOn && reads[other].IsRead);
 
@@ -182,7 +192,10 @@ internal sealed class EffectJudge(KeyContents contents, ReadTracker reads, Neigh
     private bool IsUsedBy(Setting setting, ReaderKind kind) =>
         setting.Usage.IsReadBy(kind) || ((setting.Value is null || !setting.Usage.IsRead) && ListingOf(setting.Name, Reader.Of(kind)) is not null);
 
-    /// <summary>The length of the innermost section that contains a name, and that a reader has listed since a version.</summary>
+    /// <summary>
+    /// Finds the innermost section that contains a name and that a reader has listed since a version. Returns the length of its
+    /// path, or null.
+    /// </summary>
     private int? ListingOf(ReadOnlySpan<char> name, Reader reader, long since = 0)
     {
         for (; name.LastIndexOf(':') is >= 0 and int end; name = name[..end])

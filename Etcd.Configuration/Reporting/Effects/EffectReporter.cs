@@ -7,7 +7,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Reporting;
 
-/// <summary>Works out a provider's effects when a report is due, so that a reload does not pay for them. Safe for concurrent use.</summary>
+/// <summary>
+/// Computes a provider's effects when a status report is due, so that reloads do not pay for them. Safe for concurrent use.
+/// </summary>
 internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeighbors, ILogger log) : IStateObserver
 {
     private const int KeysMax = 100;
@@ -67,7 +69,7 @@ internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeig
             };
         });
 
-    /// <summary>First the keys that wait for a restart, then the newest.</summary>
+    /// <summary>Lists the keys that are not in effect: first those that need a restart, then the most recently changed.</summary>
     private static List<KeyFinding> FindNotInEffect(ReloadState state, KeyContents contents, EffectJudge judge)
     {
         var tried = state.Overlay?.Source.Keys.Select(static key => new EtcdKey(key)).ToHashSet();

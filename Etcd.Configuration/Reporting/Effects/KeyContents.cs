@@ -58,7 +58,7 @@ internal sealed class KeyContents
         return latest;
     }
 
-    // By position, which needs no index. An insertion only makes the later keys suspects too.
+    // Compares by position, which needs no index. After an insertion, all later keys are included too, which is harmless.
     private static HashSet<EtcdKey> KeysThatMayDiffer(SettingsSnapshot one, SettingsSnapshot other)
     {
         HashSet<EtcdKey> keys = [];

@@ -14,7 +14,7 @@ internal static class NearestName
                 continue;
             int distance = Distance(name, other, limit);
             bool isNearer = distance < least || (distance == least && string.CompareOrdinal(other, nearest) < 0);
-            // The next item of a list is no misspelling.
+            // A name that differs only in digits, such as the next item of a list, is not a misspelling.
             if (isNearer && !WithoutDigits(name).SequenceEqual(WithoutDigits(other)))
                 (nearest, least) = (other, distance);
         }
@@ -24,7 +24,9 @@ internal static class NearestName
 
     private static IEnumerable<char> WithoutDigits(string name) => name.Where(static c => !char.IsAsciiDigit(c));
 
-    /// <summary>Counts inserted, deleted, replaced and swapped characters. Above the limit, it is not exact.</summary>
+    /// <summary>
+    /// The edit distance: the number of inserted, deleted, replaced and swapped characters. It is not exact above the limit.
+    /// </summary>
     private static int Distance(ReadOnlySpan<char> a, ReadOnlySpan<char> b, int limit)
     {
         while (!a.IsEmpty && !b.IsEmpty && IsSame(a[0], b[0]))

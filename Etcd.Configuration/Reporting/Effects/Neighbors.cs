@@ -4,9 +4,11 @@ using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Reporting;
 
-/// <summary>The providers around one, highest precedence first. Use it within <see cref="OwnReads"/>.</summary>
-/// <param name="Earlier">Those that it overrides.</param>
-/// <param name="Later">Those that override it; null if it cannot see them.</param>
+/// <summary>
+/// The other configuration providers around an etcd provider, highest precedence first. Use it within <see cref="OwnReads"/>.
+/// </summary>
+/// <param name="Earlier">The providers that the etcd provider overrides.</param>
+/// <param name="Later">The providers that override the etcd provider; null if they are unknown.</param>
 internal sealed record Neighbors(IConfigurationProvider[] Earlier, IConfigurationProvider[]? Later)
 {
     /// <summary>Names the later source that has a setting; null if none is known to.</summary>
@@ -14,7 +16,7 @@ internal sealed record Neighbors(IConfigurationProvider[] Earlier, IConfiguratio
     {
         null => null,
         IKeySource etcd => etcd.KeyOf(name),
-        // The text of an unknown provider may contain its credentials.
+        // Use ToString only for Microsoft's providers. That of an unknown provider may contain credentials.
         var other => other.GetType().Namespace?.StartsWith("Microsoft.Extensions.Configuration", StringComparison.Ordinal) == true
             ? other.ToString()
             : other.GetType().Name,

@@ -5,16 +5,19 @@ using System.Runtime;
 namespace Etcd.Configuration.Reporting;
 
 /// <summary>
-/// Finds the methods that have read a setting only once while the host runs. They may keep it, as a singleton or a cached pipeline does. Thread-safe.
-/// <para>Only the stack tells who reads, and walking it is too slow for every read. But a method's first run follows its compilation on the same
-/// thread, so the reads after a compilation are inspected. Precompiled code therefore goes unnoticed. This can only withdraw a claim, never make one.</para>
+/// Finds the methods that have read a setting only once while the host runs. Such a method may keep the value, as a singleton
+/// or a cached pipeline does. Thread-safe.
+/// <para>Only the stack identifies the reader, and walking it is too slow for every read. But a method first runs right after
+/// its JIT compilation, on the same thread, so only reads that follow a compilation are inspected. Precompiled code therefore
+/// goes unnoticed. The result can only change an effect from "in effect" to "unknown", never the reverse.</para>
 /// </summary>
 internal sealed class OneTimeReads
 {
     // Inspection ends after this many reads of methods that are known to repeat.
     private const int KnownReadsMax = 16;
 
-    // Other reads are inspected only to see a method read again, and a busy reader must not pay for that forever.
+    // Other reads are inspected only to detect that a method reads again. The limit keeps a busy reader from paying for that
+    // forever.
     private const int SearchesPerValue = 256;
 
     // One run of a method may test a value and then read it.
@@ -42,7 +45,7 @@ internal sealed class OneTimeReads
     public static bool IsInWorker() => Thread.CurrentThread.IsThreadPoolThread && new StackTrace(fNeedFileInfo: false).GetFrames()
         .Any(static frame => DiagnosticMethodInfo.Create(frame)?.DeclaringTypeName?.Contains("+<ExecuteAsync>", StringComparison.Ordinal) == true);
 
-    /// <summary>The read was part of an enumeration.</summary>
+    /// <summary>Forgets a read that has turned out to be part of an enumeration.</summary>
     public void TakeBack(string name, string site) => _names[name].Remove(site);
 
     /// <summary>Names a method whose only read had a value that is not current; null if there is none.</summary>
@@ -55,7 +58,7 @@ internal sealed class OneTimeReads
             && !assembly.StartsWith("Etcd.Configuration,", StringComparison.Ordinal)
             && !type.StartsWith("Microsoft.Extensions.Configuration.", StringComparison.Ordinal) && !type.StartsWith("System.", StringComparison.Ordinal));
 
-        // A singleton may share a helper with code that reads again.
+        // Distinguish reads during the construction of a singleton, which may share a helper method with code that reads repeatedly.
         return $"{reader?.DeclaringTypeName}.{reader?.Name}{(frames.Any(static frame => frame?.Name == "VisitRootCache") ? " in a singleton" : "")}";
     }
 

@@ -7,9 +7,11 @@ using Etcd.Configuration.Validation;
 namespace Etcd.Configuration.Reporting;
 
 /// <summary>
-/// Records who reads what from one source. Safe for concurrent use; a read that is repeated often allocates nothing.
-/// <para><c>AsEnumerable</c> and <c>GetDebugView</c> ask for the children of each setting right after its value, which the binder does not do
-/// for a value that it uses. Such a read is an enumerator's, except in options: the log levels are bound in that way.</para>
+/// Records which readers read which settings of one source. Safe for concurrent use; a frequently repeated read allocates
+/// nothing.
+/// <para><c>AsEnumerable</c> and <c>GetDebugView</c> ask for the children of each setting right after its value, which the
+/// binder does not do for a value that it uses. Such a read is attributed to an enumerator, except during options binding,
+/// because the log levels are bound in that way.</para>
 /// </summary>
 [SuppressMessage("Design", "CA1001:Types that own disposable fields should be disposable", Justification = "Settings stay readable after disposal.")]
 internal sealed class ReadTracker
@@ -27,7 +29,9 @@ internal sealed class ReadTracker
     /// <summary>Raised when something new is recorded.</summary>
     public event Action? Changed;
 
-    /// <summary>Who reads outside options now: Building, then Starting, then Direct.</summary>
+    /// <summary>
+    /// The kind of reader to which reads outside options binding are attributed now: Building, then Starting, then Direct.
+    /// </summary>
     public ReaderKind Phase { get; set; }
 
     public OneTimeReads OneTime { get; } = new();
@@ -89,7 +93,7 @@ internal sealed class ReadTracker
     /// <returns>Null for a provider's own reads.</returns>
     private Reader? ReaderOf(OptionsBinding? binding, bool isListener)
     {
-        // Options that a validator depends on may be kept, although a trial has created them.
+        // Ignore reads during validation, except those of cached options. Options that a validator depends on may be kept afterward.
         if (OwnReads.AreRunning || ((Trial.IsRunning || UserCallbackRunner.IsDetached) && binding?.Reader.Kind is null or ReaderKind.Snapshot))
             return null;
         return binding?.Reader ?? Reader.Of(
@@ -108,7 +112,7 @@ internal sealed class ReadTracker
         if (read.Site is not null)
             OneTime.TakeBack(read.Name, read.Site);
 
-        // Without a value, the binder looks the same as a dump.
+        // For a setting without a value, a read by the binder looks the same as a configuration dump.
         bool isDump = cursor.WalksAll && !string.IsNullOrEmpty(read.Value);
         TryReplace(read.Name, read.After, isDump ? read.Before : read.Before.AfterRead(Reader.Of(ReaderKind.Enumerator), read.Value));
         return true;

@@ -12,10 +12,13 @@ internal sealed record Read(string? Value, bool HasDiffered);
 /// <param name="Version">The <see cref="SettingsVersion"/> at which a reader last listed them.</param>
 internal sealed record Listing(bool WasEmpty, long Version);
 
-/// <summary>Who has used one name. Immutable. Each method returns the same instance if it has nothing new to record.</summary>
+/// <summary>
+/// Records which readers have read or listed one name. Immutable. Each method returns the same instance if there is nothing new
+/// to record.
+/// </summary>
 internal sealed class Usage(ImmutableDictionary<Reader, Read> reads, ImmutableDictionary<Reader, Listing> listings, bool isAssigned = false)
 {
-    // Further ones count as options of an unknown holder.
+    // Further readers are recorded together as options with an unknown holder.
     private const int ReadersMax = 64;
 
     public static Usage None { get; } = new([], []);

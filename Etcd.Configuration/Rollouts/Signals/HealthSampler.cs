@@ -7,7 +7,7 @@ namespace Etcd.Configuration.Rollouts;
 /// <param name="health">The host's health; null without a host.</param>
 internal sealed class HealthSampler(HostHealth? health)
 {
-    // Traffic also varies with the time of day.
+    // Call rates are compared only for this many samples, because traffic also varies with the time of day.
     private const int RateSamplesMax = 300;
     private const int SymptomsMax = 8;
 
@@ -47,7 +47,10 @@ internal sealed class HealthSampler(HostHealth? health)
             .Where(static s => s.Rate > 0 && s.Key != SignalNames.SlowHttp).ToDictionary();
     }
 
-    /// <summary>Call when the candidate is no longer visible. What it has caused says nothing about the settings that come now.</summary>
+    /// <summary>
+    /// Call this when the candidate is no longer visible. It discards what was measured with the candidate, which says nothing
+    /// about the next settings.
+    /// </summary>
     public void SwitchBack()
     {
         health?.IgnoreOpenRequests();
@@ -62,7 +65,7 @@ internal sealed class HealthSampler(HostHealth? health)
         return report with
         {
             WasUnhealthy = _before.Count > 0,
-            // The details first: they are counted after their requests, and must not outnumber them.
+            // Read the details first: they are counted after their requests, and must not outnumber them.
             Details = ReadDetails(),
             Signals = _signals.Read(),
             Rates = _steadyRates is null || ++_rateSamples > RateSamplesMax ? null
@@ -81,7 +84,8 @@ internal sealed class HealthSampler(HostHealth? health)
             .Where(check => check.Value < _before.GetValueOrDefault(check.Key, HealthStatus.Healthy)).Select(static check => check.Key),
     ];
 
-    // Neither a batch nor traffic that has just ended must continue. The time of about ten calls shows whether it has.
+    // Neither a burst nor traffic that has just stopped can be expected to continue. The median ignores a burst, and the most
+    // recent seconds, enough for about ten calls, show whether the traffic has stopped.
     private static long SteadyRateOf(long[] newestFirst) => newestFirst.Order().ElementAt(newestFirst.Length / 2) is > 0 and var median
         ? Math.Min(median, (long)(2 * newestFirst.Take((int)Math.Clamp(10 / median, 1, 5)).Average()))
         : 0;

@@ -10,7 +10,10 @@ using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Rollouts;
 
-/// <summary>What a host is judged by: its health checks, its requests, its log, its own signals and its background work.</summary>
+/// <summary>
+/// Collects the signals by which a rollout judges a host: its health checks, its requests, its log, the application's own
+/// signals and its background work.
+/// </summary>
 internal sealed class HostHealth : IDisposable
 {
     private readonly IServiceProvider _services;
@@ -47,7 +50,7 @@ internal sealed class HostHealth : IDisposable
     {
         get
         {
-            // Earlier, this would create them.
+            // Resolving the hosted services before the host has started would create them.
             if (_lifetime?.ApplicationStarted.IsCancellationRequested == true && !IsStopping)
                 _workers ??= [.. _services.GetServices<IHostedService>().OfType<BackgroundService>()];
             return [.. (_workers ?? []).Where(static worker => worker.ExecuteTask?.IsFaulted == true).Select(static worker => worker.GetType().Name)];
@@ -83,8 +86,8 @@ internal sealed class HostHealth : IDisposable
     public void IgnoreOpenRequests() => _requests.Slow.Restart();
 
     /// <summary>
-    /// Call it around the change listeners. It starts the next rollout's baseline again: otherwise the failures of a value that was just taken back
-    /// would excuse it the next time.
+    /// Call this around the change listeners. It resets the baseline for the next rollout. Otherwise the failures of a value that
+    /// was just withdrawn would make the same value look normal next time.
     /// </summary>
     public IDisposable BeginChange(bool isCandidate)
     {

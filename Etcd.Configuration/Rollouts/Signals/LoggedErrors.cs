@@ -4,22 +4,24 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>
-/// Notices the errors that a host logs. A library that refuses a value often only does that, and keeps its old one. Errors are told apart by
-/// category and event ID; their text may quote values, and is never read. Thread-safe.
+/// Tracks the errors that a host logs. A library that rejects a value often just logs an error and keeps its old value. Errors
+/// are distinguished by category and event ID. Their text may quote values, so it is never read. Thread-safe.
 /// </summary>
 internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
 {
     private const int KindsMax = 1_024;
 
-    // Errors within a few seconds are one occurrence, so that a few short outages are no lasting fault.
+    // Errors within a few seconds count as one occurrence, so that a few short outages do not look like a lasting fault.
     private const int OccurrenceSeconds = 6;
     private const int OccurrencesMin = 4;
     private const double ChanceMax = 0.001;
 
-    // Work that a listener starts inherits its flow, and may go on for good.
+    // Errors are attributed to a change for only this long, because work that a listener starts inherits its execution context and
+    // may run forever.
     private const int ChangeSeconds = 10;
 
-    // A callback that was registered with its own context, as YARP's is, runs on the listeners' thread but outside their flow.
+    // The current change, by execution context and by thread. A callback that was registered with its own context, as YARP's is,
+    // runs on the listeners' thread but not in their context.
     private static readonly AsyncLocal<Change?> Flow = new();
 
     [ThreadStatic]
@@ -36,26 +38,30 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
 
     public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
 
-    /// <summary>Attributes errors in this flow to a change of the settings, until the result is disposed of.</summary>
+    /// <summary>Attributes errors in this execution context to a change of the settings, until the result is disposed of.</summary>
     public IDisposable BeginChange(bool isCandidate)
     {
         lock (_gate)
             return Flow.Value = _onThread = isCandidate ? _candidate = new(this, Now) : _stored = new(this, Now);
     }
 
-    /// <summary>Forgets the errors that began with a candidate. Otherwise they would excuse it the next time.</summary>
+    /// <summary>Forgets the errors that began with a candidate. Otherwise they would look normal the next time that it runs.</summary>
     public void ForgetSince(long second)
     {
         lock (_gate)
         {
-            // If it was taken back, the listeners run again at once. Otherwise its response is now that to the stored settings.
+            // If the candidate was withdrawn, the listeners run again immediately. If it was committed, its errors are now those of the
+            // stored settings.
             (_stored, _candidate) = (_candidate ?? _stored, null);
             foreach (Kind kind in _kinds.Where(pair => pair.Value.First >= second).Select(static pair => pair.Key).ToList())
                 _kinds.Remove(kind);
         }
     }
 
-    /// <summary>Finds the errors that respond to the candidate but did not to the stored settings, and those that are new and keep coming.</summary>
+    /// <summary>
+    /// Finds the errors that were logged on receiving the candidate but not on receiving the stored settings, and new errors that
+    /// keep recurring.
+    /// </summary>
     public Symptom[] FindNewSince(long second)
     {
         lock (_gate)

@@ -8,8 +8,9 @@ using Microsoft.Extensions.Primitives;
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>
-/// Recognizes probes. They would make a quiet service look tried, and their 503 is the health checks' own verdict. <see cref="HealthCheckService"/>
-/// reads its options for each run, so standing in for those finds every request that runs the checks, whatever its path.
+/// Recognizes health probe requests, which must not count as traffic. They would make an idle service look tested, and their
+/// 503 responses only repeat the result of the health checks. <see cref="HealthCheckService"/> reads its options for each run,
+/// so replacing those options detects every request that runs the checks, whatever its path.
 /// </summary>
 internal sealed class Probes(IOptionsFactory<HealthCheckServiceOptions> factory) : IOptions<HealthCheckServiceOptions>
 {

@@ -5,7 +5,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Configuration.Rollouts;
 
-/// <summary>Counts what callers see of a host's requests. It listens to ASP.NET Core's own telemetry, so the application needs no middleware.</summary>
+/// <summary>
+/// Counts the outcomes of a host's requests as its callers see them. It listens to ASP.NET Core's own telemetry, so the
+/// application needs no middleware.
+/// </summary>
 internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>, IDisposable
 {
     private const string ActiveRequests = "http.server.active_requests";
@@ -15,10 +18,10 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
     private const string RequestActivity = "Microsoft.AspNetCore.Hosting.HttpRequestIn";
     private const string RequestStart = RequestActivity + ".Start";
 
-    // A client that gives up on a request that hangs leaves this status.
+    // The status that is recorded when a client gives up on a hanging request.
     public const int ClientClosedRequest = 499;
 
-    // Measurements do not name their request, but they are made in its flow.
+    // Measurements do not identify their request, but they are made in its execution context.
     private static readonly AsyncLocal<SlowRequests.Request> Current = new();
     private static readonly AsyncLocal<bool> IsOwnProbe = new();
 
@@ -53,10 +56,13 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
 
     public RouteSignals Routes { get; } = new();
 
-    /// <summary>The request in this flow, if any, is no traffic.</summary>
+    /// <summary>Marks the current request, if any, as a health probe, so that it does not count as traffic.</summary>
     public static void MarkProbe() => Current.Value?.IsProbe = true;
 
-    /// <summary>This flow runs a health check for a sample, so its outgoing requests are not the application's.</summary>
+    /// <summary>
+    /// Marks the current execution context as running a health check for a sample, so that its outgoing requests do not count as
+    /// the application's.
+    /// </summary>
     public static void BeginOwnProbe() => IsOwnProbe.Value = true;
 
     public void Dispose()
@@ -127,7 +133,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
 
     private void OnConnectionEnd(object? error)
     {
-        // The request itself has its status from before the break.
+        // Count a failure here, because the request itself was recorded with its status from before the connection broke.
         if (error is "aborted_by_app" or "response_content_length_mismatch")
             _signals.Record(SignalNames.Http, succeeded: false);
 
@@ -138,7 +144,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
             _details.Add(SignalNames.Refused, new Calls(0, 1));
         }
 
-        // Such as a failed TLS handshake. The rest is how clients and servers end a connection that has worked.
+        // For example, a failed TLS handshake. The excluded errors are normal ways to end a connection that has worked.
         else if (error is not (null or "connection_reset" or "keep_alive_timeout" or "app_shutdown_timeout"))
         {
             _details.Record(SignalNames.Connections, succeeded: false);

@@ -4,7 +4,9 @@ using Window = Etcd.Configuration.Rollouts.RouteSignals.Window;
 
 namespace Etcd.Configuration.Rollouts;
 
-/// <summary>Finds the routes that stay clearly worse than their own past. One caller at a time.</summary>
+/// <summary>
+/// Finds the routes that are persistently and clearly worse than they were before the change. Not safe for concurrent use.
+/// </summary>
 /// <param name="past">The routes before the change.</param>
 internal sealed class RouteComparison(Dictionary<(string Method, string Route), Window> past)
 {
@@ -12,7 +14,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
     private const int FailuresMin = 5;
     private const double Jump = 0.4;
 
-    // A window does not age. So a burst on a quiet route holds a stage only this long, unless later calls go wrong too.
+    // Calls never age out of a window. So a burst on a quiet route delays a stage only this long, unless later calls fail too.
     private const int SpikeSeconds = 10;
     private const int ConfirmingCalls = 2;
     private const int RecoveryCalls = 5;
@@ -58,11 +60,13 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
             (SignalNames.Refused, "got 4xx", now.Refused, before.Refused),
             (SignalNames.Redirected, "were redirected", now.Redirected, before.Redirected),
 
-            // The reference has half the limit, so that a latency close to it cannot cross it by a hair.
+            // The reference uses half the threshold, so that a route whose latency is already close to it is not flagged for a tiny
+            // increase.
             (SignalNames.Latency, "took over 1600 ms", now.VerySlow, before.Slow),
         ];
 
-        // Without a past, only errors are never normal. Nor does it tell what is normal for calls that no longer fail.
+        // Without earlier calls, only errors can be judged, because they are never normal. Earlier calls are also no reference for a
+        // route whose failures the change has fixed.
         bool hasPast = before.Total >= FailuresMin;
         double repaired = Math.Max(0, before.CallsOf(before.Errors | before.Refused, last: 4).FailureRate - now.CallsOf(now.Errors | now.Refused).FailureRate);
         foreach ((string effect, string verb, uint bits, uint earlier) in hasPast ? signals : signals[..1])

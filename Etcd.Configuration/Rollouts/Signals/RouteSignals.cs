@@ -30,14 +30,16 @@ internal sealed class RouteSignals
             return new(_routes);
     }
 
-    /// <summary>Continues from other windows, and returns the present ones.</summary>
+    /// <summary>Replaces the windows, and returns the previous ones.</summary>
     public Dictionary<(string Method, string Route), Window> Exchange(Dictionary<(string Method, string Route), Window> routes)
     {
         lock (_gate)
             return Interlocked.Exchange(ref _routes, routes);
     }
 
-    /// <summary>For each way in which a call can go wrong, one bit per call. The newest is the lowest.</summary>
+    /// <summary>
+    /// The outcomes of a route's last 32 calls, as one bit mask for each kind of problem. The lowest bit is the newest call.
+    /// </summary>
     internal readonly record struct Window(long Total, uint Errors, uint Refused, uint Redirected, uint Slow, uint VerySlow)
     {
         public Window With(int status, TimeSpan latency) => new(

@@ -84,7 +84,7 @@ internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
     {
         public bool IsProbe { get; set; }
 
-        /// <summary>What it adds to its second's count.</summary>
+        /// <summary>The request's current contribution to the count of the second in which it began.</summary>
         public Calls Share { get; set; } = new(1, 1);
     }
 }
