@@ -19,7 +19,7 @@ internal sealed class TelemetryReceivers(Func<string, string?> variable)
     /// <summary>Logs, as named in the variables.</summary>
     public const string Logs = "LOGS";
 
-    /// <summary>Changes each exporter's options last.</summary>
+    /// <summary>A final adjustment of each exporter's options.</summary>
     public Action<OtlpExporterOptions>? Adjust { get; init; }
 
     /// <summary>Whether any signal has a receiver.</summary>

@@ -18,7 +18,7 @@ internal sealed record AppHostArguments
     /// <summary>The first of the members' ports, two per member; null for etcd's usual ports.</summary>
     public int? PortBase { get; private init; }
 
-    /// <summary>The name of the cluster and of its data folder.</summary>
+    /// <summary>The name of the cluster and of its data directory.</summary>
     public string Cluster { get; private init; } = DefaultCluster;
 
     /// <summary>Whether to delete the cluster's data before the start.</summary>

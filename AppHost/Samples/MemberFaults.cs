@@ -74,7 +74,7 @@ internal sealed class MemberFaults : IHostedService
 
 internal static class MemberFaultsExtensions
 {
-    /// <summary>Gives the members their command, and the resource the address to ask for it.</summary>
+    /// <summary>Adds the fault commands to the members, and gives the resource the address at which to request them.</summary>
     public static IResourceBuilder<ProjectResource> WithMemberFaults(
         this IResourceBuilder<ProjectResource> resource, IResourceBuilder<EtcdClusterResource> cluster)
     {
@@ -83,7 +83,7 @@ internal static class MemberFaultsExtensions
 
         IServiceCollection services = resource.ApplicationBuilder.Services;
         services.AddSingleton<MemberFaults>();
-        // In front of Aspire's orchestrator, which asks for the address when it starts the resource.
+        // Start before Aspire's orchestrator, which needs the address when it starts the resource.
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(static s => s.GetRequiredService<MemberFaults>()));
         foreach (EtcdMemberResource member in cluster.Resource.Members)
         {
@@ -99,8 +99,8 @@ internal static class MemberFaultsExtensions
     }
 
     /// <summary>
-    /// The process of a resource; null if it has none. The id of one that has ended may be another program's by now, and a signal to id 0 would reach the
-    /// AppHost's own process group.
+    /// The process ID of a resource; null if it has no running process. An exited process's ID may belong to another program by now, and
+    /// a signal to ID 0 would reach the AppHost's own process group.
     /// </summary>
     internal static int? ProcessIdOf(CustomResourceSnapshot resource)
     {

@@ -9,7 +9,8 @@ internal static class TerminalExtensions
     public static void AddTerminal(this IDistributedApplicationBuilder builder)
     {
         builder.Services.AddSingleton<StatusLines>();
-        // In front of the others: Aspire's orchestrator finishes starting only when every resource has started, and a typed command may have to help.
+        // Start before the other services: Aspire's orchestrator finishes starting only when every resource has started, which may take a
+        // typed command.
         builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService, Greeting>());
         builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService, TypedCommands>());
     }

@@ -90,7 +90,7 @@ internal sealed class TypedCommands(
 
     private string Names => string.Join(", ", Resources.Select(r => r.Name));
 
-    /// <summary>Runs a command and prints what came of it, also if nobody awaits it.</summary>
+    /// <summary>Runs a command and prints its result, even if nobody awaits it.</summary>
     private async Task ExecuteAsync(IResource resource, string command, CancellationToken cancellationToken)
     {
         try
@@ -121,7 +121,7 @@ internal sealed class TypedCommands(
             return;
         }
 
-        // The command is done before the process has ended or serves.
+        // The command completes before the process has exited or is serving.
         if (command == KnownResourceCommands.StopCommand)
             await states.WaitForResourceAsync(resource.Name, KnownResourceStates.TerminalStates, cancellationToken);
         else

@@ -1,15 +1,16 @@
 namespace Etcd.Server.Admission;
 
 /// <content>
-/// Shares slots, watchers and memory. Any caller may use up a limit. One that is then below its share borrows from a headroom beyond it, while the
-/// others are refused. Short calls end by themselves; for connections and streams, the heaviest caller loses its newest.
+/// Shares slots, watchers and memory fairly. Any caller may use up a limit. After that, a caller below its fair share borrows from a
+/// headroom beyond the limit, and the others are refused. Short calls return the headroom when they end. For connections and streams,
+/// it is reclaimed by evicting the heaviest caller's newest ones.
 /// </content>
 internal sealed partial class AdmissionControl
 {
-    /// <summary>The headroom is this fraction of a limit.</summary>
+    /// <summary>The headroom of a limit is the limit divided by this number.</summary>
     public const int HeadroomDivisor = 16;
 
-    // Each one scans the holders, on the thread that ticks Raft.
+    // Each reclaim scans all holders, on the thread that ticks Raft.
     private const int ReclaimsPerTickMax = 32;
 
     private readonly HashSet<Slots> _borrowedSlots = [];
@@ -17,7 +18,7 @@ internal sealed partial class AdmissionControl
     private int _watchers;
     private bool _isMemoryBorrowed;
 
-    /// <summary>Whether another caller holds over twice the memory of this call's.</summary>
+    /// <summary>Whether another caller holds more than twice as much memory as this call's caller.</summary>
     public bool IsBelowShare(Reservation? call)
     {
         lock (_gate)
@@ -42,7 +43,7 @@ internal sealed partial class AdmissionControl
         && _watchers < Budget.Watchers + (Budget.Watchers / HeadroomDivisor)
         && _callers.IsBelowShare(caller.Watchers + 1, static other => other.Watchers);
 
-    /// <summary>As <see cref="Check"/>, with the headroom.</summary>
+    /// <summary>Like <see cref="Check"/>, but a caller below its fair share may use the headroom.</summary>
     private Shortage CheckOrBorrow(Reservation grown, long more, long moreLasting)
     {
         Shortage shortage = Check(grown, more, moreLasting);
@@ -66,7 +67,7 @@ internal sealed partial class AdmissionControl
             Evict(holder, Refusal.FairShare);
     }
 
-    /// <summary>Keeps half of each headroom free for the next caller.</summary>
+    /// <summary>Picks the next holder to evict so that half of each headroom stays free; null if no eviction is needed.</summary>
     private Reservation? NextToReclaim()
     {
         lock (_gate)
@@ -83,7 +84,8 @@ internal sealed partial class AdmissionControl
         }
     }
 
-    // A connection counts for its address until it names its user. That may be the heaviest, who must not lose working connections to its new ones.
+    // A connection counts for its address until a token identifies its user. That user may be the heaviest caller, whose working
+    // connections must not be evicted in favor of its own new ones.
     private Reservation? NewestUnnamed(Slots slots)
     {
         if (slots.Refusal != Refusal.Connections || _callers.All.MaxBy(caller => caller.CountIn(slots)) is not { IsUser: true })
@@ -96,7 +98,7 @@ internal sealed partial class AdmissionControl
                 (newest, count) = (newest ?? holder, count + 1);
         }
 
-        // A few are other users who are signing in.
+        // A small number of unidentified connections is normal: other users are signing in.
         return count > slots.Headroom / 4 ? newest : null;
     }
 

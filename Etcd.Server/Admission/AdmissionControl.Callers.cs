@@ -3,13 +3,16 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Admission;
 
-/// <content>Counts by caller, and applies <see cref="Turns"/> and <see cref="UserLimits"/>.</content>
+/// <content>Tracks usage per caller, and enforces fair shares (<see cref="Turns"/>) and <see cref="UserLimits"/>.</content>
 internal sealed partial class AdmissionControl
 {
-    /// <summary>At least so many requests of a stream share one turn.</summary>
+    /// <summary>The minimum number of requests that a stream may serve per fair-share slot.</summary>
     public const int BurstRequests = 32;
 
-    /// <summary>What a stream earns by waiting. Its locks' watches and its cancels queue behind a burst, so the backlog must drain.</summary>
+    /// <summary>
+    /// The requests that a stream may serve for each second that it waited. The watches of its locks and its cancel requests queue
+    /// behind a burst, so the backlog must drain.
+    /// </summary>
     public const int PacedRequestsPerSecond = 1000;
 
     private const int LeaseChecksMax = 4096;
@@ -29,7 +32,7 @@ internal sealed partial class AdmissionControl
     /// <inheritdoc cref="Turns.IsSaturated"/>
     public bool IsSaturated => _turns.IsSaturated;
 
-    /// <summary>What the writes in progress will add, as far as <see cref="CountWriting"/> was told.</summary>
+    /// <summary>The bytes that writes in progress will add to the store and the index, as reported to <see cref="CountWriting"/>.</summary>
     public (long Store, long Index) Writing => (Volatile.Read(ref _writingBytes), Volatile.Read(ref _indexingBytes));
 
     public ClusterWriters Writers { get; } = new();
@@ -48,12 +51,12 @@ internal sealed partial class AdmissionControl
             return _callers.All.ConvertAll(static caller => caller.Usage());
     }
 
-    /// <summary>Lets a call whose request has arrived begin its work. A call that has its turn keeps it.</summary>
+    /// <summary>Acquires a fair-share slot for a call whose request has arrived. Does nothing if the call already has one.</summary>
     /// <param name="call">The call.</param>
-    /// <param name="kind">What it does.</param>
+    /// <param name="kind">The kind of work that the call does.</param>
     /// <param name="requestBytes">The length of its request.</param>
-    /// <param name="cancellation">Ends the wait.</param>
-    /// <returns>Null if it may begin now. Otherwise its wait, which may fail with "too many requests".</returns>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>Null if the call may begin now. Otherwise a task to await, which may fail with "too many requests".</returns>
     public Task? TakeTurn(Reservation call, TurnKind kind, int requestBytes, CancellationToken cancellation)
     {
         if (call.Caller is not { } caller || call.Turn.Kind != TurnKind.None)
@@ -78,8 +81,8 @@ internal sealed partial class AdmissionControl
         return started is null ? null : AwaitTurnAsync(call, started, cancellation);
     }
 
-    /// <summary>Lets others go first before a stream continues with a burst of requests. Where a call would be refused, it continues.</summary>
-    /// <returns>How many requests it may serve before its next turn.</returns>
+    /// <summary>Lets other calls go first before a stream serves a burst of requests. Unlike a call, the stream is never refused.</summary>
+    /// <returns>How many requests the stream may serve before it must call this again.</returns>
     public async Task<int> PaceAsync(Reservation stream, CancellationToken cancellation)
     {
         long began = Now;
@@ -91,7 +94,7 @@ internal sealed partial class AdmissionControl
         {
             await (started ?? Task.CompletedTask).WaitAsync(cancellation);
 
-            // The turn covers the wait for a thread, so the share bounds the bursts that are queued ahead of other calls.
+            // The slot is held while waiting for a thread, so the share limits how many bursts are queued ahead of other calls.
             await Task.Yield();
             double waited = Math.Min(_clock.GetElapsedTime(began).TotalSeconds, Turns.WaitMax.TotalSeconds);
             return Math.Max(BurstRequests, (int)(waited * PacedRequestsPerSecond));
@@ -126,7 +129,7 @@ internal sealed partial class AdmissionControl
             call.Caller?.WriteAllowance?.Refund(bytes);
     }
 
-    /// <summary>Adds to <see cref="Writing"/> until the call ends or rests.</summary>
+    /// <summary>Adds to <see cref="Writing"/> until the call ends or releases its fair-share slot.</summary>
     public void CountWriting(Reservation call, long storeBytes, long indexBytes)
     {
         lock (_gate)
@@ -143,7 +146,7 @@ internal sealed partial class AdmissionControl
     /// <returns>The error for the client if its user has too many leases.</returns>
     public EtcdError? BeginGrant(Reservation call, Caller caller)
     {
-        // Checking two for each new one bounds the ended leases that are still listed.
+        // Checking two leases for each new one limits how many expired or revoked leases stay in the list.
         caller.Leases.Sweep(caller.Leases.Count >= caller.Limits?.Leases ? LeaseChecksMax / 4 : 2, LeaseExists);
         if (caller.Leases.Begin() <= (caller.Limits?.Leases ?? int.MaxValue) || Exceed(Refusal.UserLeases, call) is not { } refusal)
             return null;
@@ -158,7 +161,7 @@ internal sealed partial class AdmissionControl
     {
         Caller? caller = call.Caller;
 
-        // A cancelled watch has no metadata.
+        // The response that cancels a watch has no metadata, so the reason text names the limit.
         if (caller?.Watchers >= caller?.Limits?.Watches && Exceed(Refusal.UserWatches, call) is { } refusal)
             return LimitTrailer.CancelReason(refusal, Refusals.LabelOf(Refusal.UserWatches));
 
@@ -196,7 +199,7 @@ internal sealed partial class AdmissionControl
             user.Count(slots, +1);
             Count(connection, +1);
 
-            // It may have been let in only because its address held little.
+            // The connection may have been admitted only because its address was below its fair share.
             isExcess = connection.IsBorrowed && slots.Count > slots.Max && !IsBelowShare(slots, user.CountIn(slots));
         }
 
@@ -204,7 +207,7 @@ internal sealed partial class AdmissionControl
             Evict(connection, Refusal.Connections);
     }
 
-    /// <summary>Ends the turn of a call that continues.</summary>
+    /// <summary>Releases the fair-share slot of a call that stays open.</summary>
     internal void EndTurn(Reservation call)
     {
         lock (_gate)
@@ -234,7 +237,8 @@ internal sealed partial class AdmissionControl
         cancellation.ThrowIfCancellationRequested();
     }
 
-    /// <returns>Null if the limit is only reported.</returns>
+    /// <summary>Records that a call exceeds one of its user's limits.</summary>
+    /// <returns>The error for the client; null if the limit is in report-only mode.</returns>
     private EtcdError? Exceed(Refusal limit, Reservation call, TimeSpan? retryAfter = null)
     {
         if (!call.Caller!.Limits!.ReportsOnly)

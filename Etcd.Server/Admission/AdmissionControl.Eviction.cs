@@ -2,12 +2,14 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Admission;
 
-/// <content>Takes memory back. An evicted holder counts as gone at once, though its buffers are freed a moment later.</content>
+/// <content>
+/// Reclaims memory by eviction. An evicted holder stops counting immediately, though its buffers are freed a moment later.
+/// </content>
 internal sealed partial class AdmissionControl
 {
     /// <summary>
-    /// How long a holder may make no progress while others need its memory. Buffers on the way can hide a slow client's progress for longer. So
-    /// while stalled holders have too little to be the cause of a shortage, they get <see cref="PatienceWithFew"/>.
+    /// How long a holder may make no progress while others need its memory. Network buffers can hide a slow client's progress for longer
+    /// than this. So while stalled holders hold too little to be the cause of a shortage, <see cref="PatienceWithFew"/> applies instead.
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
@@ -18,7 +20,7 @@ internal sealed partial class AdmissionControl
 
     private static readonly TimeSpan PatienceWithFiles = TimeSpan.FromMilliseconds(Limits.ClientStallMilliseconds);
 
-    // A scan visits every holder, so one that finds nobody is not repeated for each refusal of a flood.
+    // A scan visits every holder, so after a scan that finds nothing to evict, a flood of refusals must not repeat it each time.
     private static readonly TimeSpan ScanInterval = TimeSpan.FromMilliseconds(10);
 
     private long _nextScan;
@@ -29,7 +31,7 @@ internal sealed partial class AdmissionControl
 
     private long FewBytes => (LimitBytes - Volatile.Read(ref _lastingBytes)) / 4;
 
-    /// <summary>Follows the size of the state, and evicts whoever is overdue. Call it regularly.</summary>
+    /// <summary>Adjusts the limit to the size of the state, and evicts overdue holders. Call it regularly.</summary>
     public void Tick(long stateBytes)
     {
         LimitBytes = Budget.ClientBytes(stateBytes);
@@ -60,7 +62,7 @@ internal sealed partial class AdmissionControl
         _ => EvictOldest(holder => holder != needy, Patience, ref _nextScan, FewBytes),
     };
 
-    /// <summary>Unsent bytes cannot be refused. If they arrive faster than their holders prove to be stalled, there is no time to wait.</summary>
+    /// <summary>Unsent bytes cannot be refused. If they pile up faster than stalls can be detected, this evicts without waiting.</summary>
     private void EvictIfOverdrawn()
     {
         while (-FreeBytes > Math.Max(LimitBytes / 4, Budget.CallBytesMin / 2)
@@ -69,7 +71,7 @@ internal sealed partial class AdmissionControl
         }
     }
 
-    // If it is urgent, the time that readers have earned only decides their order.
+    // In an urgent eviction, read credit does not protect a holder. It only decides the order.
     private bool EvictOldest(
         Func<Reservation, bool> helps, TimeSpan patience, ref long nextScan, long fewBytes = -1, TimeSpan? rest = null, bool isUrgent = false)
     {

@@ -5,18 +5,20 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Admission;
 
 /// <summary>
-/// Decides what a member takes on. Everything that clients make it hold is a <see cref="Reservation"/> within one limit, which shrinks as the
-/// state grows. Thread-safe; it never blocks, and calls no client under its lock.
+/// Decides which client work a member accepts. All memory held for clients is a <see cref="Reservation"/> within one limit, which
+/// shrinks as the state grows. Thread-safe; it never blocks, and never calls a client under its lock.
 /// <list type="number">
-/// <item>A reservation must leave as much free as it holds, up to an eighth of the limit. So large calls cannot keep out smaller ones.</item>
-/// <item>Lasting reservations leave a part to short ones (<see cref="SlotKind"/>).</item>
+/// <item>A reservation must leave as much free as it holds, up to an eighth of the limit. So large calls cannot starve smaller
+/// ones.</item>
+/// <item>Long-lived reservations leave part of the limit to short ones (<see cref="SlotKind"/>).</item>
 /// <item>Before anything is refused, stalled holders are evicted, the oldest first (<see cref="Patience"/>).</item>
-/// <item>At a limit, callers below their fair share borrow from a headroom. On a saturated member, calls take <see cref="Turns"/>.</item>
+/// <item>At a limit, callers below their fair share borrow from a headroom.</item>
+/// <item>On a saturated member, calls queue for a fair-share slot (<see cref="Turns"/>).</item>
 /// </list>
 /// </summary>
 internal sealed partial class AdmissionControl
 {
-    // So many of each method are admitted whatever others hold, so that an operator can always repair.
+    // This many calls of each method are always admitted, so that an operator can always repair an overloaded member.
     private const int SlotsMin = 8;
     private const int BytesMin = 32 * 1024;
 
@@ -49,7 +51,7 @@ internal sealed partial class AdmissionControl
 
     public Refusals Refusals { get; }
 
-    /// <summary>The clients' share beside the present state.</summary>
+    /// <summary>The memory available to clients, given the current size of the state.</summary>
     public long LimitBytes { get; private set; }
 
     public long UsedBytes => Volatile.Read(ref _reservedBytes) + SharedBytes;
@@ -62,18 +64,20 @@ internal sealed partial class AdmissionControl
     /// <summary>The most that one reservation can get.</summary>
     public long LargestBytes => Math.Max(Budget.CallBytesMin, (LimitBytes - Volatile.Read(ref _lastingBytes)) / 4 * 3);
 
-    /// <summary>Connections whose sockets take no more data. Mostly there is none, and then no call needs to ask its own.</summary>
+    /// <summary>
+    /// Connections whose sockets accept no more data. Usually zero, in which case no call needs to check its own connection.
+    /// </summary>
     internal int BlockedConnections => Volatile.Read(ref _blockedConnections);
 
-    /// <summary>The same for connections that have not made a call yet.</summary>
+    /// <summary>Connections that have not made a call yet. While this is zero, no call needs to check its own connection.</summary>
     internal int UnusedConnections => Volatile.Read(ref _unusedConnections);
 
     internal long Now => _clock.GetTimestamp();
 
     internal long After(TimeSpan duration) => Now + Timestamps(duration);
 
-    /// <summary>Takes a slot.</summary>
-    /// <returns>Null if there is none, which counts as a refusal: "too many requests".</returns>
+    /// <summary>Takes a slot and opens a reservation for it.</summary>
+    /// <returns>Null if no slot or memory is free, which counts as a refusal: "too many requests".</returns>
     public Reservation? Open(Slots slots, IClient? client = null)
     {
         var reservation = new Reservation(this, slots, client) { Caller = client?.Caller };
@@ -90,7 +94,7 @@ internal sealed partial class AdmissionControl
         return reservation;
     }
 
-    /// <summary>How much a read that can be done in pieces should take at once, so that it leaves room for the next ones.</summary>
+    /// <summary>The chunk size for a read that can be split, chosen so that memory remains for other reads.</summary>
     public long PieceBytes(long bytesMax) => Math.Min(Math.Max(FreeBytes / 16, 64 * 1024), bytesMax);
 
     /// <summary>Counts watch events that streams have begun (positive) or ceased to hold.</summary>
@@ -155,7 +159,7 @@ internal sealed partial class AdmissionControl
         while (MakeRoomAndAdd(reservation, use, bytes - reservation[use]) is Shortage.Memory or Shortage.Lasting)
             await Task.Delay(RetryInterval, _clock, cancellation);
 
-        // It has the memory by now, unless waiting is of no use.
+        // The memory is reserved by now, unless waiting cannot help. In that case this throws.
         reservation.Hold(use, bytes);
     }
 
@@ -264,9 +268,10 @@ internal sealed partial class AdmissionControl
         }
     }
 
+    /// <summary>Checks whether a reservation may grow.</summary>
     /// <param name="grown">The reservation at its new size, which the totals do not include yet.</param>
-    /// <param name="more">Its growth.</param>
-    /// <param name="moreLasting">The part of that which stays.</param>
+    /// <param name="more">Its growth in bytes.</param>
+    /// <param name="moreLasting">The long-lived part of that growth.</param>
     private Shortage Check(Reservation grown, long more, long moreLasting)
     {
         long limit = LimitBytes;
@@ -277,11 +282,11 @@ internal sealed partial class AdmissionControl
         if (passing > LargestBytes)
             return Shortage.Size;
 
-        // Unsent bytes cannot be refused, so large calls can use up what they were meant to leave.
+        // Small calls have their own allowance: unsent bytes cannot be refused, so large calls can use up what they should leave free.
         if (IsSmall(grown) && _smallBytes + more <= limit / 32)
             return Shortage.None;
 
-        // A large call that is nearly alone may overdraw: a small heap has no room for the largest request otherwise.
+        // A large call that is nearly alone may exceed the limit. Otherwise a small heap could never serve a request of the maximum size.
         bool isAlone = passing > limit / 8 && UsedBytes + more - (_lastingBytes + moreLasting) - passing <= limit / 4;
         return more == 0 || isAlone || UsedBytes + more + Math.Min(grown.Bytes, limit / 8) <= limit ? Shortage.None : Shortage.Memory;
     }

@@ -20,17 +20,17 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
 
     public GrantedLeases Leases { get; } = new();
 
-    /// <summary>Whether it was idle and has left the table. Look it up again.</summary>
+    /// <summary>Whether this idle caller was removed from the table. If so, look it up again.</summary>
     public bool IsForgotten { get; set; }
 
     public long WrittenBytes => Volatile.Read(ref _writtenBytes);
 
     public long Refusals => Volatile.Read(ref _refusals);
 
-    /// <summary>Calls beyond a limit that is only reported.</summary>
+    /// <summary>The number of calls that exceeded a report-only limit.</summary>
     public long Reports => Volatile.Read(ref _reports);
 
-    /// <summary>The expected size of its next list, which is known only afterwards.</summary>
+    /// <summary>The expected size of this caller's next range read. The real size is known only after the read.</summary>
     public long ListBytes => Volatile.Read(ref _listBytes);
 
     public Allowance? RequestAllowance { get; } = limits?.Requests is { } rate ? new(rate) : null;
@@ -59,7 +59,7 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
     public RecentRate ReportRate;
     public RecentRate WaitRate;
 
-    /// <summary>Its reservations of one kind.</summary>
+    /// <summary>The number of slots that this caller holds in a pool.</summary>
     public int CountIn(Slots slots) => slots.Index < _slots.Length ? _slots[slots.Index] : 0;
 
     public void Count(Slots slots, int change)
@@ -101,7 +101,7 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
     };
 }
 
-/// <summary>The growth of a counter per second, averaged over about the last ten.</summary>
+/// <summary>The growth of a counter per second, averaged over about the last ten seconds.</summary>
 internal struct RecentRate
 {
     private const double WindowSeconds = 10;
@@ -120,7 +120,7 @@ internal struct RecentRate
     }
 }
 
-/// <summary>What a caller has done through this member, and what it holds, at one moment.</summary>
+/// <summary>A snapshot of a caller's totals, recent rates and open resources on this member.</summary>
 internal sealed record CallerUsage(string Name, bool IsUser)
 {
     public (long Total, double PerSecond) Calls { get; init; }

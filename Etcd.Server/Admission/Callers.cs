@@ -4,7 +4,7 @@ namespace Etcd.Server.Admission;
 /// <param name="limits">The limits by user name; <see cref="UserLimits.Everyone"/> for all others except root.</param>
 internal sealed class Callers(IReadOnlyDictionary<string, UserLimits> limits)
 {
-    /// <summary>So many users, and as many addresses. Further ones share one entry.</summary>
+    /// <summary>The maximum number of users, and separately of addresses. Further callers share one entry.</summary>
     public const int CountMax = 2048;
 
     public const string Others = "(others)";
@@ -34,9 +34,9 @@ internal sealed class Callers(IReadOnlyDictionary<string, UserLimits> limits)
         return caller;
     }
 
-    /// <summary>Whether a caller is below its fair share of something that has run out: another one holds over twice as much.</summary>
-    /// <param name="held">What the caller would hold.</param>
-    /// <param name="amount">What any caller holds.</param>
+    /// <summary>Whether a caller is below its fair share of an exhausted resource: another caller holds more than twice as much.</summary>
+    /// <param name="held">The amount that the caller would hold.</param>
+    /// <param name="amount">Returns the amount that a given caller holds.</param>
     public bool IsBelowShare(long held, Func<Caller, long> amount)
     {
         foreach (Caller other in All)
@@ -48,10 +48,10 @@ internal sealed class Callers(IReadOnlyDictionary<string, UserLimits> limits)
         return false;
     }
 
-    /// <summary>Drops callers that hold nothing and have used none of their allowance.</summary>
-    /// <param name="idleSince">They have been idle since then. While the table is nearly full, any time will do.</param>
-    /// <param name="now">The timestamp.</param>
-    /// <param name="clock">Its clock.</param>
+    /// <summary>Drops callers that hold nothing and whose token buckets are full.</summary>
+    /// <param name="idleSince">Only callers idle since this timestamp are dropped. It is ignored while the table is nearly full.</param>
+    /// <param name="now">The current timestamp.</param>
+    /// <param name="clock">The source of the timestamps.</param>
     public void ForgetIdle(long idleSince, long now, TimeProvider clock)
     {
         foreach (Caller caller in All)

@@ -3,12 +3,12 @@ using System.Runtime.InteropServices;
 namespace Etcd.Server.Admission;
 
 /// <summary>
-/// Who writes through any member, as the applied entries show. All writes share one log, so a flood through this member delays users who never call
-/// it. Entries name no addresses, so this needs authentication. Thread-safe.
+/// Tracks the recent write cost of each user across all members, from the applied entries. All writes share one log, so a flood through
+/// this member also delays users of other members. Entries contain no client addresses, so this needs authentication. Thread-safe.
 /// </summary>
 internal sealed class ClusterWriters
 {
-    // Costs fade by this fraction at each tick, so that bursts of equally heavy users even out.
+    // Costs decay by this fraction at each tick, so that bursts of equally heavy users even out.
     private const int FadeDivisor = 8;
 
     private readonly Lock _gate = new();
@@ -23,9 +23,10 @@ internal sealed class ClusterWriters
         }
     }
 
-    /// <summary>Compares the recent costs of users, and lets them fade.</summary>
+    /// <summary>Compares the recent costs of users, and decays them.</summary>
     /// <param name="local">The users who are active on this member.</param>
-    /// <returns>That of the heaviest local user, and that of the lightest other one who has written since the last tick, if any has.</returns>
+    /// <returns>The cost of the heaviest local user, and that of the lightest remote user who has written since the last tick, if
+    /// any.</returns>
     public (long Local, long? Remote) Tick(HashSet<string> local)
     {
         (long heaviest, long? lightest) = (0, null);

@@ -22,7 +22,7 @@ internal sealed class ExposedClients(TimeProvider clock)
 
     public long PlaintextTotal { get; private set; }
 
-    /// <summary>Records a call. A connection keeps its user through anonymous calls, and its use of root for good.</summary>
+    /// <summary>Records a call. An anonymous call does not clear the connection's user, and its use of root is never cleared.</summary>
     public void Note(Connection connection, Exposure use)
     {
         lock (_gate)
@@ -79,10 +79,10 @@ internal sealed class ExposedClients(TimeProvider clock)
             _open.Remove(use);
     }
 
-    /// <summary>What is known of one connection.</summary>
+    /// <summary>The recorded use of one connection.</summary>
     internal sealed class Connection
     {
-        /// <summary>A caller whose further calls would add nothing. Used without the lock.</summary>
+        /// <summary>A caller that is already recorded, so that its further calls can be skipped. Accessed without the lock.</summary>
         public Caller? Known { get; set; }
 
         public Exposure? Use { get; set; }

@@ -3,8 +3,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Admission;
 
 /// <summary>
-/// The leases that one caller was granted through this member since it started. The replicated state names no owner, so ended leases are
-/// found by checking a few at a time. Thread-safe.
+/// The leases that one caller was granted through this member since it started. The replicated state records no owner, so expired and
+/// revoked leases are found by checking a few at a time. Thread-safe.
 /// </summary>
 internal sealed class GrantedLeases
 {
@@ -17,7 +17,7 @@ internal sealed class GrantedLeases
     public int Count => Volatile.Read(ref _count);
 
     /// <summary>Counts a grant in progress, until <see cref="End"/>.</summary>
-    /// <returns>The count with it.</returns>
+    /// <returns>The count, including this grant.</returns>
     public int Begin() => Interlocked.Increment(ref _count);
 
     /// <param name="granted">The lease; none if the grant has failed.</param>
@@ -32,7 +32,7 @@ internal sealed class GrantedLeases
         }
     }
 
-    /// <summary>Checks the next leases, and drops those that have ended.</summary>
+    /// <summary>Checks the next leases, and drops those that no longer exist.</summary>
     public void Sweep(int checksMax, Predicate<LeaseId> exists)
     {
         lock (_gate)

@@ -3,7 +3,7 @@ namespace Etcd.Server.Admission;
 /// <summary>The geometric mean of latencies. Unlike the arithmetic mean it resists outliers, and unlike the median it needs no list.</summary>
 internal readonly record struct LatencyMean(double LogSum, int Count)
 {
-    /// <summary>Zero if there are none.</summary>
+    /// <summary>The mean; zero if there are no samples.</summary>
     public TimeSpan Value => Count == 0 ? TimeSpan.Zero : TimeSpan.FromTicks((long)Math.Exp(LogSum / Count));
 
     /// <param name="latency">Must be positive.</param>

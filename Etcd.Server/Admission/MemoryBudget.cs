@@ -13,7 +13,7 @@ internal sealed record MemoryBudget(long HeapBytes)
     private const long KiB = 1 << 10;
     private const long MiB = 1 << 20;
 
-    // An idle member, fixed buffers, and room for the garbage collector.
+    // An idle member, fixed buffers, and headroom for the garbage collector.
     private const long BaseBytes = 32 * MiB;
 
     // Requests of the maximum size do not shrink with the heap, so the state may not take this part.
@@ -22,24 +22,24 @@ internal sealed record MemoryBudget(long HeapBytes)
     /// <summary>For a store without a member. Only the fixed limits apply.</summary>
     public static MemoryBudget Unlimited { get; } = new(1L << 44);
 
-    /// <summary>What the shares divide. The state in use and one that is being loaded must fit into it together.</summary>
+    /// <summary>The memory that is divided into shares. The state in use and a state being loaded must fit into it together.</summary>
     public long UsableBytes => Math.Max(HeapBytes - BaseBytes, HeapBytes / 2);
 
-    /// <summary>The key index and the leases. Beyond: the NOSPACE alarm.</summary>
+    /// <summary>The limit for the key index and the leases. Exceeding it raises the NOSPACE alarm.</summary>
     public long StateBytes => BeyondMargin / 100 * 60;
 
-    /// <summary>The same with a tombstone for every key, or with a snapshot that is prepared for a restore.</summary>
+    /// <summary>The limit for the state including a tombstone for every key, or including a snapshot prepared for a restore.</summary>
     public long StatePeakBytes => UsableBytes - (Math.Max(0, HeapBytes - HeapOf(LimitBytesMin)) / 4);
 
-    /// <summary>Applied entries that are retained for followers. Beyond: they get a snapshot.</summary>
+    /// <summary>The limit for applied entries retained for followers. A follower that is further behind gets a snapshot.</summary>
     public long RetainedLogBytes => UsableBytes / 8;
 
-    /// <summary>The ids of retryable writes. Beyond: the oldest are forgotten.</summary>
+    /// <summary>The limit for the ids of retryable writes. When it is exceeded, the oldest ids are forgotten.</summary>
     public long RememberedBytes => UsableBytes / 32;
 
     /// <summary>
-    /// One stage of a write: waiting at the leader, uncommitted, unapplied, and not yet in a checkpoint. Longer queues add little throughput,
-    /// so they grow slowly. Smaller buffers are fractions of this.
+    /// The limit for each stage of a write: waiting at the leader, uncommitted, unapplied, and not yet in a checkpoint. Longer queues add
+    /// little throughput, so this grows slowly with the heap. Smaller buffers are fractions of it.
     /// </summary>
     public long QueueBytes => Math.Min(UsableBytes / 15, (3 * MiB) + (UsableBytes / 48));
 
@@ -61,7 +61,7 @@ internal sealed record MemoryBudget(long HeapBytes)
     /// <summary>Watchers of all streams.</summary>
     public int Watchers => Count(UsableBytes / (4 * KiB));
 
-    /// <summary>What one call can always get: enough for a request of the maximum size with its copies, also as JSON.</summary>
+    /// <summary>The memory that one call can always get: enough for a request of the maximum size with its copies, even as JSON.</summary>
     public long CallBytesMin => Math.Min(UsableBytes / 4, 16 * MiB);
 
     private long BeyondMargin => Math.Max(UsableBytes - MarginBytes, UsableBytes / 4);

@@ -51,10 +51,12 @@ internal enum Refusal
     /// <summary>A client was evicted because the state has grown into its memory.</summary>
     Displaced,
 
-    /// <summary>A caller above its share has waited too long for its turn, or has lost a connection or a stream to another caller.</summary>
+    /// <summary>A caller above its share waited too long for a slot, or lost a connection or a stream to another caller.</summary>
     FairShare,
 
-    /// <summary>The store has reached --quota-reserve-percent: the write is not small and leased, or its caller has had its part.</summary>
+    /// <summary>
+    /// The store has reached --quota-reserve-percent, and the write is not small and leased, or its caller has used its share.
+    /// </summary>
     Reserve,
 
     /// <summary>A user's limit of requests (--user-limits).</summary>

@@ -5,7 +5,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Admission;
 
-/// <summary>The one way to refuse: counts the reason, logs it now and then, and gives etcd's error for it. Thread-safe.</summary>
+/// <summary>
+/// Every refusal goes through this type, which counts it, logs it with throttling, and returns etcd's error. Thread-safe.
+/// </summary>
 internal sealed class Refusals(TimeProvider clock, ILogger log)
 {
     private static readonly Refusal[] Reasons = Enum.GetValues<Refusal>();

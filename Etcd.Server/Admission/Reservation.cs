@@ -5,31 +5,33 @@ namespace Etcd.Server.Admission;
 /// <summary>What a part of a <see cref="Reservation"/> is for.</summary>
 internal enum Use
 {
-    /// <summary>What stays between requests: metadata, and watchers.</summary>
+    /// <summary>Memory that is kept between requests: metadata and watchers.</summary>
     Kept,
 
     /// <summary>The request, and its copies.</summary>
     Request,
 
-    /// <summary>What serving it takes: found keys, and their records.</summary>
+    /// <summary>Working memory for serving the request: the keys found, and their records.</summary>
     Work,
 
     /// <summary>The response, reserved before it is built.</summary>
     Response,
 
-    /// <summary>What the client has not read yet. It counts only as far as it exceeds <see cref="Response"/>.</summary>
+    /// <summary>Bytes that the client has not read yet. They count only as far as they exceed <see cref="Response"/>.</summary>
     Unsent,
 }
 
-/// <summary>The other end of a <see cref="Reservation"/>. Any thread may call it, even after the reservation has ended.</summary>
+/// <summary>
+/// The call or connection that holds a <see cref="Reservation"/>. Any thread may call it, even after the reservation has ended.
+/// </summary>
 internal interface IClient
 {
     string Address { get; }
 
-    /// <summary>For whom it counts; null if it has no fair share.</summary>
+    /// <summary>The caller that the reservation is charged to; null if fair shares do not apply.</summary>
     Caller? Caller => null;
 
-    /// <summary>Notes why it was refused, for the metadata of its error.</summary>
+    /// <summary>Records why the call was refused, for the metadata of its error.</summary>
     void Explain(Refusal reason, TimeSpan? retryAfter)
     {
     }
@@ -71,10 +73,14 @@ internal sealed class Reservation : IDisposable
 
     private Reservation(long bytesMax) => (_bytesMax, Slots) = (bytesMax, null!);
 
-    /// <summary>How often a response exists at once: in its buffer and in the connection's, or more often as JSON.</summary>
+    /// <summary>
+    /// How many copies of a response exist at the same time: one in its buffer and one in the connection's, or more as JSON.
+    /// </summary>
     public int ResponseCopies { get; set; } = 2;
 
-    /// <summary>Whether it keeps files of the store from being deleted. Then it may not stall for long even if memory is plentiful.</summary>
+    /// <summary>
+    /// Whether the call keeps store files from being deleted. Such a call may not stall for long, even if memory is plentiful.
+    /// </summary>
     public bool PinsFiles { get; set; }
 
     /// <summary>Releases what the holder shares with others, at the moment of its eviction; null if it shares nothing.</summary>
@@ -99,10 +105,14 @@ internal sealed class Reservation : IDisposable
 
     internal IClient? Client { get; }
 
-    /// <summary>Since when it has waited for its client without progress; <see cref="long.MaxValue"/> if it does not wait.</summary>
+    /// <summary>
+    /// Since when the holder has waited for its client without progress; <see cref="long.MaxValue"/> if it is not waiting.
+    /// </summary>
     internal long WaitingSince => Math.Min(Volatile.Read(ref _requestAwaitedSince), Volatile.Read(ref _readAwaitedSince));
 
-    /// <summary>The same, but a reader's wait begins only when it should have read all that was <see cref="Sent"/>.</summary>
+    /// <summary>
+    /// Like <see cref="WaitingSince"/>, but a wait for a read starts only when the credit from <see cref="Sent"/> has run out.
+    /// </summary>
     internal long OverdueSince =>
         Math.Min(Volatile.Read(ref _requestAwaitedSince), Math.Max(Volatile.Read(ref _readAwaitedSince), Volatile.Read(ref _readDue)));
 
@@ -119,12 +129,12 @@ internal sealed class Reservation : IDisposable
 
     internal long IndexingBytes { get; set; }
 
-    /// <summary>What its write was charged from the store's reserve.</summary>
+    /// <summary>The bytes that the call's write was charged against the quota reserve.</summary>
     internal long ReserveBytes { get; set; }
 
     internal int Watchers { get; set; }
 
-    /// <summary>Whether its slot is one of the headroom.</summary>
+    /// <summary>Whether the slot was borrowed from the headroom.</summary>
     internal bool IsBorrowed { get; set; }
 
     internal bool IsListed { get; set; }
@@ -144,8 +154,8 @@ internal sealed class Reservation : IDisposable
     /// <summary>A reservation outside of any member's budget, which limits each part by itself. For one thread.</summary>
     public static Reservation Within(long bytesMax) => new(bytesMax);
 
-    /// <summary>Raises a part to this size, unless it is larger.</summary>
-    /// <exception cref="EtcdErrorException">There is no room.</exception>
+    /// <summary>Raises a part to this size, unless it is already larger.</summary>
+    /// <exception cref="EtcdErrorException">There is not enough memory.</exception>
     public void Hold(Use use, long bytes)
     {
         if (bytes > SmallBytes && bytes > this[use] && Add(use, bytes - this[use]) is { } refusal)
@@ -156,16 +166,16 @@ internal sealed class Reservation : IDisposable
     /// <inheritdoc cref="Hold"/>
     public void HoldResponse(long bytes) => Hold(Use.Response, ResponseCopies * bytes);
 
-    /// <summary>As <see cref="Hold"/>, for a caller that can do with less. It evicts nobody, and counts no refusal.</summary>
+    /// <summary>Like <see cref="Hold"/>, for a caller that can make do with less. It never evicts, and counts no refusal.</summary>
     public bool TryHold(Use use, long bytes) =>
         bytes <= SmallBytes || bytes <= this[use] || (_control?.TryAdd(this, use, bytes - this[use]) ?? Add(use, bytes - this[use]) is null);
 
-    /// <summary>As <see cref="Hold"/>, but waits for room: one event wakes all its streams at once.</summary>
+    /// <summary>Like <see cref="Hold"/>, but waits for free memory, because one event wakes all its streams at the same time.</summary>
     public ValueTask HoldAsync(Use use, long bytes, CancellationToken cancellation) =>
         TryHold(use, bytes) ? default : _control!.WaitAsync(this, use, bytes, cancellation);
 
     /// <summary>Adds to a part.</summary>
-    /// <returns>The error for the client if there is no room.</returns>
+    /// <returns>The error for the client if there is not enough memory; otherwise null.</returns>
     public EtcdError? Add(Use use, long bytes)
     {
         if (_control is not null)
@@ -181,7 +191,7 @@ internal sealed class Reservation : IDisposable
     /// <summary>Takes back what <see cref="Add"/> has added.</summary>
     public void Subtract(Use use, long bytes) => _control?.Change(this, use, -bytes, isRelative: true);
 
-    /// <summary>Sets a part whether or not there is room, for memory that is already in use.</summary>
+    /// <summary>Sets a part regardless of the limit, for memory that is already in use.</summary>
     public void Set(Use use, long bytes)
     {
         bytes = bytes <= SmallBytes ? 0 : bytes;
@@ -197,7 +207,7 @@ internal sealed class Reservation : IDisposable
             _control!.EndTurn(this);
     }
 
-    /// <summary>Releases what one step of a long call has reserved: its turn, its work, its response and its time.</summary>
+    /// <summary>Releases what one step of a long call has reserved: its fair-share slot, working memory, response and apply time.</summary>
     public void Rest()
     {
         EndTurn();
@@ -207,9 +217,9 @@ internal sealed class Reservation : IDisposable
             _control!.Refund(this);
     }
 
-    /// <summary>Notes how much a read has found. The caller's next list is expected to cost as much.</summary>
+    /// <summary>Records the size of a read's result. The caller's next range read is expected to cost as much.</summary>
     /// <param name="bytes">The length of the response.</param>
-    /// <param name="keys">The keys that it has visited, which cost time even if none is returned; null if that is unknown.</param>
+    /// <param name="keys">The keys that the read visited, which cost time even if they are not returned; null if unknown.</param>
     public void Found(long bytes, long? keys = null)
     {
         if (Turn.Kind != TurnKind.List)
@@ -217,7 +227,7 @@ internal sealed class Reservation : IDisposable
 
         Caller!.NoteList(Math.Max(bytes, (keys ?? 0) * Turns.KeyCost));
 
-        // A scan is slow on an idle member too.
+        // A scan is slow even on an idle member, so its latency is not sampled.
         if (keys is null || keys * Turns.KeyCost > Turns.CallCost)
             Turn.Since = null;
     }
@@ -254,8 +264,9 @@ internal sealed class Reservation : IDisposable
         _uncreditedBytes = 0;
     }
 
-    /// <summary>Notes that the next piece of the response waits for the client.</summary>
-    /// <param name="wholeBytes">Its length, if it is long and progress within it cannot be seen. It gets time for a MiB per second.</param>
+    /// <summary>Records that the next chunk of the response waits for the client.</summary>
+    /// <param name="wholeBytes">The chunk's length, if it is long and progress within it is invisible. The client gets a second per
+    /// MiB.</param>
     public void AwaitRead(int wholeBytes = 0) => Await(ref _readAwaitedSince, _control!.After(TimeSpan.FromSeconds(wholeBytes >> 20)));
 
     public void ClientRead() => Volatile.Write(ref _readAwaitedSince, NotWaiting);

@@ -1,11 +1,11 @@
 namespace Etcd.Server.Admission;
 
-/// <summary>What a member has seen in a period: the peak costs of its heaviest caller, and the calls of the light ones.</summary>
-/// <param name="Demand">The heaviest caller's running and waiting calls together.</param>
-/// <param name="Running">Its running calls.</param>
+/// <summary>The load during one period: the peak costs of the heaviest caller, and the latencies of the light callers.</summary>
+/// <param name="Demand">The cost of the heaviest caller's running and waiting calls together.</param>
+/// <param name="Running">The cost of its running calls.</param>
 /// <param name="LightDemand">The largest demand of a light caller.</param>
-/// <param name="Reads">The light callers' reads.</param>
-/// <param name="Writes">Their writes, which can be slower than reads whatever the load.</param>
+/// <param name="Reads">The latency of the light callers' reads.</param>
+/// <param name="Writes">The latency of their writes, which can be slower than reads regardless of the load.</param>
 internal record struct CallerLoad(long Demand, long Running, long LightDemand, LatencyMean Reads, LatencyMean Writes)
 {
     public readonly LatencyMean Slower => Writes.Value > Reads.Value ? Writes : Reads;
@@ -16,9 +16,10 @@ internal record struct CallerLoad(long Demand, long Running, long LightDemand, L
 }
 
 /// <summary>
-/// Decides the <see cref="Share"/> of <see cref="Turns"/>. Latency alone does not show whether a heavy caller or a slow disk causes it, so this
-/// tries it out: it cuts the share to the minimum for a second or two, and holds callers back only if that has made the light ones much faster.
-/// It judges by rounds of at least half a second. Guarded by the lock of <see cref="AdmissionControl"/>.
+/// Decides the <see cref="Share"/> that <see cref="Turns"/> enforces. Latency alone does not show whether a heavy caller or a slow
+/// disk is the cause, so this runs a trial: it cuts the share to the minimum for a second or two, and keeps throttling only if that
+/// made the light callers much faster. It measures in rounds of at least half a second. Guarded by the lock of
+/// <see cref="AdmissionControl"/>.
 /// </summary>
 internal sealed class ShareController(TimeProvider clock)
 {
@@ -27,7 +28,7 @@ internal sealed class ShareController(TimeProvider clock)
     /// <summary>Added to every latency, because smaller differences are noise.</summary>
     public static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(1);
 
-    // Holding back must halve the latency. A trial must cut it to a third, which leaves room for a share above the minimum.
+    // Throttling must halve the latency. A trial must cut it to a third, which leaves a margin for a share above the minimum.
     private const double GainMin = 2;
     private const double TrialGainMin = 3;
 
@@ -38,7 +39,7 @@ internal sealed class ShareController(TimeProvider clock)
     private static readonly TimeSpan RoundMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan VerdictPeriod = TimeSpan.FromMinutes(1);
 
-    // How long holding back may continue without helping. Another member needs that long to notice the flood and join in.
+    // How long throttling may continue without helping. Another member needs that long to notice the flood and throttle it too.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
 
     private readonly long _origin = clock.GetTimestamp();
@@ -48,7 +49,7 @@ internal sealed class ShareController(TimeProvider clock)
     private CallerLoad _round;
     private TimeSpan _roundBegan;
 
-    // One slow round may be a hiccup, so a trial usually takes two.
+    // One slow round may be a hiccup, so it usually takes two to start a trial.
     private LatencyMean? _slowRound;
     private bool _wasLastCallSlow;
     private TimeSpan _helpedAt;
@@ -56,11 +57,11 @@ internal sealed class ShareController(TimeProvider clock)
     // The average latency of a small write on the idle member, which depends on its disks and network.
     private TimeSpan _unloaded = Jitter;
 
-    // The latency in the last trial, which holding back cannot beat.
+    // The latency in the last trial, which throttling cannot improve on.
     private TimeSpan _floor;
     private TimeSpan _verdictExpires;
 
-    // What the last trial is compared with.
+    // The baseline that the last trial is compared with.
     private (bool IsOfWrites, TimeSpan Latency, long Share, long Running) _before;
 
     private enum Phase
@@ -71,17 +72,19 @@ internal sealed class ShareController(TimeProvider clock)
         /// <summary>The share is at its minimum.</summary>
         Trial,
 
-        /// <summary>The share is as large as the light callers' gain allows.</summary>
+        /// <summary>Heavy callers are throttled. The share is as large as possible while light callers still benefit.</summary>
         Holding,
     }
 
-    /// <summary>The cost of the calls that each caller may run at once.</summary>
+    /// <summary>The total cost of the calls that each caller may run concurrently.</summary>
     public long Share { get; private set; } = Unlimited;
 
-    /// <summary>Whether callers are held back because a trial has shown that it helps.</summary>
+    /// <summary>Whether callers are throttled because a trial has shown that it helps.</summary>
     public bool IsHolding => _phase == Phase.Holding;
 
-    /// <summary>How long it has held callers back; zero unless its verdict stands, and the last round has borne it out.</summary>
+    /// <summary>
+    /// How long callers have been throttled; zero unless the trial's verdict is unexpired and the last round confirmed it.
+    /// </summary>
     public TimeSpan HelpedFor => IsHolding && _helpedAt == _roundBegan && Now < _verdictExpires ? Now - _phaseBegan : TimeSpan.Zero;
 
     private TimeSpan Now => clock.GetElapsedTime(_origin);
@@ -96,12 +99,12 @@ internal sealed class ShareController(TimeProvider clock)
     /// <summary>Notes the latency of a small write on a nearly idle member.</summary>
     public void NoteUnloaded(TimeSpan latency)
     {
-        // A member that holds a flood back only looks idle. Nor must an election pass for the usual latency.
+        // A member that throttles a flood only looks idle. The delay of an election must not be taken for the usual latency either.
         if (_phase == Phase.Open)
             _unloaded += (Min(latency, SlowFactor * _unloaded) - _unloaded) / 16;
     }
 
-    /// <summary>Takes the place of <see cref="Tick"/> while there is only one caller.</summary>
+    /// <summary>Removes the limit. Called instead of <see cref="Tick"/> while there is only one caller.</summary>
     public void Lift()
     {
         // Only the floor of a failed trial outlasts its load, so that writers who come in bursts do not pay for a trial each time.
@@ -109,7 +112,8 @@ internal sealed class ShareController(TimeProvider clock)
         Enter(Phase.Open, Unlimited);
     }
 
-    /// <param name="load">Since the last tick.</param>
+    /// <summary>Adjusts the share.</summary>
+    /// <param name="load">The load since the last tick.</param>
     public void Tick(in CallerLoad load)
     {
         _round = _round.With(load);
@@ -150,11 +154,12 @@ internal sealed class ShareController(TimeProvider clock)
 
     private void EndOpenRound(TimeSpan latency)
     {
-        // A share that nobody uses would let the next flood in whole. A tick is too short to tell, because group commit ends calls in batches.
+        // A large unused share would admit the whole next flood. A tick is too short to tell, because group commit ends calls in batches.
         Share = Math.Max(Math.Min(Share, 2 * _round.Demand), Turns.ShareAtFirst);
         _wasLastCallSlow &= latency > TimeSpan.Zero;
 
-        // Another member's trial may have shortened the second round, and needs this one's to succeed. A very slow round needs no second.
+        // Another member's trial may have lowered the second round's latency, and succeeds only if this member runs a trial too.
+        // A very slow round starts a trial by itself.
         if (latency < (_slowRound is null ? SlowFactor * SlowFactor : GainMin) * Best)
         {
             _slowRound = IsSlow(latency) ? Judged : null;
@@ -223,7 +228,7 @@ internal sealed class ShareController(TimeProvider clock)
         Share = Math.Max(Minimum, (long)(Math.Min(Share, _round.Demand) * factor));
         if (Now - _helpedAt >= Patience)
         {
-            // While the load lasts, the floor spares it a trial that would fail.
+            // While the load lasts, keeping the floor avoids another trial that would fail.
             _floor = latency > TimeSpan.Zero ? _floor : TimeSpan.Zero;
             RenewVerdict();
             Enter(Phase.Open, Share);
@@ -238,8 +243,8 @@ internal sealed class ShareController(TimeProvider clock)
         Enter(Phase.Open, _before.Share);
     }
 
-    // A flood through several members yields only if they all hold it back. So verdicts expire at a full minute of the wall clock, and the
-    // members' next trials coincide. With skewed clocks those fail, and nobody is held back.
+    // A flood through several members eases only if they all throttle it. So verdicts expire at a full minute of the wall clock, and the
+    // members' next trials coincide. With skewed clocks those trials fail, and nobody is throttled.
     private void RenewVerdict()
     {
         TimeSpan least = VerdictPeriod / 2;

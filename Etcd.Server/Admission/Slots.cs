@@ -3,10 +3,12 @@ namespace Etcd.Server.Admission;
 /// <summary>How long the holders of a slot stay, which decides how much of the memory they may take together.</summary>
 internal enum SlotKind
 {
-    /// <summary>They end by themselves.</summary>
+    /// <summary>Calls that end by themselves.</summary>
     Short,
 
-    /// <summary>They stay as long as their clients like: watches, and waiting locks. They leave a quarter to the others.</summary>
+    /// <summary>
+    /// Watches and waiting locks, which stay as long as their clients like. They leave a quarter of the memory to the others.
+    /// </summary>
     Lasting,
 
     /// <summary>

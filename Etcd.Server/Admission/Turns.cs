@@ -2,38 +2,38 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Admission;
 
-/// <summary>What a call takes a turn for.</summary>
+/// <summary>The kind of work for which a call acquires a fair-share slot.</summary>
 internal enum TurnKind : byte
 {
     None,
 
     Read,
 
-    /// <summary>A read of any size. It is expected to be as large as the caller's last.</summary>
+    /// <summary>A read of any size. It is expected to be as large as the caller's previous one.</summary>
     List,
 
     Write,
 
-    /// <summary>A revoke, a small delete or a compaction. These free what others wait for, so a few of them need no turn.</summary>
+    /// <summary>A revoke, a small delete or a compaction. These free what others wait for, so a few of them bypass the share.</summary>
     Relief,
 }
 
-/// <summary>A call's part in <see cref="Turns"/>.</summary>
+/// <summary>The slot that one call holds or waits for in <see cref="Turns"/>.</summary>
 internal struct Turn
 {
     public TurnKind Kind;
     public long Cost;
 
-    /// <summary>When it began to wait, or to run if it is timed; otherwise null.</summary>
+    /// <summary>When the call began to wait, or began to run if its latency is sampled; otherwise null.</summary>
     public long? Since;
 
-    /// <summary>Whether it began on a nearly idle member.</summary>
+    /// <summary>Whether the call began on a nearly idle member.</summary>
     public bool IsUnloaded;
 
     public LinkedListNode<(Reservation Call, TaskCompletionSource<bool> Started)>? Waiting;
 }
 
-/// <summary>A caller's part in <see cref="Turns"/>.</summary>
+/// <summary>One caller's waiting calls, running cost and latencies in <see cref="Turns"/>.</summary>
 internal sealed class CallerTurns
 {
     public LinkedList<(Reservation Call, TaskCompletionSource<bool> Started)> Waiting { get; } = new();
@@ -51,7 +51,7 @@ internal sealed class CallerTurns
 
     public long? ActiveAt { get; set; }
 
-    // The rest is since the last tick.
+    // The remaining properties cover the time since the last tick.
     public long PeakRunningCost { get; set; }
 
     /// <summary>Running and waiting calls together.</summary>
@@ -63,24 +63,24 @@ internal sealed class CallerTurns
 }
 
 /// <summary>
-/// Shares a member's time among its callers. Each may run calls up to the same cost at once; further ones wait in its own queue. The
-/// <see cref="ShareController"/> sets that share by the latency of light callers. A lone caller has no limit. Guarded by the lock of
-/// <see cref="AdmissionControl"/>.
-/// <para>Waiting comes before refusing, because a client that retries at once would spend the member's time on refusals.</para>
+/// Shares a member's processing time fairly among its callers. Each caller may run calls concurrently up to the same total cost; further
+/// calls wait for a slot in the caller's own queue. The <see cref="ShareController"/> sets that share from the latency of light callers.
+/// A lone caller has no limit. Guarded by the lock of <see cref="AdmissionControl"/>.
+/// <para>Calls wait before they are refused, because a client that retries immediately would spend the member's time on refusals.</para>
 /// </summary>
 internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
 {
-    /// <summary>Costs count bytes. Serving a call takes about as long as handling this many.</summary>
+    /// <summary>The fixed cost of a call. Costs are in bytes: serving a call takes about as long as handling this many.</summary>
     public const int CallCost = 4 * 1024;
 
-    /// <summary>A key that a read visits.</summary>
+    /// <summary>The cost of each key that a read visits.</summary>
     public const int KeyCost = 32;
 
     public const long ShareMin = 16 * CallCost;
 
     public const long ShareAtFirst = 128 * CallCost;
 
-    /// <summary>Calls of <see cref="TurnKind.Relief"/> that one caller may run beside its share.</summary>
+    /// <summary>The number of <see cref="TurnKind.Relief"/> calls that one caller may run outside its share.</summary>
     public const int RelievedMax = 16;
 
     /// <summary>On a saturated member, a call that has waited this long is refused.</summary>
@@ -91,7 +91,7 @@ internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
 
     private const int SmallCost = 4 * CallCost;
 
-    // So many small calls run whatever else their caller does: its locks must not wait for its own long list.
+    // A caller may always run this many small calls, so that its locks do not wait behind its own long range read.
     private const int SmallCallsMin = 4;
 
     // A caller is light if the heaviest asks for this many times as much.
@@ -103,13 +103,13 @@ internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
     private long _runningCost;
     private long? _remoteWriterAt;
 
-    // Of all callers, since the last tick.
+    // The write latency of all callers since the last tick.
     private LatencyMean _writes;
 
     /// <inheritdoc cref="ShareController.IsHolding"/>
     public bool IsSaturated => _controller.IsHolding;
 
-    /// <summary>Starts a call of <see cref="TurnKind.Relief"/> beside its caller's share, if there is room.</summary>
+    /// <summary>Starts a <see cref="TurnKind.Relief"/> call outside its caller's share, unless the caller already runs too many.</summary>
     public static bool TryRelieve(Reservation call, CallerTurns caller)
     {
         if (caller.Relieved >= RelievedMax)
@@ -120,7 +120,8 @@ internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
         return true;
     }
 
-    /// <returns>Null if the call may run now. Otherwise it completes with whether the call may run.</returns>
+    /// <summary>Acquires a slot for a call, or queues the call.</summary>
+    /// <returns>Null if the call may run now. Otherwise a task whose result says whether the call may run.</returns>
     public Task<bool>? Take(Reservation call, CallerTurns caller, TurnKind kind, long cost)
     {
         (call.Turn.Kind, call.Turn.Cost) = (kind, cost);
@@ -138,7 +139,7 @@ internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
         return started.Task;
     }
 
-    /// <summary>Ends a call's turn or its wait, and starts those that fit now.</summary>
+    /// <summary>Releases a call's slot or ends its wait, and starts the waiting calls that now fit.</summary>
     public void End(Reservation call, CallerTurns caller)
     {
         if (call.Turn.Waiting is not null)
@@ -155,7 +156,7 @@ internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
             caller.RunningSmall -= call.Turn.Cost <= SmallCost ? 1 : 0;
             _runningCost -= call.Turn.Cost;
 
-            // A long response takes as long as its client likes.
+            // A long response is not sampled, because its duration depends on the client.
             if (call.Turn.Since is { } began && call[Use.Response] + call[Use.Unsent] <= ShareMin && !call.PinsFiles)
                 Time(call.Turn, caller, clock.GetElapsedTime(began) + ShareController.Jitter);
         }
@@ -236,7 +237,7 @@ internal sealed class Turns(TimeProvider clock, ClusterWriters writers)
         else
             caller.Reads += LatencyMean.Of(took);
 
-        // The first call of a burst waits for the rest.
+        // The first call of a burst starts on an idle member but waits for the rest, so the member must still be nearly idle.
         if (turn.IsUnloaded && _runningCost < 2 * ShareMin)
             _controller.NoteUnloaded(took);
     }

@@ -3,7 +3,7 @@ namespace Etcd.Server.Admission;
 /// <summary>An amount per period.</summary>
 internal readonly record struct Rate(long Amount, TimeSpan Period);
 
-/// <summary>What one user may do through one member (--user-limits). Null means no limit.</summary>
+/// <summary>The limits of one user on one member (--user-limits). A null property means no limit.</summary>
 internal sealed record UserLimits
 {
     /// <summary>Stands for every caller except root.</summary>
@@ -32,8 +32,8 @@ internal sealed class Allowance(Rate rate)
 
     public bool IsUnused(TimeProvider clock) => Refill(clock) == 0;
 
-    /// <summary>Takes an amount. One that exceeds the whole bucket is taken from a full one, and paid off afterwards.</summary>
-    /// <returns>Null if it was taken; otherwise how long until it can be.</returns>
+    /// <summary>Takes an amount. An amount larger than the bucket is taken when the bucket is full, and leaves a debt.</summary>
+    /// <returns>Null if the amount was taken; otherwise the time until it can be.</returns>
     public TimeSpan? Take(long amount, TimeProvider clock)
     {
         double missing = Refill(clock) + Math.Min(amount, rate.Amount) - rate.Amount;

@@ -36,7 +36,7 @@ internal sealed class AlarmBoard
             Replace(_raised.Append(alarm));
     }
 
-    /// <summary>Clears an alarm.</summary>
+    /// <summary>Disarms an alarm.</summary>
     /// <returns>Whether it was raised.</returns>
     public bool Lower(RaisedAlarm alarm)
     {

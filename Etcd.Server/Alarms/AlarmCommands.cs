@@ -10,7 +10,7 @@ internal static class AlarmCommands
     /// <summary>An AlarmRequest that raises an alarm.</summary>
     public static byte[] Raise(RaisedAlarm alarm) => Request(Action.Activate, alarm);
 
-    /// <summary>An AlarmRequest that clears an alarm.</summary>
+    /// <summary>An AlarmRequest that disarms an alarm.</summary>
     public static byte[] Lower(RaisedAlarm alarm) => Request(Action.Deactivate, alarm);
 
     /// <summary>An AlarmRequest that only lists the alarms.</summary>

@@ -11,15 +11,15 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Api;
 
-/// <summary>What the services depend on: the node's facade and the limits that flags set. Immutable.</summary>
-/// <param name="Status">The member.</param>
-/// <param name="Proposals">Writes.</param>
-/// <param name="Reads">Reads.</param>
+/// <summary>The dependencies of the API services: the node's interfaces and the limits that flags set. Immutable.</summary>
+/// <param name="Status">The member's status.</param>
+/// <param name="Proposals">Proposes writes.</param>
+/// <param name="Reads">Serves reads.</param>
 /// <param name="Local">This member's watches and leases.</param>
 /// <param name="Changes">Membership changes.</param>
 /// <param name="Alarms">Alarms and the quota.</param>
-/// <param name="LeaseTime">Lease times, on whichever member keeps them.</param>
-/// <param name="Ids">Generates ids for leases whose client chose none.</param>
+/// <param name="LeaseTime">Lease TTLs, on whichever member tracks them.</param>
+/// <param name="Ids">Generates a lease id if the client did not choose one.</param>
 /// <param name="Options">Limits.</param>
 /// <param name="Stopping">Cancelled when the member begins to stop; ends all streams.</param>
 internal sealed record ApiContext(

@@ -11,6 +11,6 @@ internal readonly record struct AuthInfo(string Username, ulong Revision)
     /// <summary>An anonymous caller.</summary>
     public static AuthInfo Anonymous => new("", 0);
 
-    /// <summary>The token that names the user, if it is an issuer's.</summary>
+    /// <summary>The token that identifies the user, if it comes from an external issuer.</summary>
     public ExternalIdentity? External { get; init; }
 }

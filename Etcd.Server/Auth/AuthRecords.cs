@@ -93,8 +93,8 @@ internal static class AuthRecords
 
         /// <summary>Reads a record of one of the three buckets.</summary>
         /// <returns>Whether the record is known.</returns>
-        /// <exception cref="InvalidDataException">The record is damaged.</exception>
-        /// <exception cref="InvalidProtocolBufferException">The record is damaged.</exception>
+        /// <exception cref="InvalidDataException">The record is corrupt.</exception>
+        /// <exception cref="InvalidProtocolBufferException">The record is corrupt.</exception>
         public bool Take(string bucket, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
         {
             switch (bucket)

@@ -5,7 +5,7 @@ namespace Etcd.Server.Auth;
 /// <summary>A user that the deployment declares (--managed-users).</summary>
 internal sealed record ManagedUser(string Name, Secret Password, IReadOnlyList<KeyPermission> Permissions)
 {
-    /// <summary>Precedes the user's name in that of its role, and so marks the user as managed.</summary>
+    /// <summary>The name of a managed user's role is this prefix plus the user's name. That role marks the user as managed.</summary>
     public const string RolePrefix = "managed:";
 
     /// <summary>The password of a user in --managed-token-users. No sign-in matches it.</summary>

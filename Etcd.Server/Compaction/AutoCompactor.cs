@@ -17,7 +17,7 @@ namespace Etcd.Server.Compaction;
 /// <param name="store">The store to compact.</param>
 /// <param name="schedule">Decides when, and up to which revision.</param>
 /// <param name="kind">"periodic" or "revision", for the log.</param>
-/// <param name="clock">The time.</param>
+/// <param name="clock">The clock.</param>
 /// <param name="log">Logs the compactions.</param>
 internal sealed class AutoCompactor(
     MemberNode node, MvccStore store, ICompactionRetention schedule, string kind, TimeProvider clock, ILogger log)

@@ -1,8 +1,9 @@
 namespace Etcd.Server.Compaction;
 
 /// <summary>
-/// Decides when to compact history automatically, and up to which revision. A step machine without side effects: the caller polls <see cref="Next"/>,
-/// runs the compaction and reports it by <see cref="Done"/>; until then, no other one is returned. One thread at a time.
+/// Decides when to compact history automatically, and up to which revision. A state machine without side effects: the caller polls
+/// <see cref="Next"/>, runs the compaction and reports it to <see cref="Done"/>. Until then, no other compaction is returned. One thread
+/// at a time.
 /// </summary>
 internal interface ICompactionRetention
 {

@@ -27,7 +27,7 @@ internal sealed class PeriodicRetention : ICompactionRetention
 
     /// <summary>The schedule starts at the first call of <see cref="Next"/>.</summary>
     /// <param name="period">How much history to keep; at least a microsecond.</param>
-    /// <param name="clock">The time.</param>
+    /// <param name="clock">The clock.</param>
     public PeriodicRetention(TimeSpan period, TimeProvider clock)
     {
         _clock = clock;

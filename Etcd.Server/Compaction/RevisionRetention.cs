@@ -4,7 +4,7 @@ namespace Etcd.Server.Compaction;
 /// Keeps a number of revisions (--auto-compaction-mode=revision): checks every five minutes, as etcd does, and compacts everything older.
 /// </summary>
 /// <param name="retention">How many revisions to keep.</param>
-/// <param name="clock">The time.</param>
+/// <param name="clock">The clock.</param>
 internal sealed class RevisionRetention(long retention, TimeProvider clock) : ICompactionRetention
 {
     private long _waitsSince = clock.GetTimestamp();

@@ -4,8 +4,8 @@ using System.IO.Compression;
 namespace Etcd.Server.Diagnostics;
 
 /// <summary>
-/// A log file that is renamed when it is full, from <c>etcd.log</c> to <c>etcd-2026-01-31T09-30-00.000.log</c>, and started anew. Old files are
-/// compressed and deleted as <see cref="LogRotation"/> says. One thread at a time.
+/// A log file that is renamed when it is full, from <c>etcd.log</c> to <c>etcd-2026-01-31T09-30-00.000.log</c>, and replaced by an empty
+/// file. Old files are compressed and deleted as <see cref="LogRotation"/> says. One thread at a time.
 /// </summary>
 internal sealed class RotatingFile : ILogOutput
 {

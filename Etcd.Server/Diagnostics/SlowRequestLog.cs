@@ -17,14 +17,14 @@ namespace Etcd.Server.Diagnostics;
 /// line says how many were left out.
 /// </summary>
 /// <param name="log">The log.</param>
-/// <param name="clock">The time.</param>
+/// <param name="clock">The clock.</param>
 /// <param name="expected">How long a request may take before it counts as slow.</param>
 internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan expected)
 {
-    // A request that takes more as objects is described by its size.
+    // A request that would take more memory than this when parsed is described only by its size.
     private const int ObjectBytesMax = 512 * 1024;
 
-    /// <summary>The limit per text: when everything is slow, thousands of requests are.</summary>
+    /// <summary>The limit per message text. When the member is slow, thousands of requests are slow.</summary>
     public const int LinesPerSecond = 5;
 
     private readonly Lines _requests = new("apply request took too long", log, clock);
@@ -88,7 +88,7 @@ internal sealed class SlowRequestLog(ILogger log, TimeProvider clock, TimeSpan e
         }
         catch (InvalidProtocolBufferException)
         {
-            // Entries of etcd's v2 API are none of these.
+            // For example, entries of etcd's v2 API.
             return $"{slow.Message.Length} bytes";
         }
     }

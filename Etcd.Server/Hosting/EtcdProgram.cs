@@ -128,7 +128,7 @@ internal static class EtcdProgram
         catch (Exception e) when (e is IOException or ClusterStartException or FormatException or NotSupportedException
             or System.Security.Cryptography.CryptographicException or UnauthorizedAccessException or InsufficientMemoryException)
         {
-            // Errors that an operator can cause and fix: a port in use, or a folder that is damaged, locked or foreign.
+            // Errors that an operator can cause and fix: a port in use, or a data directory that is corrupt, locked or not ours.
             HostingLog.FailedToStart(log, e);
             return 1;
         }
@@ -158,7 +158,7 @@ internal static class EtcdProgram
         await Task.WhenAny(running, stop.Task);
         ServiceManager.Notify(ServiceState.Stopping, log);
         await stopping.CancelAsync();
-        // Opening or recovering a large directory takes long. To exit meanwhile is the same to it as a kill: the next start begins again.
+        // Opening or recovering a large directory takes long. Exiting meanwhile is as safe as a kill: the next start begins again.
         await running.WaitAtMostAsync(TimeSpan.FromMilliseconds(500), TimeProvider.System, CancellationToken.None);
         return running.IsCompleted || ports.Status?.Member is not null ? await running : 0;
     }

@@ -26,7 +26,10 @@ internal static class FileLimit
     /// <summary>How many connections clients may open; null for no limit.</summary>
     public static int? ConnectionsMax(ServerOptions options) => Current is { } files ? ConnectionsMax(options, files) : null;
 
-    /// <summary>The same for a given limit. A quota above the advised maximum takes at most half of the clients' share.</summary>
+    /// <summary>
+    /// How many connections clients may open under a given file limit. A quota above the advised maximum takes at most half of their
+    /// share.
+    /// </summary>
     public static int ConnectionsMax(ServerOptions options, int files) =>
         (int)Math.Max(Math.Max(files - FilesFor(QuotaOf(options)), (files - Required(options)) / 2), ConnectionsMin);
 

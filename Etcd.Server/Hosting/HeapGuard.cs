@@ -20,7 +20,7 @@ internal sealed class HeapGuard(long heapBytes) : Heap
     private readonly long _tightBytes = heapBytes - Math.Clamp(heapBytes / 16, 12 * MiB, 32 * MiB);
     private readonly Lock _gate = new();
 
-    // In terms of the bytes that the process has allocated.
+    // The process's total allocated bytes at which the next check is due.
     private long _nextCheck;
 
     /// <summary>Whether an <see cref="OutOfMemoryException"/> on this thread will be handled.</summary>
@@ -28,13 +28,13 @@ internal sealed class HeapGuard(long heapBytes) : Heap
 
     protected override byte[] Allocate(int length)
     {
-        // Huge arrays take turns, so that one that has made room gets it.
+        // Huge arrays are allocated one at a time, so that the thread that frees memory for its array also gets that memory.
         if (length < heapBytes / 32)
             return AllocateOrCollect(length);
 
         lock (_gate)
         {
-            // It may exceed the margin by itself, and its content is usually copied next.
+            // The array may exceed the margin by itself, and its content is usually copied next.
             MakeRoom(2L * length);
             return AllocateOrCollect(length);
         }

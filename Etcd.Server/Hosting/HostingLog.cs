@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Log lines about a member's life. Messages are constant texts, some of which operators and test suites search for; values are separate fields.
-/// Event ids 1000-1099.
+/// Log messages about a member's lifecycle. They are constant texts, some of which operators and test suites search for; values are
+/// separate fields. Event ids 1000-1099.
 /// </summary>
 internal static partial class HostingLog
 {

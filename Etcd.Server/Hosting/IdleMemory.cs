@@ -1,19 +1,20 @@
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Returns to the system the memory that a start or a burst has left. .NET does so only as it goes on allocating, so an idle member would keep it for
-/// hours. The only collection that returns it at once stops all threads. So it is for idle members, and for heaps that take it some tens of milliseconds.
+/// Returns the free memory left by startup or a burst to the operating system. .NET does so only while it keeps allocating, so an
+/// idle member would hold that memory for hours. The only kind of collection that returns it immediately stops all threads. So it
+/// runs only on an idle member, and only if the heap is small enough for a pause of some tens of milliseconds.
 /// </summary>
 /// <param name="read">Reads the state of the heap.</param>
-/// <param name="collect">Collects, and returns the free memory.</param>
+/// <param name="collect">Collects garbage, and returns the free memory to the system.</param>
 internal sealed class IdleMemory(Func<HeapSizes> read, Action collect)
 {
-    // Within an interval: enough for heartbeats, probes and metrics, and for a few requests a second.
+    // The most that an idle member allocates per interval: enough for heartbeats, probes, metrics and a few requests a second.
     private const long IdleBytesMax = 2L << 20;
     private const long GrowthBytesMin = 32L << 20;
     private const long HeapBytesMax = 256L << 20;
 
-    // The pause grows with the number of objects. Keys and records are in a few large ones.
+    // The pause grows with the number of objects. Keys and records are stored in a few large objects, so they do not count.
     private const long SmallObjectBytesMax = 64L << 20;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
@@ -23,9 +24,10 @@ internal sealed class IdleMemory(Func<HeapSizes> read, Action collect)
     public static IdleMemory OfProcess { get; } =
         new(HeapSizes.Read, static () => GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true));
 
-    /// <summary>Frees what the start has left, and then looks at the heap until the result is disposed.</summary>
-    /// <param name="electionTimeout">If it is shorter than by default, a pause could cost the leadership: then only the start's memory is freed.</param>
-    /// <param name="clock">The time.</param>
+    /// <summary>Frees the memory left by startup, and then monitors the heap until the result is disposed.</summary>
+    /// <param name="electionTimeout">If it is below the default, a pause could cost the leadership, so only the startup memory is
+    /// freed.</param>
+    /// <param name="clock">The clock.</param>
     public IDisposable? Start(TimeSpan electionTimeout, TimeProvider clock)
     {
         // Clients may be waiting already, so the limit is lower.
@@ -51,11 +53,11 @@ internal sealed class IdleMemory(Func<HeapSizes> read, Action collect)
     }
 }
 
-/// <summary>The sizes of a heap, in bytes. They include garbage that was not found yet.</summary>
-/// <param name="AllocatedEver">All objects since the start.</param>
-/// <param name="Used">The objects that there are now.</param>
-/// <param name="SmallObjects">Those outside of the heaps for large and pinned ones, after the last collection.</param>
-/// <param name="Committed">What the heap had taken from the system then.</param>
+/// <summary>The sizes of a heap, in bytes. They include garbage that has not been collected yet.</summary>
+/// <param name="AllocatedEver">All allocations since the process started.</param>
+/// <param name="Used">The objects that exist now.</param>
+/// <param name="SmallObjects">The objects outside of the large and pinned object heaps, after the last collection.</param>
+/// <param name="Committed">The memory that the heap had committed after the last collection.</param>
 internal readonly record struct HeapSizes(long AllocatedEver, long Used, long SmallObjects, long Committed)
 {
     public static HeapSizes Read()

@@ -6,8 +6,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Checks that the listen addresses are free before the data folder is touched, so that an accidental second start changes nothing. The listeners
-/// bind later and have the last word.
+/// Checks that the listen addresses are free before the data directory is touched, so that an accidental second start changes
+/// nothing. This is only an early check: the listeners bind later, and may still fail.
 /// </summary>
 internal static class ListenCheck
 {

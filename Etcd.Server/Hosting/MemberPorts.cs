@@ -40,10 +40,10 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
     /// <summary>Null before <see cref="RunAsync"/>.</summary>
     public ProcessStatus? Status { get; private set; }
 
-    /// <summary>Null while it is closed.</summary>
+    /// <summary>The peer port; null while it is closed.</summary>
     public PeerPort? Peers { get; private set; }
 
-    /// <summary>The first member that gets the ports.</summary>
+    /// <summary>Completes with the first member that is served on these ports.</summary>
     public Task<EtcdMember> Started => _started.Task;
 
     /// <inheritdoc cref="MemberDriver.RunAsync"/>
@@ -157,7 +157,7 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
 
     private PeerPort PeerPort() => Peers ??= new PeerPort(_options, logging, http => StatusEndpoints.TryServe(http, Status!, _options.AutoBootstrap));
 
-    /// <returns>What frees memory while the member is idle; null if it never serves.</returns>
+    /// <returns>The monitor that frees memory while the member is idle; null if the member never serves.</returns>
     private async Task<IDisposable?> AnnounceAsync(EtcdMember member)
     {
         await member.Serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -13,7 +13,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Hosting;
 
-/// <summary>Runs a member in this process: a thread per step, one for the ticks, and HTTP to the other members.</summary>
+/// <summary>
+/// Runs a member in this process: one thread for each <see cref="MemberStep"/>, one for ticks, and HTTP to the other members.
+/// </summary>
 internal sealed class MemberThreads : IMemberHost
 {
     private static readonly MemberStep[] Steps = Enum.GetValues<MemberStep>();
@@ -52,15 +54,15 @@ internal sealed class MemberThreads : IMemberHost
 
     private IFaultInjector? Faults { get; init; }
 
-    /// <summary>Opens a member's folder and builds the member. Nothing runs before <see cref="EtcdMember.Start"/>.</summary>
+    /// <summary>Opens a member's data directory and builds the member. Nothing runs before <see cref="EtcdMember.Start"/>.</summary>
     /// <param name="options">The flags.</param>
-    /// <param name="files">The disk.</param>
-    /// <param name="clock">The time.</param>
-    /// <param name="log">The member's log.</param>
+    /// <param name="files">The file system.</param>
+    /// <param name="clock">The clock.</param>
+    /// <param name="log">The member's logger.</param>
     /// <param name="bootstrap">How the member begins if it has no data; null to follow the flags without asking other members.</param>
-    /// <param name="leaseClock">The time by which leases expire and writes are timed; null for <paramref name="clock"/>.</param>
-    /// <exception cref="Wal.WalException">The log is damaged, or in use by another process.</exception>
-    /// <exception cref="ClusterStartException">The flags do not go together.</exception>
+    /// <param name="leaseClock">The clock by which leases expire and writes are timed; null for <paramref name="clock"/>.</param>
+    /// <exception cref="Wal.WalException">The write-ahead log is corrupt, or in use by another process.</exception>
+    /// <exception cref="ClusterStartException">The flags conflict.</exception>
     public static EtcdMember Open(
         ServerOptions options,
         IFileSystem files,
@@ -126,7 +128,7 @@ internal sealed class MemberThreads : IMemberHost
 
         foreach (WorkerThread thread in _threads)
         {
-            // A dead mount can block the archive's thread for good. The member waits for it separately, with a time limit.
+            // A dead mount can block the archive's thread forever. The member waits for it separately, with a timeout.
             if (thread == _threads[(int)MemberStep.Archive] && _member?.ArchiveWriter is not null)
                 RunLong(thread.Dispose);
             else

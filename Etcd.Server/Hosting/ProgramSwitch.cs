@@ -3,8 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// A native program keeps the entry points of the programs that it uses as libraries, and with them all that they run. One that needs no server turns
-/// this off in its project file, and is half as large.
+/// A feature switch that lets Native AOT trim the server's entry point. A native program keeps the entry points of the executables
+/// that it references, and all code that they reach. A program that needs no server turns this switch off in its project file, which
+/// halves its size.
 /// </summary>
 internal static class ProgramSwitch
 {

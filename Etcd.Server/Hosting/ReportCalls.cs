@@ -22,7 +22,7 @@ internal sealed class ReportCalls(ServerOptions options) : IReportCalls, IDispos
 
     private readonly PeerHttp _http = new(TimeSpan.FromSeconds(1) + options.SafeTimeout, PeerTls.ForClient(options), options.LocalAddress);
 
-    /// <summary>The real disk and clock, and these connections.</summary>
+    /// <summary>The lifecycle's dependencies in production: the real file system and clock, and this client.</summary>
     public LifecycleParts PartsWith(ILogger log) => new(
         options,
         OsFileSystem.Instance,

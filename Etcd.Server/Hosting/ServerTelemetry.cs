@@ -50,7 +50,7 @@ internal static class ServerTelemetry
         }
         else if (!Receivers.Has(TelemetryReceivers.Traces))
         {
-            // Spans that nobody gets would cost time with every call.
+            // Spans that are never exported would still cost time on every call.
             builder.Services.AddOpenTelemetry().WithTracing(static spans => spans.SetSampler(new AlwaysOffSampler()));
         }
     }

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Etcd.Server.Hosting;
 
-/// <summary>Counts how often the calling thread has left its processor. Only differences have a meaning.</summary>
+/// <summary>Reads the context switch counters of the calling thread. Only differences between readings are meaningful.</summary>
 internal static partial class ThreadSwitches
 {
     // getrusage(2): RUSAGE_THREAD, and the indexes of ru_nvcsw and ru_nivcsw in struct rusage, the last of its eighteen longs.
@@ -12,12 +12,12 @@ internal static partial class ThreadSwitches
     private const int InvoluntarySwitches = 17;
 
     /// <summary>
-    /// How often the system preempted it; zero if the system does not tell. If two readings are equal, the measured time of the code between them is its
-    /// own (and that of the work it waited for), not that of another thread.
+    /// How often the thread was preempted; zero if the system does not report it. If two readings are equal, the time measured between
+    /// them belongs to that code (and to the work it waited for), not to another thread.
     /// </summary>
     public static long Preemptions() => Read(InvoluntarySwitches) ?? 0;
 
-    /// <summary>How often it has waited for something; null if the system does not tell.</summary>
+    /// <summary>How often the thread has blocked; null if the system does not report it.</summary>
     public static long? Sleeps() => Read(VoluntarySwitches);
 
     private static long? Read(int field)

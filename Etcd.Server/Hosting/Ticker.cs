@@ -3,8 +3,8 @@ using System.Diagnostics;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Calls an action at an interval, on a thread of its own. A timer of .NET wakes its own thread twice and two of the pool for each call, and waits in the
-/// pool's queue behind requests. Ticks that were missed are not made up for.
+/// Calls an action at a fixed interval, on a dedicated thread. A .NET timer wakes its own thread twice and two pool threads for each
+/// call, and waits in the pool's queue behind requests. Missed ticks are skipped.
 /// <para>Ticks carry heartbeats, so the action must not wait for the disk or do work that grows with the data.</para>
 /// </summary>
 internal sealed class Ticker : IAsyncDisposable
@@ -23,7 +23,10 @@ internal sealed class Ticker : IAsyncDisposable
         _thread.Start();
     }
 
-    /// <summary>Starts to tick, on a thread of this name. A thread cannot sleep by another clock than the system's: there, the clock's own timer ticks.</summary>
+    /// <summary>
+    /// Starts ticking on a thread with this name. A thread can sleep only by the system clock, so with any other clock, that clock's
+    /// timer is used.
+    /// </summary>
     public static IAsyncDisposable Start(string name, Action tick, TimeSpan interval, TimeProvider clock) =>
         clock == TimeProvider.System ? new Ticker(name, tick, interval) : clock.CreateTimer(_ => tick(), null, interval, interval);
 

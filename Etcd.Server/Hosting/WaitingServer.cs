@@ -13,8 +13,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Serves the ports for clients and metrics while a new member waits for the others, or an old one is idle. It answers as a member
-/// without a leader does, because scripts and orchestrators start the next member only when this one is alive.
+/// Serves the client and metrics ports while no member is running: a new member waits for the others, or an existing one is idle. It
+/// responds like a member without a leader, because scripts and orchestrators start the next member only when this one is alive.
 /// </summary>
 internal static class WaitingServer
 {

@@ -3,8 +3,8 @@ using Etcd.Server.Io.Os;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// A thread that runs a step machine: it calls the step until that reports no more work, then sleeps until woken. Waking is cheap if the thread is
-/// not asleep.
+/// A dedicated thread that calls a step function until it reports no more work, and then sleeps until woken. Waking is cheap if the
+/// thread is not asleep.
 /// </summary>
 internal sealed class WorkerThread : IDisposable
 {
@@ -35,7 +35,7 @@ internal sealed class WorkerThread : IDisposable
         _thread = new Thread(Run) { Name = name, IsBackground = true };
     }
 
-    /// <summary>Whether the thread gives way to the others when the processors are busy.</summary>
+    /// <summary>Whether the thread yields to other threads when the CPUs are busy.</summary>
     public bool IsBackgroundWork { get; init; }
 
     /// <summary>Creates a thread for a step that only reports whether it did something.</summary>

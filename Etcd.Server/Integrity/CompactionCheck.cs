@@ -5,12 +5,12 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Integrity;
 
 /// <summary>
-/// The leader compares the hashes that compactions left on all members (etcd's CompactHashCheck), which costs each member only a table lookup. A
-/// member outside the majority gets an alarm; without a majority the alarm names no member. If not all members could be asked for a hash, it is asked
-/// for again until a later one was equal everywhere.
+/// The leader compares the hashes that compactions left on all members (etcd's CompactHashCheck), which costs each member only a
+/// table lookup. A member outside the majority gets an alarm; without a majority the alarm names no member. If some member did not
+/// return a hash, that hash is requested again until a later one is equal everywhere.
 /// </summary>
 /// <param name="hashes">Provides the hashes.</param>
-/// <param name="timeout">How long a member may take to answer; for the log.</param>
+/// <param name="timeout">How long a member may take to respond; for the log.</param>
 /// <param name="log">Logs the differences.</param>
 internal sealed class CompactionCheck(IHashSource hashes, TimeSpan timeout, ILogger log)
 {
@@ -48,7 +48,7 @@ internal sealed class CompactionCheck(IHashSource hashes, TimeSpan timeout, ILog
     /// </summary>
     private async Task<IReadOnlyList<PeerHashAnswer>> AskCompactedAsync(long revision, CancellationToken cancellation)
     {
-        // For an invalid revision: the answer is cheap, and shows what was compacted before the hash is requested.
+        // Ask for an invalid revision first: the response is cheap, and shows what was compacted before the hash is requested.
         IReadOnlyList<PeerHashAnswer> states = await hashes.AskPeersAsync(-1, cancellation);
         HashSet<MemberId> compacted = [.. states.Where(s => s.Hash?.CompactRevision >= revision).Select(s => s.Member)];
         IReadOnlyList<PeerHashAnswer> peers = await hashes.AskPeersAsync(revision, cancellation);

@@ -8,9 +8,9 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Integrity;
 
 /// <summary>
-/// The CORRUPT alarm about this member. It is raised when the store cannot be repaired. After a repair it is cleared, whichever member raised it,
-/// because the corrupt data are gone; but only once the hashes show that the new data equal those of most members, and no comparable member has
-/// different data. One caller at a time.
+/// Raises and disarms this member's CORRUPT alarm. The alarm is raised when the store cannot be repaired. After a repair it is
+/// disarmed, whichever member raised it, because the corrupt data is gone. That happens only once the hashes show that the new data
+/// equals that of most members, and no comparable member has different data. One caller at a time.
 /// </summary>
 internal sealed class CorruptAlarm(RepairParts parts)
 {
@@ -32,8 +32,8 @@ internal sealed class CorruptAlarm(RepairParts parts)
         }
     }
 
-    /// <summary>Clears the alarm if the data are proven good.</summary>
-    /// <returns>Whether the alarm is cleared; if not, try again later.</returns>
+    /// <summary>Disarms the alarm if the data is proven good.</summary>
+    /// <returns>Whether the alarm is disarmed; if not, try again later.</returns>
     public async Task<bool> TryLowerAsync(CancellationToken stop)
     {
         try
@@ -70,8 +70,8 @@ internal sealed class CorruptAlarm(RepairParts parts)
 
         if (equal.Count <= peers.Count)
         {
-            // If the revision was compacted to, the others answer with the compaction's hash. It starts at the previous compaction, so nothing here
-            // can be compared with it. The hash of their newest revision can, as nothing is written while the alarm is raised.
+            // If the others have compacted up to this revision, they return the compaction's hash. It starts at the previous compaction, so
+            // nothing here can be compared with it. The hash of their newest revision can, because nothing is written while the alarm is raised.
             peers = await parts.Hashes.AskPeersAsync(0, stop);
             if (Differs(own, peers.Where(p => p.Hash?.CurrentRevision == own.Revision), equal))
                 return false;

@@ -17,7 +17,7 @@ internal interface IHashSource
     /// <returns>The hash, and the store's revision.</returns>
     Task<(HistoryHash Hash, long Revision)> HashAsync(CancellationToken cancellation);
 
-    /// <summary>The same up to an earlier revision; null if it is compacted or in the future.</summary>
+    /// <summary>The hash of this member's history up to an earlier revision; null if that revision is compacted or in the future.</summary>
     Task<HistoryHash?> HashAtAsync(long revision, CancellationToken cancellation);
 
     /// <summary>The hashes of the other members' history up to a revision, in the order of their ids.</summary>
@@ -31,9 +31,9 @@ internal interface IHashSource
     void RaiseCorrupt(MemberId member);
 }
 
-/// <summary>Another member's answer to a hash request.</summary>
+/// <summary>Another member's response to a hash request.</summary>
 /// <param name="Member">The member.</param>
 /// <param name="Urls">Its peer URLs.</param>
-/// <param name="Hash">Its hash; null if it gave none.</param>
+/// <param name="Hash">Its hash; null if it returned no hash.</param>
 /// <param name="Refusal">Its error, if it refused.</param>
 internal sealed record PeerHashAnswer(MemberId Member, IReadOnlyList<string> Urls, PeerHash? Hash, EtcdError? Refusal = null);

@@ -10,7 +10,7 @@ namespace Etcd.Server.Integrity;
 /// <param name="hashes">Provides the hashes.</param>
 /// <param name="options">Which checks run, and how often.</param>
 /// <param name="timeout">How long a member may take to answer.</param>
-/// <param name="clock">The time.</param>
+/// <param name="clock">The clock.</param>
 /// <param name="log">Logs the results.</param>
 internal sealed class IntegrityMonitor(
     MemberNode node, IHashSource hashes, IntegrityOptions options, TimeSpan timeout, TimeProvider clock, ILogger log)
@@ -18,7 +18,7 @@ internal sealed class IntegrityMonitor(
     // A timer cannot wait for more than 49 days, but a flag may ask for it.
     private static readonly TimeSpan WaitMax = TimeSpan.FromDays(1);
 
-    // Time for a returning member to catch up, and the least between two checks if a link flaps.
+    // Time for a returning member to catch up. It is also the minimum time between two checks if a link flaps.
     private static readonly TimeSpan ReturnInterval = TimeSpan.FromSeconds(20);
 
     private int _hasReturned;

@@ -19,7 +19,7 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
     // etcd and older versions read every value, however fast this member is with its stored checksums.
     private const long PeerBytesPerSecond = 100_000_000;
 
-    // Several comparisons run at once, and may find the same.
+    // Several comparisons run concurrently, and may find the same corrupt member.
     private readonly ConcurrentDictionary<RaisedAlarm, bool> _raising = [];
     private long _ownHashTicks;
 
@@ -102,7 +102,7 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
         }
         finally
         {
-            // It is applied by now, or has failed.
+            // The alarm is applied by now, or its proposal has failed.
             _raising.TryRemove(alarm, out _);
         }
     }

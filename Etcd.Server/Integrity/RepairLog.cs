@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Integrity;
 
-/// <summary>Log lines about damage to the store on the disk, and its repair. Event ids 1350-1369.</summary>
+/// <summary>Log messages about corruption of the store on disk, and its repair. Event ids 1350-1369.</summary>
 internal static partial class RepairLog
 {
     [LoggerMessage(1350, LogLevel.Error, "found damage in the store")]

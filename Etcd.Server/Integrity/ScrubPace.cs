@@ -30,11 +30,11 @@ internal sealed class ScrubPace
     /// <summary>Does not start reading.</summary>
     /// <param name="store">The store.</param>
     /// <param name="self">This member, for the log.</param>
-    /// <param name="interval">From the start of one pass to that of the next; zero for none.</param>
+    /// <param name="interval">From the start of one pass to that of the next; zero disables the scrub.</param>
     /// <param name="bytesPerSecond">The maximum read rate.</param>
-    /// <param name="known">Damage found before a restart: a pass starts there at once, even if the scrub is disabled.</param>
-    /// <param name="clock">The time.</param>
-    /// <param name="log">The member's log.</param>
+    /// <param name="known">Corruption found before a restart: a pass starts there immediately, even if the scrub is disabled.</param>
+    /// <param name="clock">The clock.</param>
+    /// <param name="log">The member's logger.</param>
     public ScrubPace(MvccStore store, MemberId self, TimeSpan interval, long bytesPerSecond, StoreDamage? known, TimeProvider clock, ILogger log)
     {
         _store = store;
@@ -55,7 +55,7 @@ internal sealed class ScrubPace
     /// <summary>Called at the end of each pass, on the thread of <see cref="RunOnce"/>.</summary>
     public Action PassEnded { get; set; } = static () => { };
 
-    /// <summary>Reads a piece if one is due.</summary>
+    /// <summary>Reads the next chunk if it is due.</summary>
     /// <returns>When to call again.</returns>
     public TimeSpan RunOnce()
     {

@@ -13,7 +13,7 @@ namespace Etcd.Server.Integrity;
 /// <param name="folder">The folder.</param>
 /// <param name="calls">Sends the requests.</param>
 /// <param name="headTimeout">How long the other member may take to return the state's index: a linearizable read and a moment.</param>
-/// <param name="clock">The time.</param>
+/// <param name="clock">The clock.</param>
 internal sealed class StateDownload(IFileSystem files, string folder, IPeerCalls calls, TimeSpan headTimeout, TimeProvider clock)
 {
     // A restart deletes files with this name.

@@ -18,7 +18,7 @@ internal enum TransferResult
     /// <summary>The member is sending its state to another one.</summary>
     Busy,
 
-    /// <summary>This member's disk has no room for it.</summary>
+    /// <summary>This member's disk has no space for the state.</summary>
     NoSpace,
 
     /// <summary>This member leads, so it cannot stop applying.</summary>

@@ -21,8 +21,8 @@ namespace Etcd.Server.Integrity;
 /// </summary>
 internal sealed class StoreRepair(RepairParts parts)
 {
-    // A failed try may coincide with a change of leader, and at startup the others are not connected at once. An alarm stops the cluster, so wait for
-    // several failures.
+    // A failed attempt may coincide with a leader change, and at startup the peers take a while to connect. An alarm stops the cluster,
+    // so wait for several failures.
     private const int RefusalsBeforeAlarm = 3;
     private const int FailuresBeforeAlarm = 6;
 
@@ -41,15 +41,15 @@ internal sealed class StoreRepair(RepairParts parts)
     // The cleanup after a repair is pending, from this run of the member or an earlier one.
     private bool _isUnsettled = parts.Folder.WasRepaired;
 
-    // An earlier run of the member found damage that this one has not found yet.
+    // An earlier run of the member found corruption that this run has not found yet.
     private bool _hasUnseenDamage = parts.Folder.KnownDamage is not null;
 
-    // A complete scrub found no damage.
+    // A complete scrub found no corruption.
     private bool _isWhole;
 
     private bool IsBroken => parts.Store.IsDamaged || parts.Node.IsDamaged;
 
-    /// <summary>Reports damage, once per place. Any thread; returns at once.</summary>
+    /// <summary>Reports corruption, once per location. Any thread; returns immediately.</summary>
     public void OnDamage(StoreDamage damage)
     {
         parts.Metrics.CountDamage();
@@ -65,7 +65,7 @@ internal sealed class StoreRepair(RepairParts parts)
             _wholePass.TrySetResult();
     }
 
-    /// <summary>Repairs damage until cancelled.</summary>
+    /// <summary>Repairs corruption until cancelled.</summary>
     public async Task RunAsync(CancellationToken stop)
     {
         try
@@ -89,7 +89,7 @@ internal sealed class StoreRepair(RepairParts parts)
         }
     }
 
-    /// <summary>Waits for damage. Meanwhile, finishes the cleanup after an earlier repair.</summary>
+    /// <summary>Waits until corruption is reported. Meanwhile, finishes the cleanup after an earlier repair.</summary>
     private async Task WaitAsync(CancellationToken stop)
     {
         Task found = _wake.WaitAsync(stop);
@@ -223,7 +223,7 @@ internal sealed class StoreRepair(RepairParts parts)
     private static TimeSpan Longer(TimeSpan pause) => pause * 2 < PauseMax ? pause * 2 : PauseMax;
 }
 
-/// <summary>The parts of the member that a repair uses.</summary>
+/// <summary>The components of the member that a repair uses.</summary>
 internal sealed record RepairParts
 {
     public required MemberId Self { get; init; }
@@ -249,7 +249,7 @@ internal sealed record RepairParts
     /// <summary>The folder for downloaded states.</summary>
     public required string SnapshotFolder { get; init; }
 
-    /// <summary>The hashes of this member and the others; created from the other parts.</summary>
+    /// <summary>The hashes of this member and the others; created from the other dependencies.</summary>
     public IHashSource Hashes { get; init; } = null!;
 
     public required TimeSpan RequestTimeout { get; init; }

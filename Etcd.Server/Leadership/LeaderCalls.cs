@@ -6,7 +6,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Leadership;
 
-/// <summary>How hard <see cref="LeaderCalls"/> may try to get a request through.</summary>
+/// <summary>How <see cref="LeaderCalls"/> may retry a request.</summary>
 internal enum LeaderCallKind
 {
     /// <summary>An attempt is awaited to its end, because a second one could fail on the effect of the first.</summary>
@@ -15,18 +15,18 @@ internal enum LeaderCallKind
     /// <summary>An attempt is abandoned when the leader changes, or when the leader does not respond in time.</summary>
     Idempotent,
 
-    /// <summary>The same. While this member reaches no leader, it asks the other members, which relay the request to theirs.</summary>
+    /// <summary>Like <see cref="Idempotent"/>. In addition, while this member reaches no leader, other members relay the request.</summary>
     Relayed,
 }
 
 /// <summary>
-/// Requests that only the leader can answer, made by any member: locally if this member leads, else over the peer port. Retries while the leader
-/// changes, until the request timeout. Refusals are returned at once. Any thread.
+/// Makes a request that only the leader can serve: locally if this member leads, and otherwise over the peer port. Retries while the
+/// leader changes, until the request timeout. Refusals are returned immediately. Any thread.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="cluster">Provides the leader's URLs.</param>
 /// <param name="peers">Tells which members are connected.</param>
-/// <param name="clock">The time.</param>
+/// <param name="clock">The clock.</param>
 /// <param name="options">The timeouts.</param>
 internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTransport peers, TimeProvider clock, NodeOptions options)
 {
@@ -46,13 +46,14 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
     /// <summary>The leader, if one is known.</summary>
     public Member? Leader => cluster.Current.Find(node.Leader);
 
-    /// <summary>Retries until there is an answer.</summary>
+    /// <summary>Retries until there is a response.</summary>
     /// <param name="kind">The kind of request.</param>
-    /// <param name="here">Asks this member; false if it does not lead.</param>
-    /// <param name="there">Asks another member at its peer URLs.</param>
+    /// <param name="here">Serves the request on this member; false if it does not lead.</param>
+    /// <param name="there">Sends the request to another member at its peer URLs.</param>
     /// <param name="began">When the request began.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <returns>Faults with the error of a refusal, with Timeout, with NoLeader if there is no leader in the end, or with Canceled.</returns>
+    /// <returns>Faults with the error of a refusal, with Timeout, with NoLeader if there is no leader in the end, or with
+    /// Canceled.</returns>
     public async Task<T> AskAsync<T>(
         LeaderCallKind kind,
         Func<CancellationToken, Task<(bool Answered, T Answer)>> here,
@@ -93,7 +94,7 @@ internal sealed class LeaderCalls(MemberNode node, ClusterState cluster, IPeerTr
                 }
             }
 
-            // A relay that has failed may be cut off from the leader too, so the others get their turn. One that hangs ends the search.
+            // A relay that failed may be cut off from the leader too, so the other members are tried. A relay that hangs ends the search.
             bool triesNextRelay = attempt is not null && !abandoned.IsCancellationRequested && round + 1 < cluster.Current.Members.Count;
             if (node.Outage == Outage.NoLeader && !triesNextRelay)
                 break;

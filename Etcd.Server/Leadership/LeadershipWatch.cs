@@ -6,17 +6,17 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Leadership;
 
 /// <summary>
-/// Watches the leadership at every tick: logs changes, ends the streams of clients that require a leader when there has been none for three election
-/// timeouts or the member stalls, and warns if ticks, and with them heartbeats, are late.
-/// <see cref="Tick"/>: the timer; the rest: any thread.
+/// Monitors the leadership at every tick. It logs changes, and warns if ticks, and with them heartbeats, are late. It ends the
+/// streams of clients that require a leader when there has been no leader for three election timeouts, or when the member stalls. The
+/// timer calls <see cref="Tick"/>; everything else is thread-safe.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="self">This member.</param>
 /// <param name="cluster">Provides the agreed version.</param>
 /// <param name="heartbeat">The time between two ticks.</param>
-/// <param name="electionTicks">Ticks of an election timeout.</param>
-/// <param name="clock">The time.</param>
-/// <param name="log">The member's log.</param>
+/// <param name="electionTicks">The election timeout in ticks.</param>
+/// <param name="clock">The clock.</param>
+/// <param name="log">The member's logger.</param>
 internal sealed class LeadershipWatch(
     MemberNode node, MemberId self, Membership.ClusterState cluster, TimeSpan heartbeat, int electionTicks, TimeProvider clock, ILogger log) : IDisposable
 {

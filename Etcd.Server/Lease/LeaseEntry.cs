@@ -28,7 +28,7 @@ internal sealed class LeaseEntry(LeaseId id, long ttlSeconds)
     /// <summary>Whether the last checkpoint was meant for an earlier lease with this id, which was revoked while the checkpoint was on its way.</summary>
     public bool HasForeignCheckpoint { get; set; }
 
-    /// <summary>The seconds that a new primary starts with.</summary>
+    /// <summary>The remaining TTL in seconds that a new primary starts with.</summary>
     public long SecondsToRun => CheckpointSeconds > 0 && !HasForeignCheckpoint ? CheckpointSeconds : TtlSeconds;
 
     /// <summary>The expiry in clock ticks. Written under the manager's lock, readable from any thread.</summary>
@@ -45,8 +45,8 @@ internal sealed class LeaseEntry(LeaseId id, long ttlSeconds)
     public long CheckpointAt { get; set; } = Never;
 
     /// <summary>
-    /// The number of the last checkpoint proposed with a remaining time, until a zero checkpoint is known to follow it in the log; else zero.
-    /// Survives a loss of the primary role, because the member may become primary again while that checkpoint is on its way.
+    /// The sequence number of the last checkpoint proposed with a remaining TTL, until a zero checkpoint is known to follow it in the
+    /// log; otherwise zero. It survives a demotion, because the member may become primary again while that checkpoint is in flight.
     /// </summary>
     public long Remainder { get; set; }
 
@@ -100,7 +100,7 @@ internal sealed class LeaseEntry(LeaseId id, long ttlSeconds)
     {
         AttachedBytes += hasChanged ? bytes : 0;
 
-        // A set keeps the room of keys that have moved on to another lease.
+        // A hash set keeps its capacity after keys have moved to another lease.
         if (_keys.Capacity > 16 + (4 * _keys.Count))
             _keys.TrimExcess();
 

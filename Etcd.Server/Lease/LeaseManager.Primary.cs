@@ -2,7 +2,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lease;
 
-/// <content>The primary's part: it keeps the time.</content>
+/// <content>The primary's role: it tracks when leases expire.</content>
 internal sealed partial class LeaseManager
 {
     private readonly ExpiryHeap _heap = new();
@@ -19,7 +19,7 @@ internal sealed partial class LeaseManager
     private long _tickBegan;
     private int _revokesThisTick;
 
-    /// <summary>Whether this member keeps the lease times. Thread-safe.</summary>
+    /// <summary>Whether this member tracks lease expiry. Thread-safe.</summary>
     public bool IsPrimary => Volatile.Read(ref _isPrimary);
 
     /// <summary>

@@ -10,8 +10,8 @@ internal sealed partial class LeaseManager
     /// <summary>The earliest expiry as a timestamp, which is past until that lease is revoked. It visits every lease, so it is for tests.</summary>
     public long FindNextExpiry() => _leases.Aggregate(LeaseEntry.Never, static (next, lease) => Math.Min(next, lease.Value.Expiry));
 
-    /// <summary>The remaining time of a lease, and its keys.</summary>
-    /// <returns>NotPrimary if this member does not keep the time (etcd then answers "leader changed").</returns>
+    /// <summary>The remaining TTL of a lease, and its keys.</summary>
+    /// <returns>NotPrimary if this member does not track lease expiry (etcd then responds with "leader changed").</returns>
     public LeaseTimeToLive TimeToLive(LeaseId id, bool withKeys)
     {
         if (!_leases.TryGetValue(id, out LeaseEntry? lease))

@@ -5,18 +5,18 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Lease;
 
 /// <summary>
-/// All leases of the cluster as this member knows them. Only the apply thread changes the replicated part (which leases exist,
-/// their TTLs and keys), without using a clock. Only the primary knows when a lease expires. The primary is the leader once it has
-/// applied its first entry: it keeps the time, takes renewals, and decides which leases to revoke through the log. A lease
-/// ends only when its revoke is applied.
+/// All leases of the cluster as this member knows them. Only the apply thread changes the replicated part (which leases exist, their
+/// TTLs and keys), without using a clock. Only the primary knows when a lease expires. The primary is the leader once it has applied
+/// its first entry: it tracks expiry, serves renewals, and decides which leases to revoke through the log. A lease ends only when its
+/// revoke is applied.
 /// </summary>
 /// <remarks>
-/// A step machine: the clock is injected, and a thread started elsewhere calls <see cref="RunOnce(List{LeaseId})"/>.
+/// It has no thread or timer of its own: the clock is injected, and the owner calls <see cref="RunOnce(List{LeaseId})"/>.
 /// Locks are held only for a single heap operation, except by <see cref="Promote"/>, which sets all lease times.
 /// </remarks>
 internal sealed partial class LeaseManager : ILeaseAttachments
 {
-    /// <summary>A lease with its set of keys and its copy in a checkpoint.</summary>
+    /// <summary>The memory of one lease, with its empty set of keys and its copy in a checkpoint.</summary>
     public const int LeaseBytes = 512;
 
     private readonly TimeProvider _time;
@@ -184,13 +184,13 @@ internal sealed partial class LeaseManager : ILeaseAttachments
     }
 
     /// <summary>
-    /// As <see cref="Restore"/>, while the cluster runs: a primary stays primary, and all leases begin anew. Apply thread.
+    /// Like <see cref="Restore"/>, while the cluster runs: a primary stays primary, and all lease TTLs reset. Apply thread.
     /// </summary>
     /// <param name="records">The new leases.</param>
     /// <param name="keys">The keys attached to them.</param>
     public void Switch(IEnumerable<LeaseRecord> records, IEnumerable<LeasedKey> keys)
     {
-        // The lock is held throughout, so that no renewal finds the primary demoted. Nobody who waits for the end of a lease is called under it.
+        // The lock is held throughout, so that no renewal finds the primary demoted. Waiters are called only after it is released.
         List<LeaseEndWaiter> waiters = [];
         lock (_gate)
         {

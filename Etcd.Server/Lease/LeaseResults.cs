@@ -15,7 +15,7 @@ internal enum LeaseStatus
     /// <summary>"too large lease TTL".</summary>
     TtlTooLarge,
 
-    /// <summary>This member does not keep the lease times; ask the leader.</summary>
+    /// <summary>This member does not track lease expiry; ask the leader.</summary>
     NotPrimary,
 
     /// <summary>
@@ -61,6 +61,6 @@ internal enum LeaseEnd
 {
     Revoked,
 
-    /// <summary>The lease may live on: this member no longer keeps its time.</summary>
+    /// <summary>This member is no longer the primary. The lease may still exist.</summary>
     Demoted,
 }

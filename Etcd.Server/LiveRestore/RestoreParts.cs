@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.LiveRestore;
 
-/// <summary>The parts of the member that a restore uses.</summary>
+/// <summary>The components of the member that a restore uses.</summary>
 internal sealed record RestoreParts
 {
     public required MemberId Self { get; init; }
@@ -27,7 +27,7 @@ internal sealed record RestoreParts
 
     public required Refusals Refusals { get; init; }
 
-    /// <summary>The states that this member has.</summary>
+    /// <summary>The prepared states on this member.</summary>
     public required PreparedStates States { get; init; }
 
     public required ClusterState Cluster { get; init; }

@@ -13,8 +13,8 @@ using Etcd.Server.Snapshots.State;
 namespace Etcd.Server.LiveRestore;
 
 /// <summary>
-/// Restores into the running cluster. The member that a client asks receives the snapshot, and passes it on to the others. Whichever member is asked
-/// later, the commands go through the log. Any thread.
+/// Coordinates restores into the running cluster. The member that a client calls receives the snapshot, and passes it on to the
+/// others. The later commands go through the log, so the client may send them to any member. Any thread.
 /// </summary>
 internal sealed class Restores(RestoreParts parts) : IRestores
 {
@@ -27,7 +27,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     private static readonly TimeSpan MembersPatience = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MembersPoll = TimeSpan.FromMilliseconds(50);
 
-    // How often to look whether a member that has not answered yet is still connected.
+    // How often to check whether a member that has not responded yet is still connected.
     private static readonly TimeSpan ConnectionPoll = TimeSpan.FromSeconds(1);
 
     private const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
@@ -38,7 +38,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
     private StateSize Present => StateSize.Of(parts.Store, parts.Leases);
 
-    /// <summary>Loads the state that was prepared when the member ended.</summary>
+    /// <summary>Loads the state that was prepared before the member last stopped.</summary>
     public void Start()
     {
         foreach (PreparedName name in parts.States.Names)
@@ -83,19 +83,19 @@ internal sealed class Restores(RestoreParts parts) : IRestores
             throw NotFound(id);
     }
 
-    /// <summary>Takes a state that another member prepares. Completes when it is durable and loaded.</summary>
-    /// <param name="name">The state.</param>
+    /// <summary>Receives a prepared state from another member. Completes when it is durable and loaded.</summary>
+    /// <param name="name">Identifies the state.</param>
     /// <param name="bytes">Its size.</param>
     /// <param name="content">The snapshot.</param>
-    /// <param name="cancellation">Cancels it.</param>
-    /// <exception cref="RestoreException">This member cannot take it.</exception>
+    /// <param name="cancellation">Cancels the transfer.</param>
+    /// <exception cref="RestoreException">This member cannot accept the state.</exception>
     public async Task HoldAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation)
     {
         using IncomingState incoming = await ReceiveAsync(content, bytes, cancellation);
         if (incoming.Sha256 != name.Sha256)
             throw new RestoreException(RestoreRefusal.Damaged, "the received snapshot is not the announced one");
 
-        // Only then this member knows whether the state is still wanted.
+        // Only after applying that entry does this member know whether the state is still wanted.
         await parts.Node.WhenApplied(name.Id).WaitAsync(cancellation);
         // Its sender may already know that this member has it.
         if (!parts.States.IsFirst(name.Id))
@@ -148,7 +148,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
     }
 
-    /// <summary>A member that does not know the commands would stop at them.</summary>
+    /// <summary>Refuses unless all members support the restore commands. A member that does not would stop when it applies one.</summary>
     private void RequireKnown()
     {
         if (parts.Cluster.Current.Members.FirstOrDefault(static m => !m.SwitchesState) is not { } member)
@@ -160,7 +160,9 @@ internal sealed class Restores(RestoreParts parts) : IRestores
             : new RestoreException(RestoreRefusal.NotNow, $"member {NameOf(member)} has not started yet");
     }
 
-    /// <summary>Waits a little before it refuses: this member learns only a moment later that another has started, was upgraded or has left.</summary>
+    /// <summary>
+    /// Retries a check briefly before refusing: this member learns with a delay that a peer has started, was upgraded or has left.
+    /// </summary>
     private async Task RequireSoonAsync(Action require, CancellationToken cancellation)
     {
         long began = parts.Clock.GetTimestamp();
@@ -214,7 +216,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
     }
 
-    /// <summary>Makes a received state durable, while it is loaded. Only then may anybody be told that this member has it.</summary>
+    /// <summary>Makes a received state durable, while it is being loaded. Only then may this member report that it has the state.</summary>
     private async Task SyncAsync(IncomingState incoming)
     {
         try
@@ -231,7 +233,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
     }
 
-    /// <summary>Names the preparation, which ends the one before it.</summary>
+    /// <summary>Begins a preparation, which ends the previous one, and returns its id.</summary>
     private async Task<LogIndex> BeginAsync(CancellationToken cancellation) =>
         new((ulong)NumberIn(await ProposeAsync(RaftCommandKind.PrepareState, []).WaitAsync(cancellation)));
 
@@ -263,7 +265,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
     }
 
-    /// <summary>Waits for all tasks, and ends the others when one fails.</summary>
+    /// <summary>Waits for all tasks, and cancels the others when one fails.</summary>
     private static async Task AllAsync(List<Task> tasks, CancellationTokenSource failed)
     {
         while (tasks.Count > 0)
@@ -279,7 +281,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
     }
 
-    // On this thread: the callbacks are short, and a simulated member has no other.
+    // Cancels synchronously: the callbacks are short, and a simulated member has no other thread.
     private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     private static RestoreException Superseded() =>
@@ -287,7 +289,8 @@ internal sealed class Restores(RestoreParts parts) : IRestores
 
     private async Task<PreparedState> LoadAsync(LogIndex id, CancellationToken cancellation)
     {
-        // The apply thread changes the number before it deletes a state, and this one is there by now. So it does not outlive its withdrawal.
+        // The apply thread changes the prepared id before it deletes a state, and this state is stored by now. So it cannot outlive its
+        // withdrawal.
         if (parts.Machine.PreparedState != id)
         {
             parts.States.Withdraw(id);
@@ -319,7 +322,10 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
     }
 
-    /// <summary>A switch cannot be refused, and all members would stop at it. The state must also leave room for writes and for deleting it.</summary>
+    /// <summary>
+    /// Checks the memory in advance, because a committed switch cannot be refused and would stop all members. The state must also leave
+    /// memory for writes and for deleting its keys.
+    /// </summary>
     /// <param name="result">The state after the switch.</param>
     /// <param name="peakBytes">The memory of both states during the switch.</param>
     private void RequireMemory(StateSize result, long peakBytes)
@@ -355,7 +361,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         try
         {
             Task sending = parts.Calls.HoldStateAsync(member.PeerUrls, name, bytes, () => parts.States.Files.Open(name), limit.Token);
-            // The member loads the snapshot before it answers. That may take long, but not if it is gone.
+            // The member loads the snapshot before it responds. That may take long, so wait as long as it stays connected.
             while (!sending.IsCompleted && !limit.IsCancellationRequested)
             {
                 await sending.WaitAtMostAsync(ConnectionPoll, parts.Clock, limit.Token);
@@ -379,7 +385,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
     }
 
-    /// <summary>Gives up a prepared state that nobody uses. Each member that has it does so, and the first one succeeds.</summary>
+    /// <summary>Withdraws a prepared state that is not used in time. Each member that has it tries, and the first one succeeds.</summary>
     private async Task EndInTimeAsync(LogIndex id, TimeSpan after)
     {
         try
@@ -394,7 +400,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
         }
         catch (OperationCanceledException)
         {
-            // The member stops. It begins to count again when it starts.
+            // The member is stopping. The timeout starts again at its next start.
         }
     }
 
@@ -405,7 +411,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
     private Task<ApplyOutcome> ProposeAsync(RaftCommandKind kind, byte[] payload) =>
         parts.Node.ProposeAsync(RaftCommand.Create(kind, payload));
 
-    /// <summary>The refusal that a failure means; null if it is one already, or an etcd error, or the end of the call.</summary>
+    /// <summary>Converts a failure to a refusal; null if it already is a refusal, an etcd error or the call's cancellation.</summary>
     private RestoreException? Refusal(Exception failure)
     {
         switch (failure)
@@ -424,7 +430,7 @@ internal sealed class Restores(RestoreParts parts) : IRestores
             case IOException e:
                 return new RestoreException(RestoreRefusal.NotNow, e.Message, e);
             default:
-                // A damaged snapshot can break the reader in many ways.
+                // A corrupt snapshot can break the reader in many ways.
                 return new RestoreException(RestoreRefusal.Damaged, failure.Message, failure);
         }
     }

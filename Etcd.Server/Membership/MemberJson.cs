@@ -33,7 +33,7 @@ internal static class MemberJson
 
             if (member.ResetsLeaseCheckpoints)
             {
-                // This and the next one are no etcd fields; etcd ignores them.
+                // This field and the next are extensions; etcd ignores them.
                 json.WriteBoolean("resetsLeaseCheckpoints", true);
             }
 

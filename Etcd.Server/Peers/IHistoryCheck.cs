@@ -4,12 +4,13 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Peers;
 
 /// <summary>
-/// Tells this history from another one of the same cluster (docs/internals/raft.md, A rolled-back volume). Members exchange
-/// <see cref="PeerHeaders.Terms"/> before any raft message. etcd and older releases send none, and are always admitted. Any thread; never blocks.
+/// Detects a peer whose history has diverged from this member's within the same cluster (docs/internals/raft.md, A rolled-back
+/// volume). Members exchange <see cref="PeerHeaders.Terms"/> before any Raft message. etcd and older releases send no such header,
+/// and are always admitted. Any thread; never blocks.
 /// </summary>
 internal interface IHistoryCheck
 {
-    /// <summary>The header of a request.</summary>
+    /// <summary>The value of <see cref="PeerHeaders.Terms"/> for a request.</summary>
     string Header { get; }
 
     /// <summary>Whether the sender of a request shares this member's history.</summary>
@@ -23,9 +24,9 @@ internal interface IHistoryCheck
     /// <summary>Adds all terms to a snapshot's message, as its context. A header could not hold them, and etcd and older releases ignore that field.</summary>
     Message WithOwnTerms(in Message snapshot);
 
-    /// <summary>Whether a snapshot's sender shares this member's history. Gives the snapshot the sender's terms.</summary>
+    /// <summary>Whether a snapshot's sender shares this member's history. Attaches the sender's terms to the snapshot.</summary>
     /// <param name="message">The snapshot's message.</param>
-    /// <param name="header">The header of its own request, which has all that release 0.2.0 sends.</param>
+    /// <param name="header">The header of the snapshot's request. Release 0.2.0 sends terms only there.</param>
     bool AdmitsSnapshot(ref Message message, string header);
 
     /// <summary>Whether a response that says that this member was removed is proof of that by itself.</summary>
@@ -33,8 +34,9 @@ internal interface IHistoryCheck
     /// <param name="header">Its <see cref="PeerHeaders.Terms"/>; null from release 0.3.0 and earlier.</param>
     bool BelievesRemoval(string incarnations, string? header);
 
-    /// <summary>A peer is connected to another process with this member's ID, at its peer URL.</summary>
+    /// <summary>Reports that a peer is connected to another process that has this member's ID and peer URL.</summary>
     /// <param name="peer">The peer.</param>
-    /// <param name="isProven">Whether that process has responded since this one's request, so that it is not the previous one.</param>
+    /// <param name="isProven">Whether that process has responded since this one's request, which proves that it is not a dead
+    /// predecessor.</param>
     void OnSecondProcess(MemberId peer, bool isProven);
 }

@@ -1,8 +1,8 @@
 namespace Etcd.Server.Peers;
 
 /// <summary>
-/// Tells this cluster from one that was created again with the same IDs (docs/internals/raft.md, A late survivor). Members exchange
-/// <see cref="Header"/> before any raft message. Any thread.
+/// Distinguishes this cluster from one that was created again with the same IDs (docs/internals/raft.md, A late survivor). Members
+/// exchange <see cref="Header"/> before any Raft message. Any thread.
 /// </summary>
 internal interface IIncarnations
 {

@@ -49,17 +49,19 @@ internal interface IPeerCalls
     Task<bool> IsDowngradeEnabledAsync(IReadOnlyList<string> urls, CancellationToken cancellation);
 
     /// <summary>
-    /// Asks another member whether this one, which has no data, has taken part before. A member of etcd is judged by its member list, and remembers
-    /// nothing.
+    /// Asks a peer whether this member, which has no data, has participated before. If the peer runs etcd, the result is derived from its
+    /// member list, and the peer records nothing.
     /// </summary>
     Task<FirstStartAnswer> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartQuestion question, CancellationToken cancellation);
 
-    /// <summary>Asks another member to replace this one, which has lost its data.</summary>
-    /// <exception cref="ReplacementException">It is not replaced, or not now.</exception>
-    /// <exception cref="NotSupportedException">The other member is one of etcd, or of an older version.</exception>
+    /// <summary>Asks a peer to replace this member, which has lost its data.</summary>
+    /// <exception cref="ReplacementException">The replacement is refused, permanently or for now.</exception>
+    /// <exception cref="NotSupportedException">The peer runs etcd or an older release.</exception>
     Task<Replacement> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation);
 
-    /// <summary>Asks the leader to make this learner, which has replaced a voter, a voter. Refusals as for <see cref="PromoteAsync"/>.</summary>
+    /// <summary>
+    /// Asks the leader to promote this learner, which has replaced a voter. Refusals are those of <see cref="PromoteAsync"/>.
+    /// </summary>
     Task PromoteReplacementAsync(IReadOnlyList<string> leaderUrls, MemberId learner, CancellationToken cancellation);
 
     /// <summary>
@@ -72,17 +74,17 @@ internal interface IPeerCalls
     /// <exception cref="PeerBusyException">The member is sending its state to another one.</exception>
     Task<PeerState> StateAsync(IReadOnlyList<string> urls, CancellationToken cancellation);
 
-    /// <summary>Gives another member a state that the cluster may switch to. Completes when the member has it durable, checked and loaded.</summary>
-    /// <param name="urls">Its peer URLs.</param>
-    /// <param name="name">The state.</param>
+    /// <summary>Sends a prepared state for a live restore to a peer. Completes when it is durable, verified and loaded there.</summary>
+    /// <param name="urls">The peer's URLs.</param>
+    /// <param name="name">Identifies the state.</param>
     /// <param name="bytes">Its size.</param>
-    /// <param name="open">Opens the state: etcd's database, and its SHA-256 behind it.</param>
-    /// <param name="cancellation">Cancels the request. The member keeps the state if it has all of it.</param>
-    /// <exception cref="RestoreException">The member cannot take it.</exception>
+    /// <param name="open">Opens the state: etcd's database, followed by its SHA-256.</param>
+    /// <param name="cancellation">Cancels the request. The peer keeps the state if it has received all of it.</param>
+    /// <exception cref="RestoreException">The peer cannot accept the state.</exception>
     Task HoldStateAsync(IReadOnlyList<string> urls, PreparedName name, long bytes, Func<Stream> open, CancellationToken cancellation);
 }
 
-/// <summary>Another member did not answer, or its answer was invalid.</summary>
+/// <summary>Another member did not respond, or its response was invalid.</summary>
 internal sealed class PeerCallException(string message, Exception? inner = null) : IOException(message, inner);
 
 /// <summary>Another member is sending its state to someone else; retry later.</summary>

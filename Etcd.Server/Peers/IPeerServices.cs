@@ -43,37 +43,41 @@ internal interface IPeerServices
     /// <returns>The lease. Refuses with LeaseNotFound, LessorNotPrimary or Timeout.</returns>
     ValueTask<PeerLease> LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation);
 
-    /// <summary>Reserves the memory for sending the keys of a lease, until the result is disposed. Fails if there is none.</summary>
+    /// <summary>Reserves the memory for sending the keys of a lease, until the result is disposed. Throws if there is not enough.</summary>
     IDisposable? ReserveKeysOf(LeaseId lease) => null;
 
     /// <summary>Whether a downgrade is in progress, linearizable.</summary>
     ValueTask<bool> IsDowngradeEnabledAsync(CancellationToken cancellation);
 
-    /// <summary>Answers a member without data, and remembers it if it is about to take part. Refuses while this member still applies its own log.</summary>
+    /// <summary>
+    /// Responds to a member without data, and records it if it is about to participate. Refuses while this member replays its own log.
+    /// </summary>
     FirstStartAnswer AnswerFirstStart(FirstStartQuestion question);
 
     /// <summary>Replaces a member that has lost its data by a learner with the same URLs.</summary>
-    /// <exception cref="ReplacementException">It is not replaced, or not now.</exception>
+    /// <exception cref="ReplacementException">The replacement is refused, permanently or for now.</exception>
     ValueTask<Replacement> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation);
 
     /// <summary>
-    /// Makes a learner that has replaced a voter one as well, at its own request. Only the leader accepts this. No user's rights are needed, because
-    /// members trust each other. Refuses as <see cref="PromoteAsync"/> does.
+    /// Promotes a learner that has replaced a voter, at the learner's own request. Only the leader accepts this. No user permissions are
+    /// needed, because members trust each other. Refuses as <see cref="PromoteAsync"/> does.
     /// </summary>
     ValueTask<IReadOnlyList<Member>> PromoteReplacementAsync(MemberId learner, CancellationToken cancellation);
 
     /// <summary>
-    /// The whole state, at least as new as everything committed now: a linearizable read comes first, which also proves that there is a quorum.
+    /// The whole state, at least as new as everything committed now: a linearizable read comes first, which also proves that there is a
+    /// quorum.
     /// </summary>
-    /// <returns>The state; the caller disposes it. Refuses as a linearizable read does, and with Corrupt if this member's state is damaged.</returns>
+    /// <returns>The state; the caller disposes it. Refuses as a linearizable read does, and with Corrupt if this member's state is
+    /// corrupt.</returns>
     ValueTask<PeerStateSource> StateAsync(CancellationToken cancellation);
 
-    /// <summary>Takes a state that the cluster may switch to. Completes when it is durable, checked and loaded.</summary>
-    /// <param name="name">The state.</param>
+    /// <summary>Receives a prepared state for a live restore. Completes when it is durable, verified and loaded.</summary>
+    /// <param name="name">Identifies the state.</param>
     /// <param name="bytes">Its size; zero if unknown.</param>
-    /// <param name="content">etcd's database, and its SHA-256 behind it. Each piece is valid until the next one.</param>
-    /// <param name="cancellation">Cancels it.</param>
-    /// <exception cref="RestoreException">This member cannot take it.</exception>
+    /// <param name="content">etcd's database, followed by its SHA-256. Each chunk is valid until the next one.</param>
+    /// <param name="cancellation">Cancels the transfer.</param>
+    /// <exception cref="RestoreException">This member cannot accept the state.</exception>
     Task HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation);
 }
 

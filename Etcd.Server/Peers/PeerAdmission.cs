@@ -18,15 +18,15 @@ internal readonly record struct PeerRequestHead(
 /// <param name="Text">The text; peers recognize some refusals by it.</param>
 internal readonly record struct PeerRefusal(int Status, string Text);
 
-/// <summary>What the sender of a request is, if a stream is open from another process with its ID.</summary>
+/// <summary>Classifies the sender of a request while a stream is open from another process with the same member ID.</summary>
 internal enum SenderProcess
 {
     Unknown,
 
-    /// <summary>The member's next process. The stream only delivers what the last one has left in the network.</summary>
+    /// <summary>The member has restarted. The open stream only delivers what its previous process left in the network.</summary>
     Restarted,
 
-    /// <summary>Both processes run.</summary>
+    /// <summary>Both processes are running.</summary>
     Second,
 }
 
@@ -76,10 +76,13 @@ internal static class PeerAdmission
         return head.ClusterId == self.ClusterText ? null : new PeerRefusal(PreconditionFailed, ClusterMismatch);
     }
 
-    /// <summary>An open stream does not prove that its process lives, however long it lasts. Only a response to a new request does.</summary>
+    /// <summary>
+    /// Classifies the sender. An open stream does not prove that its process is alive; only a response to a new request does.
+    /// </summary>
     /// <param name="sender">The process that has sent a request.</param>
     /// <param name="connected">The process from which the stream is open.</param>
-    /// <param name="responding">The process that has responded at the member's URL since that request; null for none.</param>
+    /// <param name="responding">The process that has responded at the member's URL since that request; null if there was no
+    /// response.</param>
     public static SenderProcess CheckProcess(string sender, string connected, string? responding) =>
         responding == sender ? SenderProcess.Restarted : responding == connected ? SenderProcess.Second : SenderProcess.Unknown;
 

@@ -34,7 +34,7 @@ internal static class PeerHeaders
     /// <summary>The sender's id.</summary>
     public const string ServerFrom = "X-Server-From";
 
-    /// <summary>The sender's version; in the answer to a stream's request, the answering member's.</summary>
+    /// <summary>The sender's version; in the response to a stream request, the responding member's.</summary>
     public const string ServerVersion = "X-Server-Version";
 
     /// <summary>The oldest cluster version that the sender can work with.</summary>
@@ -61,7 +61,9 @@ internal static class PeerHeaders
     /// <summary>A random name of the sender's process. Not etcd's.</summary>
     public const string Process = "X-Etcd-Process";
 
-    /// <summary>In the refusal of a second process, the first one, if it has responded since the request. Not etcd's.</summary>
+    /// <summary>
+    /// When a second process is refused: the name of the first process, if it has responded since the request. Not etcd's.
+    /// </summary>
     public const string LiveProcess = "X-Etcd-Live-Process";
 
     /// <summary>The last entry in a transferred state, decimal. Not etcd's.</summary>
@@ -134,13 +136,13 @@ internal static class PeerPaths
     /// <summary>POST: replace a member that has lost its data. Not etcd's.</summary>
     public const string Replacement = "/members/replacement";
 
-    /// <summary>POST, followed by a decimal id: make a learner that has replaced a voter one. Not etcd's.</summary>
+    /// <summary>POST, followed by a decimal id: promote a learner that has replaced a voter. Not etcd's.</summary>
     public const string ReplacementPromote = "/members/replacement/promote/";
 
     /// <summary>GET: the member's state, members and terms. Not etcd's.</summary>
     public const string Report = "/members/report";
 
-    /// <summary>GET: what the member has. POST: recover the cluster there. Not etcd's.</summary>
+    /// <summary>GET: the member's report for a recovery. POST: recover the cluster from this member. Not etcd's.</summary>
     public const string Recovery = "/members/recovery";
 
     /// <summary>GET: whether a downgrade is in progress.</summary>

@@ -2,10 +2,11 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Peers;
 
-/// <summary>This member's whole state, for another one that has lost its own. The SHA-256 of its bytes is sent after them.</summary>
+/// <summary>This member's whole state, for a peer that has lost its own. The SHA-256 of its bytes is sent after them.</summary>
 /// <param name="Index">The last entry in the state.</param>
 /// <param name="Term">That entry's term.</param>
-/// <param name="Pieces">The bytes of etcd's database; each piece is valid until the next one. Producing the first one scans all records.</param>
+/// <param name="Pieces">The bytes of etcd's database; each chunk is valid until the next one. Producing the first one scans all
+/// records.</param>
 /// <param name="Pinned">Keeps the state alive; disposed with this.</param>
 internal sealed record PeerStateSource(LogIndex Index, Term Term, IEnumerable<ReadOnlyMemory<byte>> Pieces, IDisposable Pinned) : IDisposable
 {

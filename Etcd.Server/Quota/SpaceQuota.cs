@@ -59,7 +59,7 @@ internal sealed class SpaceQuota
     /// <summary>The memory of the index and the leases when it was last measured.</summary>
     public long IndexBytes => Volatile.Read(ref _index);
 
-    /// <summary>What the state took from the heap when it was last measured.</summary>
+    /// <summary>The heap memory that the state took when it was last measured.</summary>
     public long HeldBytes => Volatile.Read(ref _held);
 
     public long IndexBytesMax => _budget.StateBytes;
@@ -72,10 +72,15 @@ internal sealed class SpaceQuota
     /// <summary>The memory that is left even if all keys are deleted, when it was last measured.</summary>
     public long PeakFreeBytes => _budget.StatePeakBytes - Volatile.Read(ref _peak);
 
-    /// <summary>Where <see cref="PeakFreeBytes"/> stands once writes have used up the index's reserve. The reserve sets it.</summary>
+    /// <summary>
+    /// The value of <see cref="PeakFreeBytes"/> at which writes have used up the index's reserve. Set by <see cref="SpaceReserve"/>.
+    /// </summary>
     public long PeakFreeMinBytes { get => Volatile.Read(ref _peakFreeMin); set => Volatile.Write(ref _peakFreeMin, value); }
 
-    /// <summary>With a reserve, tombstones alone do not fill the index: their memory was set aside, and locks must go on beside them.</summary>
+    /// <summary>
+    /// Whether the index is full. With a reserve, tombstones alone do not fill it: their memory was set aside, and locks must keep
+    /// working.
+    /// </summary>
     public bool IsIndexFull => IndexBytes >= IndexBytesMax && (!HasReserve || PeakFreeBytes <= PeakFreeMinBytes);
 
     public void Measure()
@@ -87,8 +92,11 @@ internal sealed class SpaceQuota
         Volatile.Write(ref _peak, state.PeakBytes);
     }
 
-    /// <summary>Stops a member whose state has outgrown the heap, while it can still say so. Others with more memory have admitted the writes.</summary>
-    /// <exception cref="InsufficientMemoryException">It has.</exception>
+    /// <summary>
+    /// Stops a member whose state has outgrown its heap, while it can still report that. This happens when members with more memory
+    /// admitted the writes.
+    /// </summary>
+    /// <exception cref="InsufficientMemoryException">The state no longer fits.</exception>
     public void RequireFit()
     {
         if (HeldBytes > _budget.UsableBytes)

@@ -23,7 +23,7 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
 
     private readonly Lock _gate = new();
 
-    // By name, because a caller must not get more by pausing until admission forgets it.
+    // Keyed by name, so that a caller cannot get more by pausing until admission control forgets it.
     private readonly Dictionary<(string Name, bool IsUser), long> _taken = [];
     private long _usedBytes;
 
@@ -36,7 +36,7 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
 
     public double Share => percent / 100.0;
 
-    /// <summary>Whether it makes writes fail. A writer of large values stops short of it.</summary>
+    /// <summary>Whether the reserve is making writes fail. Large writes can be refused before any of it is used.</summary>
     public bool IsInUse => IsOn && (UsedBytes > 0 || (Volatile.Read(ref _refusedBytes) is > 0 and var cost && StoreFreeBytes - cost <= StoreBytes));
 
     private long StoreBytes => quota.Bytes / 100 * percent;
@@ -105,7 +105,7 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
 
         lock (_gate)
         {
-            // Sizes also wobble by themselves, which must not add up to a refund.
+            // Sizes also fluctuate by themselves, which must not add up to a refund.
             double kept = used < _usedBytes / 8 * 7 ? (double)used / _usedBytes : 1;
             _usedBytes = kept < 1 ? used : Math.Max(used, _usedBytes);
 
@@ -130,7 +130,7 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
         {
             (string, bool) name = NameOf(call);
 
-            // Twice, for the tombstones that follow.
+            // The cost counts twice, to cover the tombstones that follow.
             long taken = _taken.GetValueOrDefault(name) + (2 * cost);
             if (taken > freeBytes)
                 return false;

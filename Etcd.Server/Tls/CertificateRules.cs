@@ -49,7 +49,7 @@ internal sealed record CertificateRules(IReadOnlyList<string> Names, IReadOnlyLi
         }
     }
 
-    /// <summary>The lists of a file, in DER. A damaged PEM block is an error instead of being skipped.</summary>
+    /// <summary>Splits a file into its revocation lists, in DER. A corrupt PEM block is an error instead of being skipped.</summary>
     private static IEnumerable<byte[]> Split(byte[] file)
     {
         const string Begin = "-----BEGIN X509 CRL-----";

@@ -60,12 +60,12 @@ internal static class ClientTls
     };
 
     /// <summary>
-    /// How to verify clients' certificates; null to request none. As in etcd, naming authorities requests certificates, with or without
-    /// --client-cert-auth; and requesting them without naming authorities trusts the system's.
+    /// How to verify client certificates; null to not request them. As in etcd, a CA file makes the server request certificates, with or
+    /// without --client-cert-auth. With that flag and no CA file, the system's CAs are trusted.
     /// </summary>
     /// <param name="options">The flags.</param>
     /// <param name="asks">Whether --client-cert-auth is set.</param>
-    /// <param name="trustedCaFile">The authorities; empty if none are named.</param>
+    /// <param name="trustedCaFile">The CA file; empty if there is none.</param>
     /// <exception cref="CryptographicException">The file holds no certificate.</exception>
     public static Reloaded<TrustAnchors>? Asked(ServerOptions options, bool asks, string trustedCaFile) =>
         asks || trustedCaFile.Length > 0 ? TlsFiles.Of(options).Anchors(trustedCaFile).Checked() : null;
@@ -95,8 +95,8 @@ internal static class ClientTls
     }
 
     /// <summary>
-    /// Why a client's certificate is refused; null if it is accepted: it must be a client certificate and lead to a trusted authority through the
-    /// intermediates that the client sent.
+    /// Returns why a client's certificate is refused; null if it is accepted. It must be valid for client authentication, and chain to a
+    /// trusted CA through the intermediates that the client sent.
     /// </summary>
     private static string? Refuse(X509Certificate2? client, X509Chain? chain, TrustAnchors anchors, CertificateRules rules) =>
         client is null || chain is null ? CertificateCause.Missing

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Tls;
 
 /// <summary>
-/// Issues the certificate of the client ports from --issuing-ca. A handshake renews it when it is due or the CA's files have changed, so no timer
-/// can miss that. The CA vouches only for servers. Thread-safe.
+/// Issues the certificate of the client ports from --issuing-ca. Each handshake checks whether the certificate is due for renewal or
+/// the CA's files have changed, so no timer is needed. The CA is used for server certificates only. Thread-safe.
 /// </summary>
 internal sealed class IssuingCa
 {
@@ -42,7 +42,7 @@ internal sealed class IssuingCa
             : new(options.IssuingCaKeyFile is "" ? [file] : [file, options.IssuingCaKeyFile], pem => Load(file, pem), e => TlsLog.NotReloaded(log, file, e.Message));
     }
 
-    /// <summary>The CA's certificate and those above it. Throws if its files are unusable, or if a trusted CA file has come to include it.</summary>
+    /// <summary>Reads the CA's certificate chain. Throws if its files are unusable, or if a trusted CA file now includes the CA.</summary>
     public X509Certificate2Collection Read() =>
         _authority.Read().Chain is var chain && VouchesForCallers(chain) ? throw new CryptographicException(SharedTrust) : chain;
 
@@ -83,7 +83,7 @@ internal sealed class IssuingCa
         DateTimeOffset now = _clock.GetUtcNow();
         return !ChainRules.CanIssue(chain[0]) ? "the first certificate is not a CA"
             : chain.Any(c => c.NotAfter < now) ? "the CA has expired"
-            // A start does not depend on the clock of the machine that made the CA. A running member can wait, with the previous one.
+            // Startup must not depend on the clock of the machine that created the CA. A running member can keep the previous CA and wait.
             : _hasLoaded && chain.Any(c => c.NotBefore > now) ? "the CA is not valid yet"
             : !chain.All(new ChainRules(IsServer: true, now.UtcDateTime).AllowsUsage) ? "the CA's extended key usage excludes servers"
             : VouchesForCallers(chain) ? SharedTrust

@@ -115,7 +115,7 @@ internal sealed class PeerSanCheck(
     /// <summary>All PTR records of an address. The system's resolver returns only one, but a pod has one for each of its Services.</summary>
     private async Task<string[]> QueryNamesAsync(string address)
     {
-        // Leaves the caller's lock before it reads the DNS configuration.
+        // Yield, so that the DNS configuration is not read under the caller's lock.
         await Task.Yield();
         using var limit = new CancellationTokenSource(QueryTimeout);
         try
@@ -130,7 +130,7 @@ internal sealed class PeerSanCheck(
         catch (Exception e) when (e is DnsResponseException or OperationCanceledException or IOException or UnauthorizedAccessException
             or NetworkInformationException or AggregateException or InvalidOperationException)
         {
-            // Like a server that fails.
+            // Treat it like a failing DNS server.
         }
 
         throw new SocketException((int)SocketError.TryAgain);

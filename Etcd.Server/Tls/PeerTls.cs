@@ -63,8 +63,9 @@ internal static class PeerTls
     }
 
     /// <summary>
-    /// Sets the name that the other members' certificates must have: the domain whose SRV records were used for discovery, so that forged records
-    /// gain nothing, unless the members have a trusted authority of their own. As in etcd, a member with data checks the hosts of the URLs instead.
+    /// Sets the name that the other members' certificates must have: the domain whose SRV records were used for discovery, so that forged
+    /// records gain nothing, unless the members have a trusted CA of their own. As in etcd, a member with data checks the hosts of the
+    /// URLs instead.
     /// </summary>
     public static ServerOptions NamePeers(ServerOptions options, IFileSystem files) =>
         options.DiscoverySrv.Length > 0 && options.PeerTrustedCaFile.Length == 0 && !WriteAheadLog.Exists(files, options.EffectiveWalDir)

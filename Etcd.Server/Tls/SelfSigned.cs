@@ -9,9 +9,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Tls;
 
 /// <summary>
-/// Self-signed certificates (--auto-tls, --peer-auto-tls), in the folder "fixtures" beside the data, as in etcd. They are their own authority: a
-/// client that wants to verify the member needs the file. They name the hosts of the listen URLs and, unlike etcd's, of the advertised URLs. An
-/// existing one is reused unless it has expired when the member starts.
+/// Self-signed certificates (--auto-tls, --peer-auto-tls), in the directory "fixtures" beside the data, as in etcd. Each is its own
+/// CA, so a client that wants to verify the member needs the file. They name the hosts of the listen URLs and, unlike etcd's, of the
+/// advertised URLs. An existing certificate is reused unless it has expired when the member starts.
 /// </summary>
 internal static class SelfSigned
 {
@@ -19,7 +19,7 @@ internal static class SelfSigned
 
     /// <summary>Creates the certificates that the flags ask for.</summary>
     /// <param name="options">The flags.</param>
-    /// <param name="clock">The time.</param>
+    /// <param name="clock">The clock.</param>
     /// <param name="log">Logs what is created.</param>
     /// <returns>The flags with the certificate files filled in.</returns>
     /// <exception cref="IOException">A file cannot be written.</exception>

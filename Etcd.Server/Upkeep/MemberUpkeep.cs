@@ -13,7 +13,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Upkeep;
 
-/// <summary>Background work of a member: its space, automatic compaction, and the integrity of the data.</summary>
+/// <summary>A member's background maintenance: space monitoring, automatic compaction, integrity checks and repair.</summary>
 internal sealed class MemberUpkeep
 {
     // The quota's name in etcd's log.
@@ -33,7 +33,7 @@ internal sealed class MemberUpkeep
     private readonly Action _tick;
     private Task _running = Task.CompletedTask;
 
-    /// <summary>Builds the parts; nothing runs yet.</summary>
+    /// <summary>Builds the components; nothing runs yet.</summary>
     public MemberUpkeep(ServerOptions options, SpaceQuota quota, SpaceReserve reserve, AdmissionControl admission, RepairParts parts)
     {
         (MemberNode node, MvccStore store, MemberId self) = (parts.Node, parts.Store, parts.Self);
@@ -71,7 +71,7 @@ internal sealed class MemberUpkeep
     /// <summary>Reads everything on the disk in the background; run by the store's disk thread.</summary>
     public ScrubPace Scrub { get; }
 
-    /// <summary>Reports damage on the disk. Any thread.</summary>
+    /// <summary>Reports corruption on the disk. Any thread.</summary>
     public void OnDamage(StoreDamage damage) => _repair.OnDamage(damage);
 
     /// <summary>Starts the background work.</summary>

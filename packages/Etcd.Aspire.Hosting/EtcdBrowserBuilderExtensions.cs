@@ -2,18 +2,18 @@ using Aspire.Hosting.Run;
 
 namespace Aspire.Hosting;
 
-/// <summary>Adds a web page that shows what is in an etcd cluster.</summary>
+/// <summary>Adds the key browser, a web UI for an etcd cluster.</summary>
 public static class EtcdBrowserBuilderExtensions
 {
     /// <summary>
-    /// Adds a web page that shows the cluster's keys, as they are and as they were, and its leases, users and members. It is a process on this machine, for
-    /// the time that the AppHost runs; a published application needs <c>PublishWithBrowser</c>. It has the cluster's password, if there is one, so
-    /// whoever can open it is "root".
+    /// Adds the key browser, a web UI that shows the cluster's current and past keys, and its leases, users and members. It runs as a
+    /// local process while the AppHost runs; a published application needs <c>PublishWithBrowser</c>. It gets the cluster's password, if
+    /// there is one, so anyone who can open it acts as "root".
     /// </summary>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="configure">Sets further options of the page's resource; null for none.</param>
-    /// <param name="name">The name of the page's resource; null (the default) for that of the cluster with "-browser".</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <param name="configure">Configures the browser's resource; null to keep the defaults.</param>
+    /// <param name="name">The name of the browser's resource; null (the default) for the cluster's name plus "-browser".</param>
+    /// <returns>The cluster, for chaining.</returns>
     /// <example>
     /// <code>
     /// builder.AddEtcd("etcd").WithBrowser(browser => browser.WithHostPort(8379)).PublishAsEtcdServer();
@@ -38,7 +38,7 @@ public static class EtcdBrowserBuilderExtensions
             .WithArgs([.. arguments])
             .WithArgs("--listen", ReferenceExpression.Create($"http://localhost:{resource.PrimaryEndpoint.Property(EndpointProperty.TargetPort)}"))
             .WithArgs("--cluster-name", cluster.Resource.Name)
-            // Not as an argument, which others on this machine could read: it has the password. A callback sees later With calls too.
+            // It contains the password, so it is not an argument, which other users could read. A callback also sees later With calls.
             .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
             .WithEnvironment(context => cluster.Resource.Sealed.ForEach(s => context.EnvironmentVariables[$"ETCD_BROWSER_PUBLIC_KEY_{s.Service}"] = s.PublicKey))
             .WithEnvironment("DOTNET_ROOT", PackagedProgram.DotnetRoot)
@@ -51,10 +51,10 @@ public static class EtcdBrowserBuilderExtensions
         return cluster;
     }
 
-    /// <summary>Sets the port of the page. Without this, it is any free one.</summary>
-    /// <param name="browser">The page.</param>
-    /// <param name="port">The port; null for any free one.</param>
-    /// <returns>The page, for further calls.</returns>
+    /// <summary>Sets the key browser's port. By default it uses any free port.</summary>
+    /// <param name="browser">The key browser.</param>
+    /// <param name="port">The port; null for any free port.</param>
+    /// <returns>The key browser, for chaining.</returns>
     public static IResourceBuilder<EtcdBrowserResource> WithHostPort(this IResourceBuilder<EtcdBrowserResource> browser, int? port)
     {
         ArgumentNullException.ThrowIfNull(browser);

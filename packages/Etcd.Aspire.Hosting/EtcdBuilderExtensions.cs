@@ -28,7 +28,7 @@ public static class EtcdBuilderExtensions
     /// <param name="name">The name of the resource and of its connection string.</param>
     /// <param name="port">The port for clients; null (the default) for 2379 if it is free, else any other. See <see cref="WithClientPort"/>.</param>
     /// <param name="password">The password of the user "root"; null (the default) for no authentication. See <see cref="WithPassword"/>.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <example>
     /// <code>
     /// var etcd = builder.AddEtcd("etcd").WithMembers(3).WithDataDirectory("data/etcd").PublishAsEtcdServer();
@@ -83,7 +83,7 @@ public static class EtcdBuilderExtensions
     /// <remarks>If the data directory has fewer members, the cluster grows at startup and keeps its data.</remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="count">The number, from 1 to 7. It can only grow with each call.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is out of this range, or smaller than before.</exception>
     public static IResourceBuilder<EtcdClusterResource> WithMembers(this IResourceBuilder<EtcdClusterResource> cluster, int count)
     {
@@ -100,12 +100,12 @@ public static class EtcdBuilderExtensions
         return cluster;
     }
 
-    /// <summary>Keeps the cluster's data in a folder, from run to run. Without this, each run starts with an empty cluster.</summary>
-    /// <remarks>Tests use this folder too, unless they call <see cref="EtcdTestingBuilderExtensions.UseTemporaryEtcd"/>.</remarks>
+    /// <summary>Keeps the cluster's data in a directory across runs. Without this, each run starts with an empty cluster.</summary>
+    /// <remarks>Tests use this directory too, unless they call <see cref="EtcdTestingBuilderExtensions.UseTemporaryEtcd"/>.</remarks>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="path">The folder, relative to that of the AppHost. Each member has its own below it.</param>
-    /// <param name="isFresh">Whether to delete the data that is there at each start. False by default.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <param name="path">The directory, relative to the AppHost's. Each member gets a subdirectory.</param>
+    /// <param name="isFresh">Whether to delete the existing data at each start. False by default.</param>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> WithDataDirectory(this IResourceBuilder<EtcdClusterResource> cluster, string path, bool isFresh = false)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -117,12 +117,12 @@ public static class EtcdBuilderExtensions
     }
 
     /// <summary>
-    /// Sets the port that the first member has for clients. The next port is for other members, and each further member has the next two. Without
-    /// this, clients connect to etcd's usual ports (2379, 22379, 32379 and so on) if they are free, else to others.
+    /// Sets the first member's client port. The next port is its peer port, and each further member uses the next two. Without this,
+    /// members use etcd's usual client ports (2379, 22379, 32379 and so on) if those are free, and other ports otherwise.
     /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="port">The port, from 1 to 65534.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The port is out of this range.</exception>
     public static IResourceBuilder<EtcdClusterResource> WithClientPort(this IResourceBuilder<EtcdClusterResource> cluster, int port)
     {
@@ -134,10 +134,12 @@ public static class EtcdBuilderExtensions
         return cluster;
     }
 
-    /// <summary>Turns authentication on, from the first start. The connection string then names the user "root" and this password.</summary>
+    /// <summary>
+    /// Enables authentication from the first start. The connection string then contains the user "root" and this password.
+    /// </summary>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="password">The password. The data keeps the one that it was made with.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <param name="password">The password. Existing data keeps the password that it was created with.</param>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> WithPassword(this IResourceBuilder<EtcdClusterResource> cluster, IResourceBuilder<ParameterResource> password)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -148,15 +150,15 @@ public static class EtcdBuilderExtensions
     }
 
     /// <summary>
-    /// Encrypts all connections, with certificates that the AppHost makes and keeps with the data. Resources that refer to the cluster get https URLs and
-    /// trust its certificate authority.
+    /// Encrypts all connections, with certificates that the AppHost creates and stores with the data. Resources that reference the
+    /// cluster get https URLs and trust its CA.
     /// </summary>
     /// <remarks>
-    /// .NET programs on Windows and macOS that do not use the package Etcd.Client have to be told the authority's file: it is in the connection
+    /// On Windows and macOS, .NET programs that do not use the Etcd.Client package must be given the CA file, which is in the connection
     /// property "CaFile". A published cluster expects its certificates in a volume, unless it has <c>PublishWithTls</c>.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> WithTls(this IResourceBuilder<EtcdClusterResource> cluster)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -177,7 +179,7 @@ public static class EtcdBuilderExtensions
     /// <summary>Runs another program as the members, such as the original etcd: <c>WithExecutable("/usr/bin/etcd")</c>.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="path">The program. It gets etcd's flags.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> WithExecutable(this IResourceBuilder<EtcdClusterResource> cluster, string path)
     {
         ArgumentNullException.ThrowIfNull(cluster);

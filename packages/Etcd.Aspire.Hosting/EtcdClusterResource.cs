@@ -46,19 +46,19 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The services that follow the conventions of the Etcd packages.</summary>
     internal List<DeclaredService> Services { get; } = [];
 
-    /// <summary>All resources that can be members: those that are, and those that a command can add.</summary>
+    /// <summary>All member resources: the current members, and the spare ones that a command can add.</summary>
     internal List<EtcdMemberResource> Places { get; } = [];
 
-    /// <summary>How many members the program asks for.</summary>
+    /// <summary>The number of members that the AppHost declares.</summary>
     internal int DeclaredMembers { get; set; }
 
-    /// <summary>The places that join at this start, because the data has fewer members than declared. Empty afterwards.</summary>
+    /// <summary>The members that join at this start, because the data has fewer members than declared. Empty afterwards.</summary>
     internal IReadOnlyList<EtcdMemberResource> PendingMembers { get; set; } = [];
 
     /// <summary>Whether members were added, removed or replaced since the cluster was founded.</summary>
     internal bool WasReconfigured { get; set; }
 
-    /// <summary>The program's callbacks for each new place.</summary>
+    /// <summary>The AppHost's callbacks for each new member resource.</summary>
     internal Action<IResourceBuilder<EtcdMemberResource>>? ConfigureMember { get; set; }
 
     /// <summary>The archive; null for none.</summary>
@@ -67,7 +67,7 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The values of the two auto-compaction flags; null for the default.</summary>
     internal (string Mode, string Retention)? AutoCompaction { get; set; }
 
-    /// <summary>What published members run; null for etcd's image.</summary>
+    /// <summary>The server that published members run; null for etcd's image.</summary>
     internal PublishedServer? PublishedServer { get; set; }
 
     /// <summary>Null unless published members issue their own certificates.</summary>
@@ -81,13 +81,13 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>Null unless the cluster is being published to the chart.</summary>
     internal ChartRelease? Chart { get; set; }
 
-    /// <summary>What that writes, once the application starts.</summary>
+    /// <summary>The files to write for <see cref="Chart"/>; set once the application starts.</summary>
     internal ChartOutput? ChartOutput { get; set; }
 
     /// <summary>Whether published members read supplied certificates.</summary>
     internal bool HasCertificateVolume => HasTls && PublishedTls is null;
 
-    /// <summary>Whether the program asks for the key browser.</summary>
+    /// <summary>Whether the AppHost declares the key browser.</summary>
     internal bool HasBrowser { get; set; }
 
     /// <summary>The settings files to import; null for none.</summary>
@@ -98,7 +98,7 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The program that members run; null for the server that comes with this package.</summary>
     internal string? Executable { get; set; }
 
-    /// <summary>The folder that holds a folder for each member; null for a temporary one.</summary>
+    /// <summary>The directory that holds each member's data directory; null for a temporary one.</summary>
     internal string? DataDirectory { get; set; }
 
     /// <summary>Whether it belongs to a test, and so must leave the usual ports to the developer's clusters.</summary>
@@ -131,10 +131,10 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>Held while its users are provisioned.</summary>
     internal SemaphoreSlim Securing { get; } = new(1);
 
-    /// <summary>Tells new members which cluster they belong to, so that they never join another one that had the same ports.</summary>
+    /// <summary>The initial cluster token. It keeps new members from joining another cluster that had the same ports.</summary>
     internal string Token => Path.GetFileName(DataDirectory) is { Length: > 0 } folder ? folder : Name;
 
-    /// <summary>The connection string of the cluster itself, even if the application gives others another one.</summary>
+    /// <summary>The cluster's own connection string, even if the application redirects other resources to a different one.</summary>
     internal ReferenceExpression OwnConnectionString => LocalConnectionString(RootUser, PasswordParameter);
 
     /// <summary>The initial cluster that every member gets: name=peer URL, comma-separated.</summary>
@@ -188,7 +188,7 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
             yield return new("CaData", ReferenceExpression.Create($"{tls.CaData}"));
     }
 
-    /// <summary>Sets which of the places are members.</summary>
+    /// <summary>Sets which member resources are current members.</summary>
     internal void SetMembers(Func<EtcdMemberResource, bool> isMember) => _members = [.. Places.Where(isMember)];
 
     internal ReferenceExpression PublishedConnectionString(string user, ParameterResource? password)

@@ -23,13 +23,13 @@ public class EtcdMemberResource(string name, string command, string workingDirec
     /// <summary>Whether it stopped because it was removed from the cluster. It cannot be started again with its old data.</summary>
     public bool IsRemoved { get; internal set; }
 
-    /// <summary>The member's data folder, once the application starts.</summary>
+    /// <summary>The member's data directory, once the application starts.</summary>
     internal string DataDirectory { get; set; } = "";
 
-    /// <summary>While it joins a running cluster: the members, itself included, as its flag --initial-cluster wants them. Else null.</summary>
+    /// <summary>While the member joins a running cluster, its value for --initial-cluster, which includes itself; otherwise null.</summary>
     internal string? JoinedCluster { get; set; }
 
-    /// <summary>Whether a command is taking it out of the cluster, so that its end is wanted.</summary>
+    /// <summary>Whether a command is removing it from the cluster, so that its exit is expected.</summary>
     internal bool IsLeaving { get; set; }
 
     /// <summary>Whether its process is suspended.</summary>

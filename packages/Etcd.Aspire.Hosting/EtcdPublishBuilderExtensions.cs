@@ -21,7 +21,7 @@ public static class EtcdPublishBuilderExtensions
     /// <param name="image">An image built from the repository's deploy/Dockerfile. Without a tag, it has the chart's version.</param>
     /// <param name="releaseNamespace">The namespace in which you install the chart.</param>
     /// <param name="serviceNamespace">The namespace of the services' pods; null (the default) for the release's.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <exception cref="ArgumentException">The image or a namespace is invalid, or the cluster's name has more than 52 characters.</exception>
     /// <example>
     /// <code>
@@ -60,7 +60,7 @@ public static class EtcdPublishBuilderExtensions
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="plaintext">Whether plaintext clients are still served; by default they are refused.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> PublishWithTls(
         this IResourceBuilder<EtcdClusterResource> cluster, EtcdPlaintext plaintext = EtcdPlaintext.Refused)
     {
@@ -91,7 +91,7 @@ public static class EtcdPublishBuilderExtensions
     /// <param name="signOn">Single sign-on; null (the default) for passwords only.</param>
     /// <param name="image">An image built from deploy/browser.Dockerfile; null (the default) or empty to build one from this package.</param>
     /// <param name="configure">Configures the container, for example to expose its endpoint "http".</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <exception cref="ArgumentException">The URL or the sign-on settings are invalid.</exception>
     public static IResourceBuilder<EtcdClusterResource> PublishWithBrowser(
         this IResourceBuilder<EtcdClusterResource> cluster,

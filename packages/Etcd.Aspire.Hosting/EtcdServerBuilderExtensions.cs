@@ -20,7 +20,7 @@ public static class EtcdServerBuilderExtensions
     /// An image built from the repository's deploy/Dockerfile, with its tag or digest; null (the default) or empty to generate a
     /// Dockerfile around the server in this package.
     /// </param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> PublishAsEtcdServer(
         this IResourceBuilder<EtcdClusterResource> cluster, string? image = null)
     {
@@ -43,7 +43,7 @@ public static class EtcdServerBuilderExtensions
     /// </param>
     /// <param name="s3Endpoint">The URL of the S3 store; null (the default) for Amazon's.</param>
     /// <param name="retentionDays">How many days the archive reaches back, 30 by default; 0 keeps everything.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <exception cref="ArgumentException">The location has another URL scheme, or an S3 endpoint is given for a directory.</exception>
     public static IResourceBuilder<EtcdClusterResource> WithArchive(
         this IResourceBuilder<EtcdClusterResource> cluster, string location, string? s3Endpoint = null, int retentionDays = 30)
@@ -71,7 +71,7 @@ public static class EtcdServerBuilderExtensions
     /// </summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="retention">The period, rounded up to whole seconds. Zero turns auto-compaction off.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> WithAutoCompaction(this IResourceBuilder<EtcdClusterResource> cluster, TimeSpan retention)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -84,7 +84,7 @@ public static class EtcdServerBuilderExtensions
     /// <summary>Compacts all history but the latest revisions, every five minutes.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="revisions">How many revisions to keep. Zero turns auto-compaction off.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> WithAutoCompaction(this IResourceBuilder<EtcdClusterResource> cluster, long revisions)
     {
         ArgumentNullException.ThrowIfNull(cluster);
@@ -97,7 +97,7 @@ public static class EtcdServerBuilderExtensions
     /// <summary>Passes flags to every member, local or published. They follow this package's flags, and so override them.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <param name="args">The arguments, such as <c>"--quota-backend-bytes=8589934592"</c>.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> WithMemberArgs(this IResourceBuilder<EtcdClusterResource> cluster, params string[] args)
     {
         ArgumentNullException.ThrowIfNull(args);
@@ -111,7 +111,7 @@ public static class EtcdServerBuilderExtensions
     /// Called once per member. In a local run it is also called for the members that the dashboard can add. The application is built by
     /// then, so it must not register services.
     /// </param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> ConfigureMembers(
         this IResourceBuilder<EtcdClusterResource> cluster, Action<IResourceBuilder<EtcdMemberResource>> configure)
     {

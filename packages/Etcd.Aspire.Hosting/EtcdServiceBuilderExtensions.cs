@@ -31,7 +31,7 @@ public static class EtcdServiceBuilderExtensions
     /// <param name="settingsPrefix">The prefix above the settings layers, <c>config/</c> by default.</param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
     /// <param name="limits">What the user may do through each member; null (the default) for no limits. Only this project's server has them.</param>
-    /// <returns>The service, for further calls.</returns>
+    /// <returns>The service, for chaining.</returns>
     /// <exception cref="ArgumentException">A prefix is empty, the name is invalid or "root", or the limits are invalid.</exception>
     /// <example>
     /// <code>

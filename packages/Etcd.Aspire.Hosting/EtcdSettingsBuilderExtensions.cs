@@ -18,7 +18,7 @@ public static class EtcdSettingsBuilderExtensions
     /// <param name="path">An appsettings JSON, YAML or .env file, relative to the AppHost's directory.</param>
     /// <param name="prefix">The prefix of the keys. If several files have the same prefix, later ones override earlier ones,
     /// and replace their lists and feature flags whole.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <example>
     /// <code>
     /// builder.AddEtcd("etcd").WithSettings("settings/common.json", "config/common/").PublishAsEtcdServer();
@@ -45,7 +45,7 @@ public static class EtcdSettingsBuilderExtensions
     /// <param name="cluster">The cluster.</param>
     /// <param name="prefix">A layer that only this service reads, such as <c>config/Orders/</c>.</param>
     /// <param name="secrets">The names of settings, and their values. They override the files of <c>WithSettings</c>.</param>
-    /// <returns>The service, for further calls.</returns>
+    /// <returns>The service, for chaining.</returns>
     /// <exception cref="ArgumentException">The service or the prefix already has sealed settings, or a name occurs twice.</exception>
     /// <example>
     /// <code>

@@ -16,7 +16,7 @@ public static class EtcdTestingBuilderExtensions
     /// </remarks>
     /// <typeparam name="T">The builder's type.</typeparam>
     /// <param name="builder">The application, usually from <c>DistributedApplicationTestingBuilder.CreateAsync</c>.</param>
-    /// <returns>The application, for further calls.</returns>
+    /// <returns>The application, for chaining.</returns>
     /// <example>
     /// <code>
     /// builder.UseTemporaryEtcd();

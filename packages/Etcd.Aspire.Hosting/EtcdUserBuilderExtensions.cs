@@ -30,7 +30,7 @@ public static partial class EtcdUserBuilderExtensions
     /// </param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
     /// <param name="limits">What the user may do through each member; null (the default) for no limits. Only this project's server has them.</param>
-    /// <returns>The service, for further calls.</returns>
+    /// <returns>The service, for chaining.</returns>
     /// <exception cref="ArgumentException">
     /// There is no prefix, a prefix is empty, the name is invalid or "root", a limit is invalid, or the user already has other limits.
     /// </exception>
@@ -71,7 +71,7 @@ public static partial class EtcdUserBuilderExtensions
         return service.WithReference(cluster.ApplicationBuilder.CreateResourceBuilder(user), connectionName ?? cluster.Resource.Name);
     }
 
-    /// <summary>The same without limits, for libraries that were compiled against this signature.</summary>
+    /// <summary>An overload without limits, for libraries that were compiled against this signature.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static IResourceBuilder<T> WithEtcdUser<T>(
         this IResourceBuilder<T> service, IResourceBuilder<EtcdClusterResource> cluster, string[]? read, string[]? readWrite, string? userName, string? connectionName)
@@ -85,7 +85,7 @@ public static partial class EtcdUserBuilderExtensions
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="userName">A user that <c>WithEtcdUser</c> or <c>WithEtcdService</c> has already declared.</param>
-    /// <returns>The cluster, for further calls.</returns>
+    /// <returns>The cluster, for chaining.</returns>
     /// <exception cref="ArgumentException">There is no such user.</exception>
     public static IResourceBuilder<EtcdClusterResource> WithPreviousPassword(this IResourceBuilder<EtcdClusterResource> cluster, string userName)
     {

@@ -1,6 +1,6 @@
 namespace Aspire.Hosting;
 
-/// <summary>The people whose tokens have a claim. They share a user, which has no password.</summary>
+/// <summary>A group of people whose tokens have a given claim. They share one etcd user, which has no password.</summary>
 public sealed class EtcdUserGroup
 {
     /// <summary>The user's name: letters, digits and hyphens, converted to lowercase.</summary>
@@ -22,7 +22,7 @@ public sealed class EtcdUserGroup
     /// </remarks>
     public IReadOnlyList<string> Owns { get; init; } = [];
 
-    /// <summary>The services of which they may read all that an owner can, and change nothing.</summary>
+    /// <summary>The services to which they have read-only access: they may read everything that an owner can.</summary>
     public IReadOnlyList<string> Views { get; init; } = [];
 
     /// <summary>The prefixes that they may read.</summary>

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Aspire.Hosting;
 
 /// <summary>
-/// What a service's user may do through each member. All of its instances may use the same member, so a limit must cover them together.
-/// Null means no limit. Calls beyond a limit fail with "too many requests".
+/// The limits of a service's user on each member. All instances of the service may use the same member, so a limit must cover them
+/// together. Null means no limit. Calls beyond a limit fail with "too many requests".
 /// </summary>
 public sealed record EtcdUserLimits
 {
@@ -16,13 +16,16 @@ public sealed record EtcdUserLimits
     /// <summary>The period of <see cref="WriteBytes"/>, from a second to 30 days. The default is one hour, the history that a deployment keeps.</summary>
     public TimeSpan WritePeriod { get; init; } = TimeSpan.FromHours(1);
 
-    /// <summary>Its calls on keys and leases per second. Keep-alives are free, and so are up to 16 revokes and small deletes at a time.</summary>
+    /// <summary>
+    /// The maximum number of key and lease calls per second. Keep-alives are exempt, as are up to 16 concurrent revokes and small
+    /// deletes.
+    /// </summary>
     public int? RequestsPerSecond { get; init; }
 
-    /// <summary>Its open watches.</summary>
+    /// <summary>The maximum number of open watches.</summary>
     public int? Watches { get; init; }
 
-    /// <summary>Its leases.</summary>
+    /// <summary>The maximum number of leases.</summary>
     public int? Leases { get; init; }
 
     /// <summary>Whether calls beyond a limit are only counted and logged. Use it to try limits out.</summary>

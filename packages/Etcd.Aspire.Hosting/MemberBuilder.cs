@@ -9,7 +9,7 @@ namespace Aspire.Hosting;
 /// <summary>Makes the resources of members: a process when the application runs, a container when it is published.</summary>
 internal static class MemberBuilder
 {
-    /// <summary>Adds a place for a member to the application and its cluster.</summary>
+    /// <summary>Adds a member resource, current or spare, to the application and its cluster.</summary>
     /// <param name="builder">The application.</param>
     /// <param name="cluster">The cluster.</param>
     /// <param name="addCheck">Registers the member's health check.</param>

@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 
 namespace Aspire.Hosting;
 
-/// <summary>The programs that the package brings, so that nothing is downloaded.</summary>
+/// <summary>Locates the programs that ship in this package, so that nothing needs to be downloaded.</summary>
 internal static class PackagedProgram
 {
     /// <summary>The server that members run unless they are given another program.</summary>
     public const string Server = "EtcdServer";
 
-    /// <summary>The page that shows a store.</summary>
+    /// <summary>The key browser.</summary>
     public const string Browser = "EtcdBrowser";
 
     /// <summary>The .NET installation that runs this program. The others use it too.</summary>

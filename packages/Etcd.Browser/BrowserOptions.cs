@@ -3,12 +3,12 @@ using Etcd.Client;
 
 namespace Etcd.Browser;
 
-/// <summary>What the program was started with.</summary>
+/// <summary>The key browser's startup options.</summary>
 internal sealed record BrowserOptions
 {
     public const string DefaultListen = "http://127.0.0.1:8379";
 
-    /// <summary>How to reach the store. A user in it is everybody's who opens the page.</summary>
+    /// <summary>How to connect to the cluster. If it includes a user, every visitor acts as that user.</summary>
     public required EtcdClientOptions Store { get; init; }
 
     /// <summary>The name in the header. etcd itself knows a cluster only by a number.</summary>
@@ -17,10 +17,10 @@ internal sealed record BrowserOptions
     /// <summary>The files of the public keys for which people can seal values.</summary>
     public IReadOnlyList<string> PublicKeyFiles { get; init; } = [];
 
-    /// <summary>Where the page is.</summary>
+    /// <summary>The URL to listen on.</summary>
     public Uri Listen { get; init; } = new(DefaultListen);
 
-    /// <summary>Further names by which browsers may ask for the page.</summary>
+    /// <summary>Additional host names that are accepted in requests.</summary>
     public IReadOnlyList<string> HostNames { get; init; } = [];
 
     /// <summary>The URL that people open, which may be a proxy's.</summary>

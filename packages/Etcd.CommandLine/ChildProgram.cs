@@ -3,16 +3,16 @@ using System.Diagnostics;
 
 namespace Etcd.CommandLine;
 
-/// <summary>Runs a program that the user names behind a command, with this process's stdout and stderr.</summary>
+/// <summary>Runs a program that the user names after a command, with this process's stdout and stderr.</summary>
 public static class ChildProgram
 {
     // ERROR_ACCESS_DENIED or EACCES.
     private static readonly int NoPermission = OperatingSystem.IsWindows() ? 5 : 13;
 
-    /// <summary>Runs it to its end.</summary>
+    /// <summary>Runs the program until it exits.</summary>
     /// <param name="command">The program and its arguments.</param>
-    /// <param name="variables">What it gets besides this process's environment variables.</param>
-    /// <returns>Its exit code, and what went wrong in the words of Go; null if nothing did.</returns>
+    /// <param name="variables">Environment variables to set in addition to this process's.</param>
+    /// <returns>The exit code, and the failure in Go's wording, which is null on success.</returns>
     public static async Task<(int ExitCode, string? Failure)> RunAsync(IReadOnlyList<string> command, IEnumerable<KeyValuePair<string, string>> variables)
     {
         var start = new ProcessStartInfo(command[0], command.Skip(1));

@@ -4,13 +4,13 @@ namespace Etcd.CommandLine;
 public sealed class CommandFailedException : Exception
 {
     /// <summary>Creates a failure.</summary>
-    /// <param name="exitCode">One of <see cref="ExitCodes"/>, or what a started program has returned.</param>
+    /// <param name="exitCode">One of <see cref="ExitCodes"/>, or the exit code of a child program.</param>
     /// <param name="message">The cause.</param>
-    /// <param name="innerException">What has failed.</param>
+    /// <param name="innerException">The underlying exception.</param>
     public CommandFailedException(int exitCode, string message, Exception? innerException = null)
         : base(message, innerException) => ExitCode = exitCode;
 
-    /// <summary>Creates a failure that the command itself has written about: the program only exits.</summary>
+    /// <summary>Creates a failure that the command has already reported, so the program only exits.</summary>
     /// <param name="exitCode">One of <see cref="ExitCodes"/>.</param>
     public CommandFailedException(int exitCode)
         : base($"The command has ended with {exitCode}.") => (ExitCode, IsTold) = (exitCode, true);

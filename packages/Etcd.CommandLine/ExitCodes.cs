@@ -3,10 +3,10 @@ namespace Etcd.CommandLine;
 /// <summary>The exit codes of etcd's tools (pkg/cobrautl). Scripts tell failures apart by them.</summary>
 public static class ExitCodes
 {
-    /// <summary>The command was carried out.</summary>
+    /// <summary>The command succeeded.</summary>
     public const int Success = 0;
 
-    /// <summary>It failed, or the command line cannot be read.</summary>
+    /// <summary>The command failed, or the command line is invalid.</summary>
     public const int Error = 1;
 
     /// <summary>The connection failed; also any failure of some commands, such as <c>lease list</c>.</summary>
@@ -18,7 +18,7 @@ public static class ExitCodes
     /// <summary>An option has a value that is not supported, such as a format.</summary>
     public const int BadFeature = 4;
 
-    /// <summary>Ended before its time.</summary>
+    /// <summary>The command was interrupted.</summary>
     public const int Interrupted = 5;
 
     /// <summary>A file cannot be read or written.</summary>
@@ -27,6 +27,8 @@ public static class ExitCodes
     /// <summary>The arguments are too few, too many, or contradict each other.</summary>
     public const int BadArguments = 128;
 
-    /// <summary>Nobody reads stdout any more, as in <c>watch | head</c>. Shells say this of a program that SIGPIPE has ended.</summary>
+    /// <summary>
+    /// stdout was closed by its reader, as in <c>watch | head</c>. Shells report this code for a program that SIGPIPE has killed.
+    /// </summary>
     public const int NoReader = 141;
 }

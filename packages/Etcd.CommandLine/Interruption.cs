@@ -3,23 +3,23 @@ using Etcd.Server.Hosting;
 namespace Etcd.CommandLine;
 
 /// <summary>
-/// Lets a command end in order when it is interrupted (Ctrl+C) or terminated: it gives back a lock, for instance. Without this, the process just ends,
-/// as it does when it is interrupted once more.
+/// Turns the first Ctrl+C or termination signal into a cancellation, so that a command can clean up, for example by releasing a lock.
+/// A second signal ends the process immediately, as the first would without this.
 /// </summary>
 public sealed class Interruption : IDisposable
 {
     private readonly CancellationTokenSource _source;
     private readonly StopSignals _signals;
 
-    /// <summary>Starts to listen.</summary>
-    /// <param name="cancellation">Ends the command too.</param>
+    /// <summary>Starts listening for signals.</summary>
+    /// <param name="cancellation">Also cancels the command.</param>
     public Interruption(CancellationToken cancellation)
     {
         _source = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         _signals = new StopSignals(_ => Stop());
     }
 
-    /// <summary>Fires when the command is to end.</summary>
+    /// <summary>Cancelled when the command should stop.</summary>
     public CancellationToken Token => _source.Token;
 
     /// <inheritdoc/>

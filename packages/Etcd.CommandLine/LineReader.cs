@@ -3,8 +3,8 @@ using System.Text;
 namespace Etcd.CommandLine;
 
 /// <summary>
-/// Reads text line by line, and nothing behind a line. Takes what Windows writes, too: carriage returns, and a byte order mark, also that of the UTF-16 into which
-/// Windows PowerShell redirects output.
+/// Reads text line by line, never past the end of a line. It also accepts Windows input: carriage returns, byte order marks, and the
+/// UTF-16 that Windows PowerShell writes when it redirects output.
 /// </summary>
 internal sealed class LineReader(Stream input)
 {
@@ -34,7 +34,7 @@ internal sealed class LineReader(Stream input)
     private void Begin(List<byte> line)
     {
         _hasBegun = true;
-        // No UTF-8 begins like this. More is read only then: somebody may be typing.
+        // UTF-8 never begins with these bytes. Read ahead only in that case, because somebody may be typing.
         if (line[0] is not (0xFE or 0xFF) || !ReadCharacter(line))
             return;
 

@@ -5,9 +5,11 @@ namespace Etcd.CommandLine;
 /// <summary>Asks the user.</summary>
 public static class Prompt
 {
-    /// <summary>Asks for a secret, which the terminal does not show. Where stdin is no terminal, it is its next line; empty at its end.</summary>
-    /// <param name="terminal">Where to ask.</param>
-    /// <param name="question">The question.</param>
+    /// <summary>
+    /// Prompts for a secret without echoing it. If stdin is not a terminal, returns its next line, or an empty text at its end.
+    /// </summary>
+    /// <param name="terminal">Where to prompt.</param>
+    /// <param name="question">The prompt.</param>
     public static string AskSecret(Terminal terminal, string question)
     {
         terminal.Output.Write(question);

@@ -4,8 +4,8 @@ using System.Text;
 namespace Etcd.CommandLine;
 
 /// <summary>
-/// Keys and values are bytes, while .NET has arguments as text. A byte that is not valid UTF-8 becomes a character that text cannot have otherwise
-/// (U+DC80 to U+DCFF, as Python does), and comes back from it.
+/// Converts losslessly between bytes and strings, because keys and values are bytes but .NET's arguments are strings. A byte that is
+/// not valid UTF-8 maps to a lone surrogate (U+DC80 to U+DCFF, like Python's surrogateescape), and back.
 /// </summary>
 public static class RawText
 {
@@ -47,14 +47,14 @@ public static class RawText
         return bytes.WrittenSpan.ToArray();
     }
 
-    /// <summary>The arguments of this process with all their bytes. .NET has put a replacement character in the place of those that are no UTF-8.</summary>
-    /// <param name="arguments">The arguments as .NET gives them.</param>
+    /// <summary>The arguments of this process with their original bytes. .NET replaces bytes that are not valid UTF-8 with U+FFFD.</summary>
+    /// <param name="arguments">The arguments as .NET passes them.</param>
     public static IReadOnlyList<string> Arguments(string[] arguments)
     {
         if (!arguments.Any(a => a.Contains('\uFFFD', StringComparison.Ordinal)) || !File.Exists(CommandLineFile))
             return arguments;
 
-        // Each ends in a zero byte; before them may stand the names of the runtime and the program.
+        // Each argument ends in a zero byte. The names of the runtime and the program may come first.
         var all = new List<string>();
         ReadOnlySpan<byte> rest = File.ReadAllBytes(CommandLineFile);
         for (int end = rest.IndexOf((byte)0); end >= 0; end = rest.IndexOf((byte)0))

@@ -25,13 +25,13 @@ public sealed record Terminal(Stream Input, ByteOutput Output, ByteOutput Error,
         }
     } = Input;
 
-    /// <summary>Whether it is that of this process, where keys can be read one by one.</summary>
+    /// <summary>Whether this is the process's own terminal, from which single key presses can be read.</summary>
     public bool IsOfProcess { get; private init; }
 
-    /// <summary>Reads a line of stdin, and nothing behind it; null at the end.</summary>
+    /// <summary>Reads exactly one line of stdin; null at the end.</summary>
     public string? ReadLine() => _lines.ReadLine();
 
-    /// <summary>Creates that of this process.</summary>
+    /// <summary>Creates the terminal of this process.</summary>
     public static Terminal OfProcess()
     {
         if (OperatingSystem.IsWindows() && !Console.IsOutputRedirected)
@@ -49,8 +49,8 @@ public sealed record Terminal(Stream Input, ByteOutput Output, ByteOutput Error,
     }
 
     /// <summary>
-    /// Whether to use a terminal without .NET's console, which would first write codes to it that switch its keys. Behind "docker exec -t" and the like, they
-    /// would stand before the answer that a script reads.
+    /// Whether to bypass .NET's console, which would first write escape codes that switch the terminal's keypad mode. Under "docker exec
+    /// -t" and the like, those codes would precede the output that a script reads.
     /// </summary>
     private static bool IsTerminal(bool isRedirected) => !isRedirected && !OperatingSystem.IsWindows();
 

@@ -3,14 +3,19 @@ using System.Text;
 
 namespace Etcd.Ctl;
 
-/// <summary>Tells plain files from others, which .NET does not. Opening them would be no way to find out: a pipe waits, and some devices do something.</summary>
+/// <summary>
+/// Distinguishes regular files from special ones, which .NET cannot. Opening them is no test: a pipe blocks, and some devices have
+/// side effects.
+/// </summary>
 internal static class FileKind
 {
     private const int CurrentFolder = -100;
     private const uint WantsType = 1;
     private const int TypeMask = 0xF000, Plain = 0x8000;
 
-    /// <summary>Whether a device, a pipe, a socket or a folder has this name, or a link leads to one. On Windows, it is as much as .NET knows.</summary>
+    /// <summary>
+    /// Whether the path is a device, a pipe, a socket or a directory, or a link to one. On Windows, it uses only what .NET reports.
+    /// </summary>
     public static bool IsSpecial(string path)
     {
         byte[] name = Encoding.UTF8.GetBytes(path + '\0');

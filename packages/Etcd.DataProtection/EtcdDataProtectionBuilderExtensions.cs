@@ -13,7 +13,7 @@ public static class EtcdDataProtectionBuilderExtensions
 
     /// <summary>Stores the keys in etcd, with the client that <c>AddEtcdClient</c> registers.</summary>
     /// <param name="builder">The builder.</param>
-    /// <param name="prefix">Begins the names of the keys in etcd. Applications that share it share their keys.</param>
+    /// <param name="prefix">The prefix of the keys in etcd. Applications that share it share their keys.</param>
     /// <example>
     /// <code>
     /// services.AddEtcdClient("http://localhost:2379");
@@ -27,7 +27,7 @@ public static class EtcdDataProtectionBuilderExtensions
     /// <summary>Stores the keys in etcd.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="client">Chooses the client, such as a keyed one.</param>
-    /// <param name="prefix">Begins the names of the keys in etcd. Applications that share it share their keys.</param>
+    /// <param name="prefix">The prefix of the keys in etcd. Applications that share it share their keys.</param>
     public static IDataProtectionBuilder PersistKeysToEtcd(
         this IDataProtectionBuilder builder, Func<IServiceProvider, IEtcdClient> client, string prefix = DefaultPrefix)
     {

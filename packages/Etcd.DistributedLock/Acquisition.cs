@@ -4,7 +4,9 @@ using Medallion.Threading;
 
 namespace Etcd.DistributedLock;
 
-/// <summary>The four ways to acquire something, all built on one that returns null after a timeout.</summary>
+/// <summary>
+/// The library's four acquire methods (sync or async, throwing or not), built on one function that returns null after a timeout.
+/// </summary>
 /// <param name="what">What is acquired, for error messages.</param>
 /// <param name="take">Acquires it.</param>
 internal sealed class Acquisition(string what, Func<TimeSpan, CancellationToken, ValueTask<EtcdLock?>> take)

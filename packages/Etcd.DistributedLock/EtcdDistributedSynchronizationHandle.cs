@@ -4,8 +4,8 @@ using Medallion.Threading;
 namespace Etcd.DistributedLock;
 
 /// <summary>
-/// What the acquire methods of this package return: cast to it for the fencing revision. A handle that is dropped without disposal releases its lock
-/// when it is garbage-collected.
+/// The handle that this package's acquire methods return. Cast to it to get the fencing revision. A handle that is dropped without
+/// disposal releases its lock when it is garbage-collected.
 /// </summary>
 /// <example>
 /// <code>

@@ -43,9 +43,11 @@ public sealed class EtcdDistributedSynchronizationProvider
         (_locks, _prefix) = (locks, prefix);
     }
 
-    /// <summary>Returns a name that is one level of a key. Other names get a hash, so that different names stay different.</summary>
+    /// <summary>
+    /// Returns a name that is safe as one segment of a key. An unsafe name gets a hash, so that different names stay different.
+    /// </summary>
     /// <param name="name">Any text.</param>
-    /// <returns>The same text if it is neither empty nor contains a slash.</returns>
+    /// <returns>The same text if it is not empty and contains no slash.</returns>
     public static string GetSafeName(string name)
     {
         ArgumentNullException.ThrowIfNull(name);

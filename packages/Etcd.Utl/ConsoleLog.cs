@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Utl;
 
-/// <summary>Tells on stderr what a command does, in the form of etcdutl: time, level, message and values, separated by tabs.</summary>
-/// <param name="error">The stderr.</param>
+/// <summary>Logs to stderr in etcdutl's format: time, level, message and values, separated by tabs.</summary>
+/// <param name="error">Standard error.</param>
 internal sealed class ConsoleLog(ByteOutput error) : ILogger
 {
     /// <inheritdoc/>

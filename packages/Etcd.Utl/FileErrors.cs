@@ -3,10 +3,12 @@ using Etcd.Server.Io;
 
 namespace Etcd.Utl;
 
-/// <summary>Errors of files in the words of Go and of Unix, which scripts look for.</summary>
+/// <summary>Formats file errors with the texts of Go and Unix, which scripts look for.</summary>
 internal static class FileErrors
 {
-    /// <summary>How a failure of work on files ends a command; null for a fault of the program.</summary>
+    /// <summary>
+    /// Converts a file operation's failure to the exception that ends the command; returns null if it is a bug in the program.
+    /// </summary>
     public static CommandFailedException? Explain(Exception failure) =>
         failure is IOException or InvalidDataException or FormatException or UnauthorizedAccessException
             ? new CommandFailedException(ExitCodes.Error, TextOf(failure), failure)

@@ -2,7 +2,9 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace Etcd.Utl;
 
-/// <summary>Lets native programs that use etcdutl's code leave out its commands, as that of Etcd.Server does.</summary>
+/// <summary>
+/// A feature switch that lets native programs that reference etcdutl trim its commands, like the switch in Etcd.Server.
+/// </summary>
 internal static class ProgramSwitch
 {
     /// <summary>Whether this assembly is run as a program.</summary>

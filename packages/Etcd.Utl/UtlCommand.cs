@@ -55,7 +55,7 @@ internal sealed class UtlCommand : ProgramCommand
     /// <summary>How long a command waits for files that are in use.</summary>
     public static LockWait WaitOf(Invocation call) => new(call.Get(Of(call)._timeout));
 
-    /// <summary>Writes an answer in the format that was asked for.</summary>
+    /// <summary>Writes a command's output in the requested format.</summary>
     /// <exception cref="CommandFailedException">There is no such format.</exception>
     public static void Write(Invocation call, Answer answer) => answer.Write(FormatOf(call), call.Terminal.Output);
 

@@ -16,7 +16,7 @@ internal sealed class OrderBook(IEtcdLocks locks, IEtcdClient etcd, IOptionsMoni
         string currency = payment.CurrentValue.Currency;
         PaymentProvider.Authorize(currency);
 
-        // One order of a customer at a time, in all instances.
+        // The lock allows one order per customer at a time, across all instances.
         await using EtcdLock held = await locks.AcquireAsync($"customers/{customer}", cancellationToken);
 
         // A transaction reads both keys in one round trip.

@@ -16,7 +16,7 @@ builder.Services.AddEtcdServiceRegistration("orders");
 WebApplication app = builder.Build();
 app.MapDefaultEndpoints();
 
-// The caller chooses the id. After a failure it may ask again, and gets the same order.
+// The caller chooses the id, so a retry after a failure returns the same order.
 app.MapPut("/orders/{customer}/{id}", async Task<IResult> (string customer, string id, OrderBook orders, CancellationToken aborted) =>
 {
     try

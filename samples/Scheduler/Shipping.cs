@@ -6,7 +6,9 @@ using Samples;
 
 namespace Scheduler;
 
-/// <summary>One partition's work: it ships the orders of its customers every few seconds, and counts them. None is shipped twice.</summary>
+/// <summary>
+/// The work of one partition: every few seconds it ships and counts the orders of its customers. No order is shipped twice.
+/// </summary>
 internal sealed partial class Shipping(IEtcdClient etcd, IOptionsMonitor<ShopSettings> settings, ILogger<Shipping> log) : IPartitionService
 {
     // etcd takes 128 operations in one transaction.

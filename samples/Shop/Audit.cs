@@ -3,7 +3,7 @@ using Etcd.Client;
 
 namespace Shop;
 
-/// <summary>Compares the orders that were acknowledged with those that a watch of etcd reports, and counts what is lost or doubled.</summary>
+/// <summary>Compares the acknowledged orders with those that an etcd watch reports, and counts lost and duplicated orders.</summary>
 internal sealed class Audit
 {
     private const long Asked = 0;
@@ -45,7 +45,7 @@ internal sealed class Audit
         }
     }
 
-    /// <summary>Takes what one revision has changed below orders/, or a part of a snapshot.</summary>
+    /// <summary>Processes one revision's changes below orders/, or a part of a snapshot.</summary>
     public void Read(EtcdWatchBatch batch)
     {
         lock (_lock)
@@ -59,7 +59,7 @@ internal sealed class Audit
             if (batch.Kind == EtcdWatchBatchKind.Snapshot && !batch.EndsSnapshot)
                 return;
 
-            // A watch reports all of a revision at once, so what it has not reported by now is not there.
+            // A watch reports a whole revision at once, so an order that it has not reported by now is lost.
             _revision = batch.Revision;
             foreach ((string id, long revision) in _open.Where(order => order.Value > 0 && order.Value <= _revision).ToArray())
             {

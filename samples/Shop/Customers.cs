@@ -4,16 +4,16 @@ using Polly;
 
 namespace Shop;
 
-/// <summary>Twenty customers who place orders all day: one in a while, or ten a second each for five minutes.</summary>
+/// <summary>Simulates twenty customers. They order occasionally or, for five minutes on request, ten times a second each.</summary>
 internal sealed class Customers(IHttpClientFactory http, IEtcdClient etcd, Audit audit, LastMinute figures) : BackgroundService
 {
     /// <summary>The name of the HTTP client.</summary>
     public const string Orders = "orders";
 
-    // Unhurried, customers order at one of so many turns.
+    // At the normal pace, a customer orders once in this many intervals.
     private const int RestingTurns = 50;
 
-    // Traces of all orders would bury everything else in the dashboard.
+    // Only one order in this many is traced. Tracing all would bury everything else in the dashboard.
     private const int TracedShare = 100;
 
     private static readonly string[] s_names =
@@ -52,7 +52,7 @@ internal sealed class Customers(IHttpClientFactory http, IEtcdClient etcd, Audit
     private async Task ShopAsync(string customer, int turn, CancellationToken stoppingToken)
     {
         using HttpClient client = http.CreateClient(Orders);
-        // One after the other, so that they do not all order at the same moment.
+        // Stagger the customers, so that they do not all order at the same moment.
         await Task.Delay(s_turn * turn / s_names.Length, stoppingToken);
         using var timer = new PeriodicTimer(s_turn);
         for (; await timer.WaitForNextTickAsync(stoppingToken); turn++)

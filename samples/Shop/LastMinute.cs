@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Shop;
 
-/// <summary>What happened in a half second.</summary>
+/// <summary>The measurements of one half-second interval.</summary>
 /// <param name="Latencies">How many milliseconds each order took, in ascending order.</param>
 /// <param name="Roles">The role of each member.</param>
 /// <param name="Shipping">The instances that shipped; null if a partition had no owner.</param>
@@ -47,7 +47,7 @@ internal sealed class LastMinute
             Errors++;
     }
 
-    /// <summary>Ends a half second, and returns all of the minute.</summary>
+    /// <summary>Ends the current half-second interval, and returns all intervals of the last minute.</summary>
     public Moment[] EndMoment(IReadOnlyDictionary<string, string> roles, string? shipping)
     {
         lock (_lock)

@@ -1,6 +1,6 @@
 namespace Shop;
 
-/// <summary>Something that happened.</summary>
+/// <summary>An entry in the page's event list.</summary>
 internal sealed record Note(DateTimeOffset At, string Text);
 
 /// <summary>The newest events of the cluster and of shipping.</summary>

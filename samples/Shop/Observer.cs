@@ -7,7 +7,7 @@ using Samples;
 
 namespace Shop;
 
-/// <summary>Asks the members and the schedulers how they are, and keeps what the page shows.</summary>
+/// <summary>Polls the status of the members and the schedulers, and holds the state that the page shows.</summary>
 internal sealed class Observer(
     IEtcdClient etcd, IOptionsMonitor<ShopSettings> settings, IConfiguration configuration, Customers customers, Audit audit, LastMinute minute)
     : BackgroundService
@@ -37,7 +37,7 @@ internal sealed class Observer(
         }
     }
 
-    /// <summary>Kills the process of the member that leads. Returns false if none does.</summary>
+    /// <summary>Kills the leader's process. Returns false if there is no leader.</summary>
     public async Task<bool> KillLeaderAsync(CancellationToken cancellationToken)
     {
         if (await InjectFaultAsync(HttpMethod.Delete, cancellationToken) is not { } leader)
@@ -60,7 +60,7 @@ internal sealed class Observer(
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        // Not sampled, so that the dashboard does not list a trace for each of these questions.
+        // Not sampled, so that the dashboard does not list a trace for each poll.
         using Activity unseen = new Activity("observe").SetIdFormat(ActivityIdFormat.W3C).Start();
         unseen.ActivityTraceFlags = ActivityTraceFlags.None;
         await Task.WhenAll(
@@ -69,7 +69,7 @@ internal sealed class Observer(
             RepeatAsync(s_interval, ShowAsync, stoppingToken));
     }
 
-    /// <summary>Does something again and again. While etcd does not answer, the page shows what was known before.</summary>
+    /// <summary>Runs an action at an interval. While etcd does not respond, the page keeps showing the last known state.</summary>
     private static async Task RepeatAsync(TimeSpan interval, Func<CancellationToken, ValueTask> act, CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(interval);
@@ -86,7 +86,7 @@ internal sealed class Observer(
         while (await timer.WaitForNextTickAsync(stoppingToken));
     }
 
-    /// <summary>Asks the AppHost for a fault of the leader. Returns the affected member, if any.</summary>
+    /// <summary>Asks the AppHost to inject a fault into the leader. Returns the affected member, if any.</summary>
     private async Task<Probe?> InjectFaultAsync(HttpMethod fault, CancellationToken cancellationToken)
     {
         if (_control is null || _members.FirstOrDefault(m => m.Now.Role == Member.Leads) is not { } leader)
@@ -101,7 +101,7 @@ internal sealed class Observer(
     private async ValueTask ListMembersAsync(CancellationToken cancellationToken)
     {
         IReadOnlyList<EtcdMember> members = await etcd.Cluster.ListMembersAsync(linearizable: false, cancellationToken: cancellationToken);
-        // One that was added has no name until it has started.
+        // A newly added member has no name until it has started.
         IEnumerable<EtcdMember> started = members.Where(m => m.Name.Length > 0).OrderBy(m => m.Name, StringComparer.Ordinal);
         _members = [.. started.Select(m => Array.Find(_members, p => p.Id == m.Id) ?? new Probe(etcd, m))];
     }

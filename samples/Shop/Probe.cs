@@ -2,10 +2,10 @@ using Etcd.Client;
 
 namespace Shop;
 
-/// <summary>Asks one member how it is.</summary>
+/// <summary>Polls the status of one member.</summary>
 internal sealed class Probe(IEtcdClient etcd, EtcdMember member)
 {
-    // A busy member may take a while to answer. One whose process has ended is noticed at once.
+    // A busy member may take a while to respond. A member whose process has exited is detected immediately.
     private static readonly EtcdCallOptions s_patience = new() { Timeout = TimeSpan.FromSeconds(2) };
 
     private Task _asking = Task.CompletedTask;
@@ -19,7 +19,7 @@ internal sealed class Probe(IEtcdClient etcd, EtcdMember member)
     /// <summary>Shows the member as frozen until it responds again. A probe alone would only notice after its timeout.</summary>
     public void MarkFrozen() => _isFrozen = true;
 
-    /// <summary>Asks, unless it has not answered the last time yet.</summary>
+    /// <summary>Requests the status, unless the previous request is still pending.</summary>
     public void Ask(CancellationToken cancellationToken)
     {
         if (_asking.IsCompleted)

@@ -54,7 +54,7 @@ app.MapPut("/settings/{name}", async Task<IResult> (string name, [FromBody] stri
 app.MapPut("/load", (Customers customers) => customers.Hurry());
 app.MapDelete("/load", (Customers customers) => customers.Rest());
 
-// The AppHost kills the process, and starts it again. These are no POSTs, because other sites' pages could send those.
+// The AppHost kills the process, and starts it again. These endpoints avoid POST, which other sites' pages could send.
 app.MapDelete("/leader", async Task<IResult> (Observer observer, CancellationToken aborted) =>
     await observer.KillLeaderAsync(aborted) ? Results.NoContent() : Results.Conflict());
 

@@ -22,10 +22,10 @@ internal sealed class CallScope : IClient, IDisposable
     // Shorter messages cannot grow beyond what a slot covers by much, and measuring one needs its descriptor.
     private const int MeasuredBytesMin = 256;
 
-    // More than usual headers with a JWT take.
+    // Larger than typical headers that include a JWT.
     private const int LongHeadersBytes = 6 * 1024;
 
-    // gRPC gives neither its parsers nor its decompression any context.
+    // gRPC passes no call context to parsers or to decompression, so they find the call here.
     private static readonly AsyncLocal<CallScope?> Ambient = new();
 
     // Kestrel reuses the context for another request, so other threads may touch it only until this one has ended.
@@ -42,7 +42,7 @@ internal sealed class CallScope : IClient, IDisposable
     private CallScope(HttpContext http, AdmissionControl control, MethodPolicy policy, Caller caller) =>
         (_http, _control, _policy, Caller) = (http, control, policy, caller);
 
-    /// <summary>The reservation of the call that this code runs for, once it has used <see cref="BecomeAmbient"/>.</summary>
+    /// <summary>The reservation of the current call, provided that the call has invoked <see cref="BecomeAmbient"/>.</summary>
     public static Reservation? AmbientMemory => Ambient.Value?.Memory;
 
     public Reservation Memory { get; private set; } = null!;
@@ -79,8 +79,8 @@ internal sealed class CallScope : IClient, IDisposable
         return null;
     }
 
-    /// <summary>Reserves what a request of the ambient call takes as a message object, and again as a command.</summary>
-    /// <exception cref="EtcdErrorException">There is no room.</exception>
+    /// <summary>Reserves memory for the current call's request, once as a parsed message and once as a command.</summary>
+    /// <exception cref="EtcdErrorException">There is not enough memory.</exception>
     public static void ReserveParsed(DeserializationContext request, Func<MessageDescriptor> type)
     {
         if (request.PayloadLength < MeasuredBytesMin || Ambient.Value is not { } scope)
@@ -108,7 +108,7 @@ internal sealed class CallScope : IClient, IDisposable
             ending[LimitTrailer.RetryAfterKey] = ((int)Math.Min(Math.Ceiling(pause.TotalMilliseconds), int.MaxValue)).ToString(CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Names the body that the call reads, so that an eviction can interrupt a read.</summary>
+    /// <summary>Registers the request body that the call reads, so that an eviction can interrupt a read.</summary>
     public void Reads(PipeReader request) => _request = request;
 
     /// <summary>Counts gRPC messages as they arrive, and the responses.</summary>
@@ -174,7 +174,8 @@ internal sealed class CallScope : IClient, IDisposable
     }
 
     /// <summary>
-    /// Kestrel pools a stream with its headers and features. gRPC's feature keeps a decompressed message that was refused or malformed.
+    /// Clears references that would outlive the call. Kestrel pools a stream with its headers and features, and gRPC's feature keeps a
+    /// decompressed message that was refused or malformed.
     /// </summary>
     private static void Forget(HttpContext http)
     {

@@ -8,15 +8,16 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Etcd.Server.Admission.Calls;
 
 /// <summary>
-/// Ties a <see cref="Reservation"/> to a client connection, and notices when its socket takes no more data. Kestrel then keeps the calls that
-/// end on it, so the connection counts them, and is evicted like any stalled holder. So is one that has never made a call.
+/// Ties a <see cref="Reservation"/> to a client connection, and detects when its socket accepts no more data. Kestrel then keeps the
+/// buffers of calls that end on it, so the connection is charged for them, and can be evicted like any stalled holder. A connection
+/// that has never made a call can be evicted too.
 /// </summary>
 internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDisposable
 {
-    /// <summary>Connections beyond the limit, for callers below their fair share. They take files that the member has to spare.</summary>
+    /// <summary>Connections allowed beyond the limit, for callers below their fair share. They use spare file descriptors.</summary>
     public const int HeadroomMax = 32;
 
-    // Idle, it takes 32 KiB; TLS and buffers in use add to that.
+    // An idle connection takes 32 KiB; TLS and buffers in use add to that.
     private const int ConnectionBytes = 40 * 1024;
 
     private readonly AdmissionControl _control;
@@ -40,7 +41,9 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     /// <inheritdoc/>
     public Caller? Caller { get => _memory?.Caller ?? field; private init; }
 
-    /// <summary>The token of its last call, and for whom that counted. Nearly all calls of a connection have the same.</summary>
+    /// <summary>
+    /// The token of the last call and the caller that it resolved to. Nearly all calls on a connection use the same token.
+    /// </summary>
     public KnownToken? LastCaller { get; private set; }
 
     public ExposedClients.Connection Exposure { get; } = new();
@@ -51,10 +54,10 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     /// <inheritdoc/>
     public override long UnflushedBytes => _output.UnflushedBytes;
 
-    /// <summary>Admits the connections of one server.</summary>
-    /// <param name="control">Admission.</param>
+    /// <summary>Creates the function that admits the connections of one server.</summary>
+    /// <param name="control">The admission control.</param>
     /// <param name="filesMax">How many connections the limit of open files allows.</param>
-    /// <returns>A function that gives null for a connection that is refused; otherwise dispose of its result when the socket is closed.</returns>
+    /// <returns>A function that returns null for a refused connection. Otherwise, dispose of its result when the socket is closed.</returns>
     public static Func<ConnectionContext, IDisposable?> Admitting(AdmissionControl control, int filesMax)
     {
         var slots = new Slots("connect", Math.Min(control.Budget.Connections, filesMax), SlotKind.Essential)
@@ -72,7 +75,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
             if (control.Open(slots, scope) is not { } memory)
                 return null;
 
-            // Otherwise a client that reads nothing would earn time for the megabytes in the kernel's send buffer.
+            // Otherwise a client that reads nothing would earn read credit for the megabytes in the kernel's send buffer.
             if (connection.Features.Get<IConnectionSocketFeature>() is { } transport)
                 TcpOptions.LimitUnsent(transport.Socket, 2 * ResponseBody.PieceBytes);
 
@@ -88,16 +91,16 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     /// <summary>The name of a caller without a user. A Unix socket has no address.</summary>
     public static string NameOf(IPAddress? address) => (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "(socket)";
 
-    /// <summary>Sets <see cref="LastCaller"/>. The connection counts for the first user that it names.</summary>
+    /// <summary>Sets <see cref="LastCaller"/>. The connection is charged to the first user that is identified on it.</summary>
     public void Remember(string? token, Caller caller)
     {
-        // Nothing reserves the memory of a long token.
+        // A long token is not cached, because no reservation covers its memory.
         LastCaller = token?.Length > Reservation.SmallBytes ? null : new KnownToken(token, caller);
         if (caller.IsUser)
             _control.Assign(_memory, caller);
     }
 
-    /// <summary>Counts what a call leaves behind, if the connection cannot send it now.</summary>
+    /// <summary>Charges the connection for the unsent bytes of an ended call, if it cannot send them now.</summary>
     public void Inherit(long bytes)
     {
         if (!_memory.AwaitsRead)
@@ -110,7 +113,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
             _memory.Release(Use.Unsent);
     }
 
-    /// <summary>Notes that it has made a call. From then on it may be idle.</summary>
+    /// <summary>Records that the connection has made a call. From then on it may be idle without being evicted.</summary>
     public void MarkUsed()
     {
         if (_isUnused == 0 || Interlocked.Exchange(ref _isUnused, 0) == 0)
@@ -175,5 +178,5 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     }
 }
 
-/// <summary>A token, or none, and for whom its calls count.</summary>
+/// <summary>A token (null for anonymous calls) and the caller that its calls are charged to.</summary>
 internal sealed record KnownToken(string? Token, Caller Caller);

@@ -1,11 +1,11 @@
 namespace Etcd.Server.Admission.Calls;
 
-/// <summary>Follows a sequence of gRPC messages: a flag byte, the length as four bytes, big-endian, and that many bytes.</summary>
+/// <summary>Tracks the boundaries of gRPC messages: a flag byte, the length as four bytes, big-endian, and that many bytes.</summary>
 internal struct MessageCursor
 {
     private const int PrefixBytes = 5;
 
-    // What has been seen of the current message's prefix; zero between messages.
+    // The number of bytes seen of the current message's prefix; zero between messages.
     private int _prefixBytes;
 
     // The length so far while the prefix is incomplete, and then the bytes that are missing.

@@ -4,15 +4,16 @@ using Grpc.Core;
 namespace Etcd.Server.Admission.Calls;
 
 /// <summary>
-/// What a call reserves before its method runs. Requests and responses are counted for every method. One that is not listed here is also assumed
-/// to be expensive, so that few of its calls run at once. List a method once its work is constant, or it reserves that itself.
+/// The slots and memory that a call reserves before its method runs. Requests and responses are counted for every method. A method that
+/// is not listed here is assumed to be expensive, so that few of its calls run concurrently. List a method once its work is constant,
+/// or once it reserves memory for the work itself.
 /// </summary>
-/// <param name="Slots">Limits its open calls.</param>
+/// <param name="Slots">Limits the method's open calls.</param>
 /// <param name="Type">Which sides stream.</param>
-/// <param name="WorkBytes">What each call reserves at its start; null for nothing.</param>
+/// <param name="WorkBytes">Returns the bytes that each call reserves at its start; null to reserve nothing.</param>
 internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? WorkBytes)
 {
-    // A copy of the figures of every caller.
+    // A copy of the usage counters of every caller.
     private const long UsageBytes = 2 * Callers.CountMax * 128;
 
     /// <summary>The longest request; longer ones are too large.</summary>
@@ -39,7 +40,7 @@ internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? Wo
             ("etcdserverpb", "AuthEnable" or "AuthDisable" or "AuthStatus" or "Authenticate") => Own(),
             ("etcdserverpb", "UserDelete" or "UserRevokeRole" or "RoleDelete" or "RoleRevokePermission") => Own(),
 
-            // They return users and roles, or add at most as much as there is.
+            // These methods return users and roles, or at most double their size.
             ("etcdserverpb", "UserGet" or "UserList" or "RoleGet" or "RoleList" or "UserGrantRole") => Reserving(() => metadata.UserBytes),
             ("etcdserverpb", "RoleGrantPermission") => Stored(() => metadata.UserBytes),
             ("etcdserverpb", "UserAdd" or "UserChangePassword" or "RoleAdd") => Stored(null),

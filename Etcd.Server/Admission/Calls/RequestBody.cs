@@ -11,8 +11,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Etcd.Server.Admission.Calls;
 
 /// <summary>
-/// The requests of a gRPC call. Each is reserved whole as soon as its prefix names its length, so that requests which have half arrived cannot
-/// block each other. A stream holds one at a time.
+/// The request body of a gRPC call. Memory for each whole message is reserved as soon as its prefix gives the length, so that partly
+/// received requests cannot block each other. A stream holds one message at a time.
 /// </summary>
 /// <param name="request">The call.</param>
 /// <param name="memory">Its reservation.</param>
@@ -24,15 +24,15 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
 {
     private const int PrefixBytes = 5;
 
-    // In the connection's buffers, and in the command.
+    // One copy is in the connection's buffers, and one in the command.
     private const int Copies = 2;
 
-    // Copying a longer one takes too long for a trampoline.
+    // Copying a longer message takes too long for a trampoline.
     private const int ShortBytes = 64 * 1024;
 
     private readonly PipeReader _body = request.BodyReader;
 
-    // What has arrived of an incomplete message.
+    // The bytes received of an incomplete message.
     private long _partBytes;
     private bool _hasBegun;
     private bool _hasLong;
@@ -43,7 +43,7 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
     public Reservation Memory => memory;
 
     /// <inheritdoc/>
-    /// <exception cref="EtcdErrorException">There is no room for the message, or the call was evicted.</exception>
+    /// <exception cref="EtcdErrorException">There is not enough memory for the message, or the call was evicted.</exception>
     public override ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
     {
         if (_partBytes == 0 && type is MethodType.ClientStreaming or MethodType.DuplexStreaming)

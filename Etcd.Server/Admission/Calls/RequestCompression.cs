@@ -23,7 +23,7 @@ internal sealed class RequestCompression(int bytesMax) : ICompressionProvider
 
     private sealed class Limited(Stream content, int bytesMax) : Stream
     {
-        // gRPC collects them in an array that grows by doubling, and the command is another copy.
+        // gRPC collects the bytes in an array that grows by doubling, and the command is another copy.
         private const int Copies = 4;
 
         private readonly Reservation? _memory = CallScope.AmbientMemory;

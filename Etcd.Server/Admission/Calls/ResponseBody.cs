@@ -8,17 +8,19 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Etcd.Server.Admission.Calls;
 
 /// <summary>
-/// The response of a call, counted until the client has read it. Kestrel sends all that one stream has before it turns to the next, and frees it
-/// only once the connection moves. So it gets the start of a long response at once, and the rest in pieces from a buffer here. One writer at a time.
-/// <para>gRPC enforces a deadline on a timer's thread, even while a service writes, and Kestrel then gives the buffers to other calls. So with a
-/// deadline, everything is buffered and passed on under a lock. gRPC sets the deadline's status outside of that lock: if the response starts in
-/// that very moment, it logs an error, and the call may end without a status. The client's own deadline has passed by then.</para>
-/// <para>A call that ends within a gRPC message is reset, whatever has stopped it. Clients take trailers there for a protocol error, and ignore
-/// their status.</para>
+/// The response body of a call, counted until the client has read it. Kestrel sends all pending data of one stream before it serves the
+/// next, and frees that data only when the connection makes progress. So Kestrel gets the start of a long response immediately, and the
+/// rest in chunks from a buffer here. One writer at a time.
+/// <para>gRPC enforces a deadline on a timer thread, even while a service writes, and Kestrel then gives the buffers to other calls. So
+/// with a deadline, everything is buffered and passed on under a lock. gRPC sets the deadline's status outside of that lock: if the
+/// response starts at that very moment, gRPC logs an error, and the call may end without a status. The client's own deadline has passed
+/// by then.</para>
+/// <para>A call that ends in the middle of a gRPC message is reset, whatever the cause. Clients treat trailers at that point as a
+/// protocol error, and ignore their status.</para>
 /// </summary>
 internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 {
-    /// <summary>What a long response passes on before it waits for the client.</summary>
+    /// <summary>The chunk size: how much of a long response is passed to Kestrel before waiting for the client.</summary>
     public const int PieceBytes = 64 * 1024;
 
     // Up to this size, a flush is passed on whole, so a deadline cannot cut it in two.
@@ -64,11 +66,12 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 
     private bool HasDeadline => _gate is not null;
 
-    /// <summary>Takes the place of a response.</summary>
+    /// <summary>Replaces the response body of a call with a counted one.</summary>
     /// <param name="http">The call.</param>
     /// <param name="memory">Its reservation; null within a call of the gateway, which counts what it sends.</param>
-    /// <param name="windowBytes">Requests that may pile up unread while the service waits to send.</param>
-    /// <param name="method">The type of a client's gRPC call; null for plain HTTP, and within the gateway, which drops an incomplete message.</param>
+    /// <param name="windowBytes">Request bytes that may pile up unread while the service waits to send.</param>
+    /// <param name="method">The type of a client's gRPC call; null for plain HTTP, and within the gateway, which drops an incomplete
+    /// message.</param>
     public static ResponseBody Install(HttpContext http, Reservation? memory, int windowBytes, MethodType? method = null)
     {
         var body = new ResponseBody(http, memory, windowBytes, method);
@@ -108,7 +111,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
     /// <inheritdoc/>
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
-        // An eviction must end the wait, and Kestrel would not while the connection is blocked.
+        // An eviction must end the wait, which Kestrel does not do while the connection is blocked.
         CancellationToken cancellation = cancellationToken.CanBeCanceled ? cancellationToken : _aborted ??= _http.RequestAborted;
         long unsent = UnflushedBytes;
         ValueTask<FlushResult> flush = SendPiece(cancellation);
@@ -151,7 +154,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
         }
     }
 
-    /// <summary>Kestrel's response is not touched from here on.</summary>
+    /// <summary>Ends the response. Kestrel's response object is never touched afterwards.</summary>
     public void End() =>
         EndAtBoundary(_method is MethodType.ServerStreaming or MethodType.DuplexStreaming ? ResetCode.RefusedStream : ResetCode.InternalError);
 
@@ -222,7 +225,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
             _memory?.Sent(_passedBytes);
             (_passedBytes, _direct) = (0, default);
 
-            // As for a lost connection, which stops a stream's service and is no error of the member.
+            // Fail like a lost connection, which stops a stream's service and is not treated as an error of the member.
             return _hasEnded ? ValueTask.FromException<FlushResult>(new IOException("the response has ended")) : _body.FlushAsync(cancellation);
         }
     }

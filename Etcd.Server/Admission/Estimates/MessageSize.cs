@@ -13,7 +13,7 @@ internal static class MessageSize
     // Google.Protobuf refuses deeper messages.
     private const int DepthMax = 100;
 
-    /// <summary>An upper bound, for any bytes: those of a malformed message count as far as a parser gets.</summary>
+    /// <summary>Returns an upper bound for any input. A malformed message is counted up to where a parser would fail.</summary>
     public static long Of(ReadOnlySpan<byte> message, MessageDescriptor type)
     {
         long bytes = 0;
@@ -23,7 +23,7 @@ internal static class MessageSize
         }
         catch (ProtoFormatException)
         {
-            // The parser reports it.
+            // The parser reports the malformed message later.
         }
 
         return bytes;

@@ -5,8 +5,8 @@ using Etcd.Server.Membership;
 namespace Etcd.Server.Admission.Estimates;
 
 /// <summary>
-/// The state besides keys and leases: users, roles, members and alarms. It is all in memory, and every checkpoint copies it, so it has a small
-/// share of its own. The sizes include those copies, which also covers a response that lists everything. Thread-safe.
+/// Estimates the memory of users, roles, members and alarms. They are all in memory, and every checkpoint copies them, so they have a
+/// small budget of their own. The sizes include those copies, which also covers a response that lists everything. Thread-safe.
 /// </summary>
 internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmBoard alarms, AdmissionControl control)
 {
@@ -39,8 +39,8 @@ internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmBo
     public long ClusterBytes => ((long)alarms.Raised.Count * ItemBytes)
         + cluster.Current.Members.Sum(static m => Of(m.Name) + m.PeerUrls.Sum(Of) + m.ClientUrls.Sum(Of));
 
-    /// <summary>Refuses to add a user, a role, a permission or an alarm while their share is used up.</summary>
-    /// <exception cref="Protocol.Errors.EtcdErrorException">It is.</exception>
+    /// <summary>Refuses to add a user, a role, a permission or an alarm while the metadata budget is used up.</summary>
+    /// <exception cref="Protocol.Errors.EtcdErrorException">The budget is used up.</exception>
     public void RequireRoom(Reservation call)
     {
         if (UsedBytes >= BytesMax)

@@ -3,18 +3,21 @@ using Etcd.Server.Storage;
 
 namespace Etcd.Server.Admission.Estimates;
 
-/// <summary>The puts of a transaction's branch, which its reads see. Counts all of them, whatever their order and their conditions.</summary>
+/// <summary>
+/// Measures the puts in a transaction's branch, which the branch's own reads can see. Counts all of them, regardless of their order
+/// and conditions.
+/// </summary>
 internal sealed class OwnPuts(TxnOps ops)
 {
     // The revisions, the version and the lease in a record.
     private const int RecordOverheadBytes = 48;
 
-    // Sorted by key, each with the sums of the sizes up to it.
+    // Sorted by key, each with the running total of the sizes up to it.
     private List<(ReadOnlyMemory<byte> Key, RangeSize Through)>? _puts;
 
     public static OwnPuts None { get; } = new(default) { _puts = [] };
 
-    /// <summary>The puts in a range. Takes logarithmic time: a transaction may have a hundred thousand of both.</summary>
+    /// <summary>The size of the puts in a range. Takes logarithmic time: a transaction may have 100,000 puts and as many ranges.</summary>
     public RangeSize In(ReadOnlySpan<byte> key, ReadOnlySpan<byte> rangeEnd)
     {
         _puts ??= Sorted();

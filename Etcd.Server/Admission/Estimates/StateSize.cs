@@ -5,19 +5,20 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Admission.Estimates;
 
 /// <summary>
-/// The memory of the keys and leases, with room for deleting every key. Deletes grow the index until they are compacted, they arrive through
-/// all members at once, and a lease's expiry cannot be refused. Growth therefore stops while all tombstones still fit.
+/// The memory of the keys and leases, plus a reserve for deleting every key. Deletes grow the index until they are compacted, they
+/// arrive through all members concurrently, and a lease's expiry cannot be refused. Growth therefore stops while all tombstones still
+/// fit.
 /// </summary>
 /// <param name="UsedBytes">The index and the leases.</param>
-/// <param name="FreeBytes">Free blocks of the index, which only it can reuse.</param>
+/// <param name="FreeBytes">Free blocks of the index, which only the index can reuse.</param>
 /// <param name="ReserveBytes">An upper bound on what deleting every key takes beyond <paramref name="UsedBytes"/>.</param>
 /// <param name="PreparedBytes">A snapshot that is loaded for a restore.</param>
 internal readonly record struct StateSize(long UsedBytes, long FreeBytes, long ReserveBytes, long PreparedBytes = 0)
 {
-    /// <summary>What the state takes from the heap now.</summary>
+    /// <summary>The heap memory that the state takes now.</summary>
     public long HeldBytes => UsedBytes + FreeBytes + PreparedBytes;
 
-    /// <summary>What it would take after all keys were deleted. Deletes and expiries leave this as it is.</summary>
+    /// <summary>The memory that the state would take if all keys were deleted. Deletes and lease expiries do not change it.</summary>
     public long PeakBytes => UsedBytes + Math.Max(ReserveBytes, PreparedBytes);
 
     /// <summary>Measures the state in use. Any thread; approximate while it is written.</summary>
@@ -30,13 +31,15 @@ internal readonly record struct StateSize(long UsedBytes, long FreeBytes, long R
         return new StateSize(store.MemoryBytes + leases.MemoryBytes, store.FreeIndexBytes, reserve, preparedBytes);
     }
 
-    /// <summary>What a loaded state will measure once it is in use.</summary>
+    /// <summary>Predicts the size of a loaded state once it is in use.</summary>
     public static StateSize Of(PreparedState state) => new(
         state.Import.Store.MemoryBytes + ((long)state.Import.Leases.Count * LeaseManager.LeaseBytes) + state.AttachedBytes,
         FreeBytes: 0,
         state.AttachedBytes + (state.Keys * IndexMemory.TombstoneBytes));
 
-    /// <summary>What counts against <see cref="MemoryBudget.StateBytes"/>: the state, and what has no room beside that share.</summary>
+    /// <summary>
+    /// The bytes that count against <see cref="MemoryBudget.StateBytes"/>: the state, plus what does not fit outside that share.
+    /// </summary>
     public long CountedBytes(MemoryBudget budget)
     {
         // Deletes never add more than twice what is held.

@@ -7,18 +7,19 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Admission.Estimates;
 
 /// <summary>
-/// What applying a write would take, judged by the present state. Once it is committed, every member must apply it, so this is the last chance
-/// to refuse it. Apply stays within its memory even if the state changes meanwhile; it may then lose the response. For one thread.
+/// Estimates the memory and time needed to apply a write, based on the current state. Every member must apply a committed write, so
+/// this is the last chance to refuse it. Apply stays within the reserved memory even if the state changes meanwhile, but may then drop
+/// the response. Not thread-safe.
 /// </summary>
 /// <param name="store">The store.</param>
-/// <param name="control">Admission.</param>
+/// <param name="control">The admission control.</param>
 /// <param name="call">The reservation of the call.</param>
 internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reservation call)
 {
     /// <summary>How often any transaction may read the whole store.</summary>
     public const int PassesMax = 4;
 
-    // Steps count bytes read. Visiting a key takes about as long as reading this many.
+    // A step is one byte read. Visiting a key takes about as long as reading this many bytes.
     private const int StepsPerKey = 256;
 
     // A few seconds. Nothing else is applied meanwhile.
@@ -33,7 +34,7 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
     private long _visited;
     private bool _isRough;
 
-    /// <summary>Stored values that it writes again (ignore_value).</summary>
+    /// <summary>The size of the stored values that the write stores again (ignore_value).</summary>
     public readonly long CopiedBytes => _cost.Copied;
 
     private readonly long AllowedSteps => Math.Max(StepsMax, PassesMax * (store.SizeInUseBytes + (store.Records * StepsPerKey)));
@@ -54,9 +55,10 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
 
     public void Add(in DeleteRangeRequestView delete) => _cost = Of(delete, OwnPuts.None, isInTxn: false);
 
+    /// <summary>Adds a transaction to the estimate, and reserves its apply time.</summary>
     /// <param name="txn">The transaction.</param>
     /// <param name="readsStore">See <see cref="ReadsStore(TxnRequestTree)"/>.</param>
-    /// <exception cref="EtcdErrorException">There is no time for it, now or ever.</exception>
+    /// <exception cref="EtcdErrorException">The transaction is too expensive, either by itself or with those in progress.</exception>
     public void Add(TxnRequestTree txn, bool readsStore)
     {
         // Measuring visits the keys too, so a rough count comes first.
@@ -72,12 +74,12 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
     }
 
     /// <summary>Reserves the memory for the response until the call ends, and passes it to the command.</summary>
-    /// <exception cref="EtcdErrorException">There is no room, now or ever.</exception>
+    /// <exception cref="EtcdErrorException">The write needs more memory than is free now, or than any call may use.</exception>
     public readonly void Reserve(RaftCommand command)
     {
         MemoryBudget budget = control.Budget;
 
-        // Records go to the disk while a large write is applied, unless it is full.
+        // Records go to the disk while a large write is applied, unless the disk is full.
         if (_cost.State > budget.QueueBytes || (store.IsDiskFull && _cost.Copied + _cost.Tombstones > control.LargestBytes))
             throw control.Refuse(Refusal.TxnSize, call).ToException();
         if (_cost.Response > Limits.WholeResponseBytesMax)

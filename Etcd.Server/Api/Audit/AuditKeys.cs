@@ -13,7 +13,10 @@ using Google.Protobuf;
 
 namespace Etcd.Server.Api.Audit;
 
-/// <summary>Writes the "keys" of one record: for a successful transaction those of the writes that ran, otherwise all in the request.</summary>
+/// <summary>
+/// Writes the "keys" field of an audit record. For a successful transaction these are the keys of the writes that ran; otherwise all
+/// keys in the request.
+/// </summary>
 internal sealed class AuditKeys(Utf8JsonWriter json, int countMax)
 {
     private const uint SucceededTag = TxnResponse.SucceededFieldNumber << 3;

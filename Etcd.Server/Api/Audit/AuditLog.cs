@@ -46,7 +46,9 @@ internal sealed class AuditLog(IAuditOutput output, CallerAuth auth, IMemberStat
     public void ChangedAtStartup(string operation, object request, string? error) =>
         Write(new AuditRecord(User: "", Address: "", operation, request) { Error = error });
 
-    /// <summary>Records whose external tokens the member accepts from now on. An empty list counts: an earlier start may have had rules.</summary>
+    /// <summary>
+    /// Records which issuers' tokens the member accepts from now on, even an empty list: an earlier start may have had rules.
+    /// </summary>
     public void LoadedIssuers(IssuerList list) => Write(new AuditRecord(User: "", Address: "", "IssuersLoad", list));
 
     /// <summary>Records that open watches have lost their access.</summary>
@@ -70,7 +72,7 @@ internal sealed class AuditLog(IAuditOutput output, CallerAuth auth, IMemberStat
         return new AuditRecord(user, AddressOf(http.Connection), AuditPolicy.MethodOf(call.Method).ToString(), request) { External = who.External };
     }
 
-    // By text, because the lock and election services replace the status code.
+    // Errors are matched by text, because the lock and election services replace the status code.
     private bool IsDenial(string text, string user) => EtcdErrors.TryFromText(text, out EtcdError? error) && error.Id switch
     {
         EtcdErrorId.PermissionDenied or EtcdErrorId.InvalidAuthToken or EtcdErrorId.AuthOldRevision => true,

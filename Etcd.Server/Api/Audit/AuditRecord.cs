@@ -69,7 +69,7 @@ internal readonly record struct AuditRecord(string User, string Address, string 
         }
         catch (ProtoFormatException)
         {
-            // The call failed for the same reason, as its error says.
+            // The call failed on the same malformed request, so the record's error already says so.
         }
     }
 

@@ -5,7 +5,9 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Etcd.Server.Api.Calls;
 
-/// <summary>The status of a call in HTTP terms: in the headers if there was no response, else in the trailers.</summary>
+/// <summary>
+/// Reads and writes a call's gRPC status at the HTTP level: in the headers if there was no response, else in the trailers.
+/// </summary>
 internal static class CallAnswer
 {
     private const string GrpcContent = "application/grpc";

@@ -8,7 +8,7 @@ namespace Etcd.Server.Api.Calls;
 /// <summary>Handles exceptions that end calls but are not the services' fault.</summary>
 internal static class CallErrors
 {
-    /// <summary>The client's view of damaged data: DataLoss, "etcdserver: corrupt cluster".</summary>
+    /// <summary>The error that clients get for corrupt data: DataLoss, "etcdserver: corrupt cluster".</summary>
     public static EtcdErrorException Damaged => EtcdErrors.Corrupt.ToException();
 
     /// <summary>

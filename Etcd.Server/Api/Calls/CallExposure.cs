@@ -11,7 +11,7 @@ namespace Etcd.Server.Api.Calls;
 /// <summary>Tells <see cref="ExposedClients"/> whether a call uses plaintext or root.</summary>
 internal static class CallExposure
 {
-    // Parts of the paths that applications call, in gRPC and in the gateway. Administration is what root is for.
+    // Parts of the paths that applications call, in gRPC and in the gateway. Using root for administration is expected.
     private static readonly SearchValues<string> ApplicationPaths =
         SearchValues.Create(["kv/", "oncepb.", "watch/", "/watch", "lease/", "lock/", "election/"], StringComparison.OrdinalIgnoreCase);
 

@@ -32,7 +32,7 @@ internal sealed class CallPipeline(ApiContext api)
         return scope.EndAsync();
     }
 
-    /// <summary>Serves a call of the gateway, which has admitted it.</summary>
+    /// <summary>Serves a call that the gateway has already admitted.</summary>
     public async Task ServeInnerAsync(HttpContext http, CallRoute route)
     {
         long began = CallMeter.Begin(http, route.Metrics, api);

@@ -7,10 +7,10 @@ using Microsoft.AspNetCore.Routing;
 
 namespace Etcd.Server.Api.Calls;
 
-/// <summary>What the calls of a gRPC method need from its endpoint, looked up once.</summary>
+/// <summary>The endpoint, metrics and admission policy of a gRPC method, looked up once for all its calls.</summary>
 /// <param name="Endpoint">The endpoint.</param>
 /// <param name="Metrics">Counts the calls.</param>
-/// <param name="Policy">Admits them.</param>
+/// <param name="Policy">Decides what each call reserves.</param>
 internal sealed record CallRoute(Endpoint Endpoint, MethodMetrics Metrics, MethodPolicy Policy)
 {
     /// <summary>The routes of all mapped gRPC methods, by path.</summary>

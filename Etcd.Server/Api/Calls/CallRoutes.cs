@@ -16,7 +16,7 @@ namespace Etcd.Server.Api.Calls;
 /// <param name="pipeline">Serves a call whose endpoint is set.</param>
 internal sealed class CallRoutes(EndpointDataSource endpoints, ApiContext api, CallPipeline pipeline)
 {
-    // Built at the first request, when all are mapped. Only once: the routes count the open calls.
+    // Built at the first request, when all endpoints are mapped. It must be built only once, because the routes count the open calls.
     private readonly Lazy<FrozenDictionary<string, CallRoute>> _calls = new(() => CallRoute.AllOf(endpoints, api));
 
     /// <summary>The routes by path.</summary>

@@ -5,8 +5,8 @@ using Microsoft.AspNetCore.Http;
 namespace Etcd.Server.Api.Calls;
 
 /// <summary>
-/// Finds for whom a request counts, before its body is read: the user of its token or certificate, or else its address. This grants nothing;
-/// the service checks the token again.
+/// Finds the caller that a request is charged to, before its body is read: the user of its token or certificate, or else its address.
+/// This grants no access; the service checks the token again.
 /// </summary>
 internal static class CallerLookup
 {

@@ -39,7 +39,9 @@ internal static class FairCalls
         return refusal;
     }
 
-    /// <summary>Undoes <see cref="AdmitWrite"/> for a command that was refused at once. Its client will try again, and must not pay each time.</summary>
+    /// <summary>
+    /// Undoes <see cref="AdmitWrite"/> for a command that was refused immediately, so that its client is not charged per retry.
+    /// </summary>
     public static void RefundWrite(this ApiContext api, Reservation call, long cost)
     {
         api.Admission.RefundWrite(call, cost);
@@ -62,7 +64,7 @@ internal static class FairCalls
         }
         catch (Exception e) when (e is OperationCanceledException or RpcException { StatusCode: StatusCode.Unavailable or StatusCode.DeadlineExceeded })
         {
-            // It may still be applied. If not, a sweep drops it.
+            // The grant may still be applied. If it is not, a sweep drops the lease.
             granted = lease;
             throw;
         }

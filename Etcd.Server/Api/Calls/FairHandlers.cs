@@ -6,8 +6,9 @@ using Grpc.Core;
 namespace Etcd.Server.Api.Calls;
 
 /// <summary>
-/// Wraps a gRPC handler when it is bound, so that it runs in its caller's turn (<see cref="TurnPolicy"/>). The request has been read by then: a call
-/// that waited earlier would hold its connection's flow control window. The turn ends when the call ends or rests.
+/// Wraps a gRPC handler when it is bound, so that each call first acquires a fair-share slot (<see cref="TurnPolicy"/>). The request has
+/// been read by then: a call that waited earlier would hold its connection's flow control window. The slot is released when the call
+/// ends, or by <see cref="Reservation.Rest"/>.
 /// </summary>
 internal static class FairHandlers
 {
@@ -36,7 +37,7 @@ internal static class FairHandlers
         }
         catch (ProtoFormatException)
         {
-            // The service reports it, in the order of etcd's checks.
+            // The service reports the malformed request, in the order of etcd's checks.
             return admission.TakeTurn(call.Memory(), TurnKind.Read, 0, call.CancellationToken);
         }
     }

@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Api.Calls;
 
-/// <summary>For lookups on the path of every call. <c>Features.Get</c> is a generic virtual method, which native code resolves slowly.</summary>
+/// <summary>
+/// Fast feature lookups for the path of every call. <c>Features.Get</c> is a generic virtual method, which is slow in Native AOT.
+/// </summary>
 internal static class HttpFeatures
 {
     public static T? Feature<T>(this HttpContext http)

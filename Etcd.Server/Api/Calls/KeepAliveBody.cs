@@ -9,8 +9,9 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Etcd.Server.Api.Calls;
 
 /// <summary>
-/// The requests of a keep-alive stream, which simply end if the client resets it; the call counts as cancelled. KeepAliveOnce of etcd's client
-/// resets a stream for each renewal. Every await up to gRPC's handler would rethrow that exception, for a quarter of the renewal's CPU time.
+/// The request body of a keep-alive stream. A reset by the client ends it without an exception, and the call counts as cancelled.
+/// KeepAliveOnce of etcd's client resets a stream for each renewal. Every await up to gRPC's handler would rethrow the exception, which
+/// takes a quarter of the renewal's CPU time.
 /// </summary>
 internal sealed class KeepAliveBody(HttpContext http) : PipeReader, IRequestBodyPipeFeature
 {

@@ -4,12 +4,12 @@ using Microsoft.AspNetCore.Http;
 namespace Etcd.Server.Api.Calls;
 
 /// <summary>
-/// The calls that may begin on a <see cref="Trampoline"/>: the frequent ones, whose services leave it for requests that take longer. All other requests
-/// run on the pool.
+/// Lists the frequent calls that may begin on a <see cref="Trampoline"/>. Their services move to the thread pool for a request that
+/// takes longer. All other requests run on the pool from the start.
 /// </summary>
 internal static class ShortCalls
 {
-    /// <summary>Whether a request is one of them.</summary>
+    /// <summary>Whether a request may begin on a trampoline.</summary>
     public static bool Has(HttpRequest request) => request.Path.Value
         is "/etcdserverpb.KV/Range"
         or "/etcdserverpb.KV/Put"
@@ -22,6 +22,6 @@ internal static class ShortCalls
         or "/etcdserverpb.Lease/LeaseKeepAlive"
         && CallAnswer.IsCall(request) && !IsCompressed(request);
 
-    // A few bytes may become a long request.
+    // A few compressed bytes may expand to a long request.
     private static bool IsCompressed(HttpRequest request) => request.Headers.GrpcEncoding is { Count: > 0 } encoding && encoding != "identity";
 }

@@ -8,7 +8,9 @@ namespace Etcd.Server.Api.Calls;
 /// <summary>Ends streams from the server's side, so that the client learns why.</summary>
 internal static class StreamEnds
 {
-    /// <summary>Cancelled when the member has lost its leader for too long or stalls, if the client requires one; else never.</summary>
+    /// <summary>
+    /// If the client requires a leader, a token that is cancelled when the member stalls or has had no leader for too long.
+    /// </summary>
     public static CancellationToken LeaderLost(this ServerCallContext context, IMemberStatus status) =>
         context.RequestHeaders.GetValue(CallAdmission.RequireLeader) == "true" ? status.LeaderLost : CancellationToken.None;
 

@@ -8,15 +8,15 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.Calls;
 
-/// <summary>The turn that a request needs, and its length.</summary>
+/// <summary>Classifies a request for fair sharing: returns its kind of work and its length.</summary>
 internal delegate (TurnKind Kind, int Bytes) TurnRule(object request);
 
-/// <summary>Which turn the calls of each method take (docs/fair-shares.md). A method that is not listed counts as a write.</summary>
+/// <summary>Classifies the calls of each method for fair sharing (docs/fair-shares.md). An unlisted method counts as a write.</summary>
 internal static class TurnPolicy
 {
     private const int SmallDeleteBytes = 1024;
 
-    /// <returns>Null if its calls never wait. Their slots bound them.</returns>
+    /// <returns>Null if the method's calls never wait. Only their limit of open calls applies.</returns>
     public static TurnRule? Of(IMethod method) => (method.ServiceName, method.Name) switch
     {
         ("etcdserverpb.Auth" or "etcdserverpb.Cluster" or "etcdserverpb.Maintenance", _) => null,

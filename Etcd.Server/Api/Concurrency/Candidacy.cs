@@ -10,9 +10,9 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Api.Concurrency;
 
 /// <summary>
-/// A client's key in a <see cref="Line"/>, and its way to the front. The queue is ordered by create revision, and each key waits
-/// only for the one before it, so releasing a lock wakes one client, not all. Clients that implement the same scheme themselves
-/// (etcdctl lock, clientv3's concurrency) share the same queue.
+/// One client's entry in a <see cref="Line"/>: creates its key and waits until the key is first. The queue is ordered by create
+/// revision, and each key waits only for the one before it, so releasing a lock wakes one client, not all. Clients that implement the
+/// same scheme themselves (etcdctl lock, clientv3's concurrency) share the same queue.
 /// </summary>
 /// <param name="keys">Accesses the store.</param>
 /// <param name="line">The queue.</param>
@@ -74,7 +74,7 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
     }
 
     /// <summary>Waits until all earlier keys are gone.</summary>
-    /// <returns>The key's state then; there is none if its lease has ended meanwhile.</returns>
+    /// <returns>A read of this key at that point. It holds no key-value if the lease has expired meanwhile.</returns>
     public async Task<FoundKey> WhenFirstAsync(CancellationToken cancellation)
     {
         while (true)
@@ -110,7 +110,7 @@ internal sealed class Candidacy(LocalKeys keys, Line line, LeaseId lease, Server
     }
 
     /// <summary>
-    /// Deletes the key because its client has disconnected, so that it blocks no one. If that fails, the end of the lease deletes it.
+    /// Deletes the key because its client has disconnected, so that it blocks no one. If that fails, the lease's expiry deletes it.
     /// Must not be cancelled by the client's token.
     /// </summary>
     public async Task LeaveAsync()

@@ -15,7 +15,7 @@ internal static class ConcurrencyErrors
     /// <summary>The caller does not lead the election (any more).</summary>
     public static RpcException NotLeader() => Unknown("election: not leader");
 
-    /// <summary>The lease or the queued key was gone when its turn came.</summary>
+    /// <summary>The lease or the queued key was gone when the waiter reached the front of the queue.</summary>
     public static RpcException SessionExpired() => Unknown("mutex: session is expired");
 
     /// <summary>The request lacks the leader key.</summary>

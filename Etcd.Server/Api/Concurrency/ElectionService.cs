@@ -105,7 +105,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
         {
             if ((await candidacy.WhenFirstAsync(ended.Token)).Kv is null)
             {
-                // etcd reports success here; but the lease has ended, and another candidate leads.
+                // etcd reports success here, but the lease has expired, and another candidate leads.
                 throw ConcurrencyErrors.NotLeader();
             }
         }
@@ -150,7 +150,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
             }
             catch (EtcdErrorException e) when (e.Error == EtcdErrors.TooManyRequests)
             {
-                // A new leader wakes all observers at once. Those without memory read it again, and hold no copy meanwhile.
+                // A new leader wakes all observers at once. An observer that gets no memory holds no copy while it waits, and reads again.
                 context.Memory().Rest();
                 await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
             }
@@ -167,13 +167,13 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
         await responses.SendAsync(new LeaderResponse { Header = leader.Header, Kv = leader.Kv }, cancellation);
 
-        // Or each observer would hold a copy for the leader's whole term.
+        // Otherwise each observer would hold a copy of the value for the leader's whole term.
         leader.Kv.Value = ByteString.Empty;
         context.Memory().Rest();
         await FollowAsync(leader, responses, context, cancellation);
     }
 
-    /// <summary>Waits for the first key in an empty queue; returns none if the caller must look again.</summary>
+    /// <summary>Waits for the first key in an empty queue. Returns no key if the caller must read the queue again.</summary>
     private async Task<FoundKey> WhenElectedAsync(
         Line line, FoundKey seen, ServerCallContext context, CancellationToken cancellation)
     {

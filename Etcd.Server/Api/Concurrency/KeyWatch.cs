@@ -36,7 +36,7 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
     /// <inheritdoc/>
     public AuthInfo User { get; }
 
-    /// <summary><see cref="NextAsync"/> finds the cancellation.</summary>
+    /// <summary>Does nothing: <see cref="NextAsync"/> sees the cancellation.</summary>
     public void OnDenied()
     {
     }
@@ -69,7 +69,7 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
             }
             else if (batch.Canceled)
             {
-                // Looking again helps only against compaction; anything else would repeat at once.
+                // Reading again helps only after a compaction; any other cancellation would repeat immediately.
                 return batch.CompactRevision > 0 ? null : throw new RpcException(new Status(StatusCode.Unavailable, batch.CancelReason ?? ""));
             }
             else if (batch.EventCount > 0)

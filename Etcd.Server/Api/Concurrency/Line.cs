@@ -15,7 +15,7 @@ internal sealed class Line
 {
     private const byte Slash = (byte)'/';
 
-    // In the queue's bounds, the caller's key, its transactions and its watch.
+    // The name is copied into the queue's bounds, the caller's key, its transactions and its watch.
     private const int NameCopies = 12;
 
     /// <exception cref="Protocol.Errors.EtcdErrorException">The call has no memory for so long a name.</exception>

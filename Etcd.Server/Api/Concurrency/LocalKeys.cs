@@ -126,7 +126,7 @@ internal sealed class LocalKeys(ApiContext api)
     /// <summary>Waits until a key is deleted.</summary>
     /// <param name="found">The read that found the key.</param>
     /// <param name="call">The client's call.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Completes when the key was deleted, or when the caller must look again.</returns>
     public async Task WhenDeletedAsync(FoundKey found, ServerCallContext call, CancellationToken cancellation)
     {

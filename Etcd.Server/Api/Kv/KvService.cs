@@ -28,7 +28,7 @@ namespace Etcd.Server.Api.Kv;
 /// </summary>
 internal sealed class KvService(ApiContext api)
 {
-    // A key of a transaction in the sets that find duplicates, and in the estimate.
+    // The memory per key of a transaction, for the duplicate check and the estimate.
     private const int BytesPerTxnKey = 192;
 
     // A longer response is streamed, and so is a shorter one while memory is short.
@@ -138,7 +138,7 @@ internal sealed class KvService(ApiContext api)
         return (revision, physical);
     }
 
-    /// <summary>Begins anew with a request that has passed its checks, and that may take too long for a <see cref="Trampoline"/>.</summary>
+    /// <summary>Restarts a validated request on the thread pool, because it may take too long for a <see cref="Trampoline"/>.</summary>
     private static async Task<TResponse> OnPoolAsync<TRequest, TResponse>(
         Func<TRequest, ServerCallContext, Task<TResponse>> serve, TRequest request, ServerCallContext context)
     {

@@ -11,8 +11,8 @@ using Grpc.Core;
 namespace Etcd.Server.Api.Kv;
 
 /// <summary>
-/// Streams a Range response that is too long for memory. The client sees one ordinary message. gRPC would buffer the whole message,
-/// so this writes into the response body itself, piece by piece and no faster than the client reads. The length is known before any
+/// Streams a Range response that is too large to hold in memory. The client sees one ordinary message. gRPC would buffer the whole
+/// message, so this writes into the response body itself, in chunks and no faster than the client reads. The length is known before any
 /// record is read.
 /// </summary>
 internal sealed class LongRange(ApiContext api)
@@ -31,7 +31,7 @@ internal sealed class LongRange(ApiContext api)
     {
         try
         {
-            // A piece has at least one record, and cannot be refused once the response has begun.
+            // A chunk has at least one record, and cannot be refused once the response has begun.
             PinnedRecords records = exchange.Result.Pinned!;
             Reservation memory = context.Memory();
             memory.Set(Use.Work, records.MemoryBytes);

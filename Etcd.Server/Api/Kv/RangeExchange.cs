@@ -19,7 +19,7 @@ internal sealed class RangeExchange
 
     private static readonly ConcurrentQueue<RangeExchange> Pool = new();
 
-    // Most calls begin and end on one thread. The one that it used last is still in the processor's cache; those of the pool may not be.
+    // Most calls begin and end on one thread. That thread's last exchange is still in the CPU cache; pooled ones may not be.
     [ThreadStatic]
     private static RangeExchange? s_last;
 

@@ -118,7 +118,7 @@ internal sealed class RangeStreamer(ApiContext api)
             memory.Hold(Use.Response, bytes);
             await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), context.CancellationToken);
 
-            // Not Rest: it keeps its turn to the end.
+            // Only the memory is released: the call keeps its fair-share slot to the end.
             memory.Release(Use.Work);
             memory.Release(Use.Response);
             memory.Found(sentBytes += bytes);
@@ -164,7 +164,7 @@ internal sealed class RangeStreamer(ApiContext api)
     }
 }
 
-/// <summary>One message of a RangeStream answer.</summary>
+/// <summary>One message of a RangeStream response.</summary>
 /// <param name="Kvs">Encoded mvccpb.KeyValue records.</param>
 /// <param name="IsLast">Whether it includes the header.</param>
 /// <param name="Revision">The header's revision; last chunk only.</param>

@@ -18,7 +18,7 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
 
     private static readonly TimeSpan BurstGap = TimeSpan.FromMilliseconds(250);
 
-    // Wrapped here, because a retry that is refused its turn must still get its result.
+    // Fair sharing is applied here, because a retry that is refused a slot must still get its result.
     private readonly UnaryServerMethod<RaftCommand, ApplyOutcome> _write = api.Admission.InTurn<RaftCommand, ApplyOutcome>(
         TurnPolicy.OfCommand,
         (command, call) => command.Kind switch
@@ -28,12 +28,12 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
             _ => kv.Txn(command, call),
         });
 
-    /// <summary>The index is read first, so the revision is never older than it.</summary>
+    /// <summary>This member's applied index and revision. The index is read first, so the revision is never older than it.</summary>
     public (ulong Index, long Revision) Here => (api.Status.Applied.Value, api.Status.Revision);
 
     public PositionResponse Position()
     {
-        // Its position would be old, and make the client's writes stale on healthy members.
+        // This member's position would be outdated, and would make the client's writes stale on healthy members.
         if (api.Status.Outage is { } outage)
             throw outage.Refusal.ToException();
 
@@ -74,7 +74,7 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
         if (outcome.Error is { } error)
             throw Failure(outcome, error);
 
-        // No estimate covers the remembered response of an earlier attempt. The write has run, so it waits for room and is not refused.
+        // No estimate covers the remembered response of an earlier attempt. The write has run, so wait for memory instead of refusing.
         if (outcome.Body.Length > Reservation.SmallBytes / 2)
             await call.Memory().HoldAsync(Use.Response, (long)call.Memory().ResponseCopies * outcome.Body.Length, call.CancellationToken);
 
@@ -82,8 +82,8 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
     }
 
     /// <summary>
-    /// Managed users are provisioned in a burst of entries, and each entry fails the writes in flight. SDKs up to 0.2.0 retry only three times,
-    /// at once. So the error waits for the burst's end, as long as the call has time left for a retry.
+    /// Managed users are provisioned in a burst of entries, and each entry fails the writes in flight. SDKs up to 0.2.0 retry only three
+    /// times, without a delay. So the error is held back until the burst ends, as long as the call has time left for a retry.
     /// </summary>
     private async Task OutlastProvisioningAsync(ServerCallContext call)
     {

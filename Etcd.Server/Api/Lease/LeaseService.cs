@@ -18,7 +18,7 @@ namespace Etcd.Server.Api.Lease;
 /// <summary>etcdserverpb.Lease: grants and revokes go through the log; renewals and TTL queries go to the leader.</summary>
 internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease.LeaseBase
 {
-    // In the sorted list, as a message, and encoded.
+    // The memory per listed lease: in the sorted list, as a message, and encoded.
     private const int ListedLeaseBytes = 100;
 
     /// <inheritdoc/>

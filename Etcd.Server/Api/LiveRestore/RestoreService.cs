@@ -8,7 +8,9 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.LiveRestore;
 
-/// <summary>restorepb.Restore: gives the running cluster the keys and leases of a snapshot. Not part of etcd's protocol.</summary>
+/// <summary>
+/// restorepb.Restore: replaces a running cluster's keys and leases with those of a snapshot. Not part of etcd's protocol.
+/// </summary>
 internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restore.RestoreBase
 {
     /// <summary>Receives the snapshot. A client that stalls is disconnected.</summary>

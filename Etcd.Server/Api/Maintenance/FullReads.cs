@@ -1,15 +1,16 @@
 namespace Etcd.Server.Api.Maintenance;
 
 /// <summary>
-/// Calls that read every record. Each keeps a processor busy, for seconds with much data, so only a few run at once, in all members of this process.
+/// Limits the concurrency of calls that read every record. Each keeps a CPU busy, for seconds on a large store. All members in this
+/// process share the limit.
 /// </summary>
 internal static class FullReads
 {
     private static readonly SemaphoreSlim Seats = new(Math.Max(2, Environment.ProcessorCount / 2));
 
-    /// <summary>Waits for a seat, then reads.</summary>
+    /// <summary>Waits for a slot, then runs the read.</summary>
     /// <param name="read">The call's work.</param>
-    /// <param name="cancellation">Ends the wait.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
     public static async Task<T> RunAsync<T>(Func<Task<T>> read, CancellationToken cancellation)
     {
         await Seats.WaitAsync(cancellation);

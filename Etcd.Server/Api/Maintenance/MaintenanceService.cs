@@ -149,7 +149,7 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         uint hash = await FullReads.RunAsync(
             async () =>
             {
-                // Only now: a call that waits for its turn must not hold the history.
+                // Reserve only now: a call that waits for a slot must not pin the history.
                 ReserveExport(context);
                 using StateExport state = await api.Reads.ExportAsync();
                 return await LongWork.RunAsync(() => state.Hash(context.CancellationToken), context.CancellationToken);

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <summary>Counts gRPC calls at a place that sees every end, whatever caused it.</summary>
+/// <summary>Counts gRPC calls at a point in the pipeline that sees every call end, whatever the cause.</summary>
 internal static class CallMeter
 {
     private const string ClientVersion = "client-api-version";

@@ -2,7 +2,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <summary>A figure's type, in the words of Prometheus' text format.</summary>
+/// <summary>A metric's type, as named in Prometheus' text format.</summary>
 internal enum FigureType
 {
     Gauge,
@@ -11,12 +11,12 @@ internal enum FigureType
 }
 
 /// <summary>
-/// One figure of a member. This is its only definition: <see cref="MetricText"/> writes it to /metrics, and <see cref="MemberMeter"/> gives it to
-/// OpenTelemetry. Reading it looks at counters that exist anyway.
+/// The single definition of one metric of a member. <see cref="MetricText"/> writes it to /metrics, and <see cref="MemberMeter"/>
+/// publishes it to OpenTelemetry. It keeps no state: its value is read from counters that exist anyway.
 /// </summary>
 /// <param name="type">Its type.</param>
-/// <param name="name">Its name on /metrics; null if it is not there.</param>
-/// <param name="help">What it counts.</param>
+/// <param name="name">Its name on /metrics; null if it is not exported there.</param>
+/// <param name="help">Its help text.</param>
 /// <param name="read">Reads its current samples. Thread-safe.</param>
 internal sealed class Figure(FigureType type, string? name, string help, Func<IEnumerable<Sample>> read)
 {
@@ -28,16 +28,18 @@ internal sealed class Figure(FigureType type, string? name, string help, Func<IE
 
     public IEnumerable<Sample> Samples => read();
 
-    /// <summary>Its name in OpenTelemetry; null if it is not there.</summary>
+    /// <summary>Its name in OpenTelemetry; null if it is not exported there.</summary>
     public string? Instrument { get; private set; }
 
     /// <summary>Its unit in OpenTelemetry (UCUM). Durations and shares are fractions; everything else is a whole number.</summary>
     public string Unit { get; private set; } = "";
 
-    /// <summary>For a histogram whose samples come into being with their first value: has the action called after each new one.</summary>
+    /// <summary>
+    /// For a histogram whose samples are created on first use: registers a callback that runs after each new sample is created.
+    /// </summary>
     public Action<Action>? WhenAdded { get; init; }
 
-    /// <summary>Gives the figure a name in OpenTelemetry too.</summary>
+    /// <summary>Also exports the metric to OpenTelemetry, under this name and unit.</summary>
     public Figure As(string instrument, string unit)
     {
         Instrument = instrument;

@@ -2,7 +2,7 @@ using Etcd.Server.Admission;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <content>Fair shares. Each metric has only its heaviest callers, which bounds the labels.</content>
+/// <content>Fair-share metrics. Each one lists only its heaviest callers, which bounds the label cardinality.</content>
 internal sealed partial class MemberFigures
 {
     public const int CallersPerFigure = 10;

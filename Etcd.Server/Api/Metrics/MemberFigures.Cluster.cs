@@ -3,7 +3,7 @@ using Etcd.Server.Membership;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <content>The cluster as this member sees it. etcd has none of these.</content>
+/// <content>Metrics of the cluster as this member sees it. They have no counterpart in etcd.</content>
 internal sealed partial class MemberFigures
 {
     private IEnumerable<Figure> Cluster() =>
@@ -29,7 +29,7 @@ internal sealed partial class MemberFigures
         MemberStateFigures.LastWrite(() => api.Reads.Store.Times.LastSecond),
     ];
 
-    /// <summary>The others cannot see that a member is stalled, so it leaves itself out. The lowest value in a cluster counts.</summary>
+    /// <summary>The other members cannot see that a member is stalled, so it excludes itself. Use the lowest value in the cluster.</summary>
     private double FailureTolerance()
     {
         Member[] voters = [.. api.Status.Members.Where(static m => !m.IsLearner)];

@@ -53,7 +53,7 @@ internal sealed partial class MemberFigures
             "Round-Trip-Time histogram between peers",
             () => Others.Select(static p => new Sample(p.Traffic.RoundTrip, ("To", p.Id))),
             added => _metrics.Peers.Added = added).As("etcd.server.peer.round_trip.duration", "s"),
-        // etcd has none: there, compare the members' applied proposals.
+        // etcd has no such metric; with etcd, one compares the members' applied proposals.
         Gauge(
             "etcd_server_peer_lag_entries",
             "Log entries that the other member lacks; only the leader knows.",
@@ -85,7 +85,7 @@ internal sealed partial class MemberFigures
         IReadOnlyList<MemberProgress> all = _metrics.Progress();
         MemberId self = api.Status.MemberId;
         ulong last = all.FirstOrDefault(p => p.Member == self).Match.Value;
-        // Before a member's first answer, a new leader does not know where its log ends.
+        // Before a member's first response, a new leader does not know where that member's log ends.
         return all.Where(p => p.Member != self && p.Match != default)
             .Select(p => new Sample(last - Math.Min(last, p.Match.Value), ("To", p.Member.ToString())));
     }

@@ -8,7 +8,7 @@ using Etcd.Server.Watch;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <content>The disk, the store, and what belongs to its keys.</content>
+/// <content>Metrics of the disk, the store and its keys.</content>
 internal sealed partial class MemberFigures
 {
     private IEnumerable<Figure> Disk() =>

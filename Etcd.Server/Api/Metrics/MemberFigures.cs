@@ -5,9 +5,9 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Api.Metrics;
 
 /// <summary>
-/// All figures of a member. On /metrics they have etcd's names, types, labels and help texts, so that dashboards and alerts made for etcd keep
-/// working; those that people look at first have a name in OpenTelemetry as well. Figures of etcd without a counterpart here are omitted rather
-/// than shown as zero: Go's runtime, the v2 store.
+/// Defines all metrics of a member. On /metrics they have etcd's names, types, labels and help texts, so that dashboards and alerts made
+/// for etcd keep working. The most used ones also have a name in OpenTelemetry. etcd's metrics without a counterpart here (Go's runtime,
+/// the v2 store) are omitted rather than shown as zero.
 /// </summary>
 internal sealed partial class MemberFigures(ApiContext api)
 {

@@ -4,8 +4,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Api.Metrics;
 
 /// <summary>
-/// A member's figures as instruments of the meter <see cref="MeterName"/>, for OpenTelemetry. The instruments read the counters that /metrics reads,
-/// when somebody collects them. Only histograms must be told each value, and are only while somebody listens.
+/// Publishes a member's metrics to OpenTelemetry, as instruments of the meter <see cref="MeterName"/>. The instruments read the same
+/// counters as /metrics, on collection. Only histograms must record each value, and they do so only while there is a listener.
 /// </summary>
 internal sealed class MemberMeter : IDisposable
 {
@@ -17,9 +17,9 @@ internal sealed class MemberMeter : IDisposable
 
     private readonly Meter _meter;
 
-    /// <summary>Makes the instruments.</summary>
+    /// <summary>Creates the instruments.</summary>
     /// <param name="self">This member, a tag on every instrument.</param>
-    /// <param name="figures">Its figures; those without a name in OpenTelemetry are ignored.</param>
+    /// <param name="figures">Its metrics; those without a name in OpenTelemetry are ignored.</param>
     /// <param name="grpc">The calls to measure.</param>
     public MemberMeter(MemberId self, IEnumerable<Figure> figures, GrpcMetrics grpc)
     {
@@ -69,7 +69,7 @@ internal sealed class MemberMeter : IDisposable
     private static KeyValuePair<string, object?>[] Tags(in Sample sample) =>
         [.. sample.Labels.Where(static l => l.Name != "version").Select(static l => KeyValuePair.Create(Tag(l.Name), (object?)l.Value))];
 
-    /// <summary>A label's name as a tag. The labels that have kept theirs were published under it.</summary>
+    /// <summary>Converts a label name to a tag name. Some labels keep their name, because they are already published under it.</summary>
     private static string Tag(string label) => label switch
     {
         "type" or "op" => "etcd.operation",

@@ -80,7 +80,7 @@ internal sealed record MemberMetrics
     /// <summary>Returns how many peers run with another history.</summary>
     public Func<int> Rivals { get; init; } = static () => 0;
 
-    /// <summary>Damage to the store, and repairs.</summary>
+    /// <summary>Corruption found in the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();
 
     public Tally IssuerFailures { get; } = new();

@@ -3,7 +3,7 @@ using Etcd.Server.Lifecycle;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <summary>The figures that a process has with or without a running member.</summary>
+/// <summary>The metrics that a process exports whether or not its member is running.</summary>
 internal static class MemberStateFigures
 {
     public const string Unavailable = "etcd_server_unavailable";
@@ -20,9 +20,9 @@ internal static class MemberStateFigures
         FigureType.Gauge, "etcd_server_last_write_timestamp_seconds", "When the newest revision was written, in Unix time; 0 if unknown.",
         () => [new(second())]);
 
-    /// <summary>The figures of a process whose member is not running.</summary>
-    /// <param name="state">Its state.</param>
-    /// <param name="withdrawn">Its data, if it has withdrawn.</param>
+    /// <summary>The metrics of a process whose member is not running.</summary>
+    /// <param name="state">The member's state.</param>
+    /// <param name="withdrawn">The revision and last write of the member's data, if it has withdrawn.</param>
     public static IEnumerable<Figure> Idle(MemberState state, (long Revision, long LastWrite)? withdrawn)
     {
         yield return State(state);

@@ -32,8 +32,8 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
         bind(new Binder(context, api.Metrics.Grpc, api.Audit, api.Admission), service);
 
     /// <summary>
-    /// To gRPC, all messages are of the type <see cref="object"/>. It makes dozens of generic types for each pair of request and response, which would
-    /// take a third of a native member's start.
+    /// Binds all messages as <see cref="object"/>. gRPC instantiates dozens of generic types for each pair of request and response types,
+    /// which would take a third of a Native AOT member's startup time.
     /// </summary>
     private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics, AuditLog? audit, AdmissionControl admission)
         : ServiceBinderBase

@@ -94,7 +94,7 @@ internal sealed class MethodMetrics
     {
         // gRPC's names: DEADLINE_EXCEEDED, but OK.
         string status = code == StatusCode.OK ? "OK" : JsonNamingPolicy.SnakeCaseUpper.ConvertName(code.ToString());
-        // The others are the client's fault.
+        // The other codes are the client's fault.
         bool isFault = code is StatusCode.Unknown or StatusCode.DeadlineExceeded or StatusCode.Unimplemented or StatusCode.Internal
             or StatusCode.Unavailable or StatusCode.DataLoss;
         return

@@ -18,10 +18,10 @@ internal sealed class MetricText
     /// <summary>The names of all families, including those without samples, which the page omits.</summary>
     public IEnumerable<string> Families => _families.Keys;
 
-    /// <summary>The figures that were written, for the reference page.</summary>
+    /// <summary>The metrics that were written, for the reference page.</summary>
     public IReadOnlyList<Figure> Figures => _figures;
 
-    /// <summary>Writes a figure, if it has a name here.</summary>
+    /// <summary>Writes a metric, if it has a Prometheus name.</summary>
     public void Write(Figure figure)
     {
         if (figure.Name is not { } name)

@@ -2,7 +2,7 @@ using Etcd.Server.Lifecycle;
 
 namespace Etcd.Server.Api.Metrics;
 
-/// <summary>The page at /metrics: a member's figures, and those of its process. They are collected on request only.</summary>
+/// <summary>The page at /metrics: the metrics of a member and of its process. They are collected on request only.</summary>
 internal sealed class MetricsPage(ApiContext api)
 {
     public string Write() => Collect().ToString();

@@ -5,10 +5,12 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Provisioning;
 
-/// <summary>Hashes and compares declared passwords, and pays for each comparison once. It blocks the thread. Thread-safe.</summary>
+/// <summary>
+/// Hashes and compares the passwords of managed users, and caches each comparison. Blocks the calling thread. Thread-safe.
+/// </summary>
 internal sealed class DeclaredHashes(int cost)
 {
-    // No version takes it for a bcrypt hash. etcd's NoPassword option would do too, but cannot be changed without deleting the user.
+    // No version accepts this as a bcrypt hash. etcd's NoPassword option would work too, but cannot be changed without deleting the user.
     private const string Locked = "!";
 
     private readonly ConcurrentDictionary<(string Hash, Secret Password), bool> _compared = new();

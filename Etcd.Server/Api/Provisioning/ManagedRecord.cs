@@ -10,12 +10,12 @@ using Google.Protobuf;
 namespace Etcd.Server.Api.Provisioning;
 
 /// <summary>
-/// What the cluster remembers of --managed-users. Each record is the key of a permission, in a role that no user has. So etcd and every release
-/// replicate, back up and restore it with the users. The format is in docs/internals/managed-users.md.
+/// A record in which the cluster remembers --managed-users. Each record is stored as the key of a permission, in a role that no user
+/// has. So etcd and every release replicate, back up and restore it with the users. The format is in docs/internals/managed-users.md.
 /// </summary>
-/// <param name="Kind">One of the constants.</param>
-/// <param name="Name">A member or a user.</param>
-/// <param name="Revision">The auth revision that its writer saw. Of several records, the highest counts.</param>
+/// <param name="Kind">One of this type's constants.</param>
+/// <param name="Name">The name of a member or a user.</param>
+/// <param name="Revision">The auth revision that its writer saw. Of several records, the one with the highest revision counts.</param>
 /// <param name="Values">Words without spaces.</param>
 internal sealed record ManagedRecord(string Kind, string Name, ulong Revision, params string[] Values)
 {
@@ -24,13 +24,13 @@ internal sealed record ManagedRecord(string Kind, string Name, ulong Revision, p
     /// <summary>A hash of the declaration with which a member last started.</summary>
     public const string Member = "member";
 
-    /// <summary>What was last declared for a user: hashes of the password and the previous one, and a digest of each grant.</summary>
+    /// <summary>A user's last declaration: hashes of the password and the previous password, and a digest of each grant.</summary>
     public const string User = "user";
 
     /// <summary>Two hashes. While the first is the user's stored one, the second works too.</summary>
     public const string Overlap = "overlap";
 
-    /// <summary>In place of a hash; it matches nothing.</summary>
+    /// <summary>A placeholder for a hash; it matches no password.</summary>
     public const string None = "-";
 
     private static readonly ConditionalWeakTable<AuthRole, ManagedRecord[]> Parsed = [];
@@ -50,7 +50,7 @@ internal sealed record ManagedRecord(string Kind, string Name, ulong Revision, p
             .Where(record => record.Kind == kind && (name is null || record.Name == name))
         : [];
 
-    /// <summary>The hashes that work beside a user's stored one. Any password change ends that, whoever makes it.</summary>
+    /// <summary>The hashes that are accepted besides a user's stored hash. Any password change, by anyone, invalidates them.</summary>
     public static IEnumerable<string> NewHashesOf(AuthSnapshot state, AuthUser user) =>
         All(state, Overlap, user.Name).Where(record => Ascii.Equals(user.PasswordHash, record[0])).Select(static record => record[1]);
 

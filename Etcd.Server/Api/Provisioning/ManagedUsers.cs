@@ -37,7 +37,7 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
         ManagedRecord? own = members.FirstOrDefault(record => record.Name == member);
         if (own is null && members.FirstOrDefault(IsThisDeclaration) is { } same)
         {
-            // A new member with another's declaration brings nothing new.
+            // Another member has already applied this declaration, so only record it for this member.
             await ApplyAsync("", state => RecordSteps(state, same with { Name = member }));
         }
         else if (own is null || !IsThisDeclaration(own))
@@ -70,7 +70,7 @@ internal sealed class ManagedUsers(string member, IReadOnlyList<ManagedUser> use
             Queue<AuthChange> steps = Plan(auth.Current);
             while (steps.TryDequeue(out AuthChange step))
             {
-                // Before the proposal, which may commit although it times out.
+                // This comes before the proposal, which may commit even if it times out.
                 if (step.Restores is { } access)
                     AuthLog.AccessRestored(logger, user, access);
 

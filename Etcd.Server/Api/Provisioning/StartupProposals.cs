@@ -33,7 +33,7 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
         }
         catch (Exception e) when (e is EtcdErrorException or TimeoutException)
         {
-            // It may still commit, and then nobody would record it.
+            // The proposal may still commit, and then nobody else would audit it.
             if (e is TimeoutException or EtcdErrorException { Error.Code: StatusCode.Unavailable, Error.Id: not EtcdErrorId.NoLeader })
                 Record(change, (e as EtcdErrorException)?.Error.Text ?? EtcdErrors.Timeout.Text);
 
@@ -62,7 +62,9 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
 /// <summary>One log entry that changes users or roles.</summary>
 internal readonly record struct AuthChange(RaftCommandKind Kind, IMessage Request)
 {
-    /// <summary>Access that follows from it, although an administrator may have revoked it; null if there is none.</summary>
+    /// <summary>
+    /// Describes access that this change grants although an administrator may have revoked it; null if there is no such access.
+    /// </summary>
     public string? Restores { get; init; }
 
     /// <summary>The user whose second password it adds or removes; null for other changes.</summary>

@@ -12,8 +12,9 @@ using static Etcd.Protocol.Usagepb.UserDifference.Types;
 namespace Etcd.Server.Api.Provisioning;
 
 /// <summary>
-/// Compares one managed user's declaration with its record and with the cluster. Access is given only for what is new in the declaration:
-/// whatever else is missing, an administrator has revoked. After any of the steps, a new plan finds the rest.
+/// Plans the auth changes for one managed user, by comparing its declaration with its record and with the cluster. Only access that
+/// is new in the declaration is granted: anything else that is missing was revoked by an administrator. If the work is interrupted
+/// after any step, a new plan finds the remaining steps.
 /// </summary>
 internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHashes hashes)
 {
@@ -117,7 +118,8 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
         if (!isPasswordNew && !(isPreviousNew && (Works(user.Password) || Works(user.PreviousPassword))))
             return [];
 
-        // Beside a new password, a previous one that does not work may have been revoked. Added on its own, it had been forgotten.
+        // With a new password, a previous password that does not work may have been revoked. If only the previous password is new,
+        // it had been left out by mistake.
         if (user.PreviousPassword is { } previous && (Works(previous) || (isPreviousNew && (IsNew || !isPasswordNew))))
         {
             if (hashes.Matches(StoredHash, previous) && NewHashes.All(hash => hashes.Matches(hash, user.Password)))
@@ -127,7 +129,7 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
             return [Beside(fresh), Store(fresh) with { Restores = IsNew || Works(previous) ? null : "its previous password" }];
         }
 
-        // It may also be mistyped, which must not lock out the running instances.
+        // The previous password may also be mistyped, which must not lock out the running instances.
         if (user.PreviousPassword is not null && isPreviousNew && _stored is not null)
             return Works(user.Password) ? [] : [Beside(StoredHash)];
 

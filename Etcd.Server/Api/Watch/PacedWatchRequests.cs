@@ -4,7 +4,10 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.Watch;
 
-/// <summary>Paces creates that arrive faster than they are served. Single ones, cancels and progress requests take no turn, and none is refused.</summary>
+/// <summary>
+/// Throttles watch create requests that arrive faster than they are served. Isolated creates, cancels and progress requests need no
+/// fair-share slot, and no request is refused.
+/// </summary>
 internal sealed class PacedWatchRequests(AdmissionControl admission, IAsyncStreamReader<WatchRequest> requests, Reservation call)
     : IAsyncStreamReader<WatchRequest>
 {

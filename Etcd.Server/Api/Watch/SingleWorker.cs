@@ -29,7 +29,7 @@ internal struct SingleWorker
     }
 
     /// <summary>Stops working, unless there was another request. Only for the current worker.</summary>
-    /// <returns>Whether the turn was released; if not, the caller must look again.</returns>
+    /// <returns>Whether the caller has stopped being the worker; if not, it must check for work again.</returns>
     public bool TryEnd()
     {
         if (Interlocked.CompareExchange(ref _state, Free, Taken) == Taken)

@@ -13,7 +13,9 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.Watch;
 
-/// <summary>The access of one Watch call. It checks each new watch, and the hub ends those whose user loses access later.</summary>
+/// <summary>
+/// Checks permissions for one Watch call. It checks each new watch; the hub ends watches whose user loses access later.
+/// </summary>
 internal sealed class WatchPermission(ApiContext api, ServerCallContext call) : IWatchAccess
 {
     // An empty key stands for the smallest one.

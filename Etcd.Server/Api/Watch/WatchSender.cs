@@ -53,8 +53,8 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
     }
 
     /// <summary>
-    /// Sends what is queued. The caller holds the turn, which is then released, or passed on to a pending flush or the thread pool.
-    /// After the end it is never released.
+    /// Sends the queued responses. The caller must be the single worker. That role is then released, or passed on to a pending flush or to
+    /// the thread pool. Once the stream has ended, it is never released.
     /// </summary>
     private void Send()
     {
@@ -95,7 +95,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
     private bool TryWrite(List<WatchShare> taken, int pieceBytes)
     {
         long began = Stopwatch.GetTimestamp();
-        // Long responses are written in pieces as the client takes them, so that the connection copies one piece at most.
+        // Long responses are written in chunks as the client reads them, so that the connection copies at most one chunk.
         if (taken[^1].PendingBytesEach > 2 * pieceBytes)
         {
             // Only the last one can be long: TakeMany stops after it.

@@ -72,7 +72,7 @@ internal sealed class WatchService(ApiContext api)
             Task<bool> next = requests.MoveNext(cancellation);
             if (!next.IsCompleted)
             {
-                // Submit requests that arrived together as one batch, so that they are answered together.
+                // Submit requests that arrived together as one batch, so that their responses are sent together.
                 stream.Submit();
             }
 
@@ -95,7 +95,8 @@ internal sealed class WatchService(ApiContext api)
             if (stream.PendingAnswers > WatchStream.PendingAnswersMax)
                 stream.Submit();
 
-            // Stop reading from a client that does not read its answers. Its further requests fill the call's window, and gRPC keeps the last one.
+            // Stop reading from a client that does not read its responses. Its further requests fill the call's window, and gRPC
+            // keeps the last one.
             long held = stream.PendingAnswers > WatchStream.PendingAnswersMax ? context.Memory()[Use.Request] : 0;
             while (stream.PendingAnswers > WatchStream.PendingAnswersMax)
             {

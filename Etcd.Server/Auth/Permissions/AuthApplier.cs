@@ -96,7 +96,7 @@ internal sealed class AuthApplier(AuthStore auth, Func<long> currentRevision)
         var answer = new AuthRoleGetResponse();
         if (name == AuthRole.Root)
         {
-            // Whatever it was granted, root may do everything.
+            // Root may do everything, regardless of its granted permissions.
             answer.Perm.Add(AuthRecords.Message(new KeyPermission(PermissionKind.ReadWrite, [], [0])));
         }
         else

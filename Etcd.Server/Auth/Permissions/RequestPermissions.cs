@@ -19,7 +19,10 @@ internal readonly struct RequestPermissions(AuthSnapshot auth, AuthInfo who, Lea
 
     private readonly AuthUser? _user = auth.Users.GetValueOrDefault(who.Username);
 
-    /// <summary>Refuses a lease with many keys unread, for a thread that must not take long. Check again elsewhere after a refusal.</summary>
+    /// <summary>
+    /// Whether to refuse a lease with many keys without checking them, for a thread that must not take long. After a refusal, check again
+    /// on another thread.
+    /// </summary>
     public bool IsQuick { get; init; }
 
     /// <summary>Checks a command of the log.</summary>

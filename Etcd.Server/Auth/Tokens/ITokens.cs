@@ -11,7 +11,7 @@ internal interface ITokens
     /// <summary>The part of a new token that is generated before the log assigns an index; empty if tokens are made differently.</summary>
     string NewPrefix();
 
-    /// <summary>The entry being applied signs a user in. Apply thread.</summary>
+    /// <summary>Registers a token while the entry that signs a user in is applied. Apply thread.</summary>
     /// <param name="username">The user.</param>
     /// <param name="prefix">The result of <see cref="NewPrefix"/> on the member that received the request.</param>
     /// <param name="index">The entry's index.</param>

@@ -83,7 +83,7 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
         return true;
     }
 
-    /// <summary>Whether a JWT has the claims of such a token, valid or not.</summary>
+    /// <summary>Whether a JWT has the claims of etcd's own tokens, regardless of whether it is valid.</summary>
     public bool IsOwnKind(string token) => _checked.ContainsKey(token) || TryRead(token.Split('.')[1]) is not null;
 
     private Claims? Check(string token)

@@ -110,7 +110,7 @@ internal static class BootstrapFlags
         Require(
             options is { DiscoverySrv: "", V2Discovery: "", Discovery.Endpoints: [] },
             "--auto-bootstrap takes the members from --initial-cluster, not from discovery");
-        // One rename must set all data of a removed member aside.
+        // A single rename must be able to move all data of a removed member aside.
         Require(options.WalDir.Length == 0, "--auto-bootstrap and --wal-dir are mutually exclusive");
     }
 

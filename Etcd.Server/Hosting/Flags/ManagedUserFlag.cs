@@ -31,7 +31,7 @@ internal static class ManagedUserFlag
         string? undeclared = passwordless.Except(users.Select(static user => user.Name)).FirstOrDefault();
         Require(undeclared is null, $"--managed-token-users: {undeclared} is not in --managed-users");
 
-        // Without its overlap, the new password would lock out every running instance.
+        // If the previous password's variable is misspelled, the new password would lock out every running instance.
         string? misspelled = environment.Keys.Except(users.SelectMany(static user => VariablesOf(user.Name)))
             .FirstOrDefault(name => name.StartsWith("ETCD_MANAGED_PREV", StringComparison.Ordinal) && environment[name].Length > 0);
         Require(misspelled is null, $"{misspelled} is not {PreviousPasswordPrefix}<USER> for a user in --managed-users; correct or remove it");

@@ -26,10 +26,10 @@ internal sealed record ServerOptions
     /// <summary>Whether to print the version and exit (--version).</summary>
     public bool ShowsVersion { get; init; }
 
-    /// <summary>The data folder (--data-dir); if empty, the member's name plus ".etcd".</summary>
+    /// <summary>The data directory (--data-dir); if empty, the member's name plus ".etcd".</summary>
     public string DataDir { get; init; } = "";
 
-    /// <summary>The folder for the write-ahead log (--wal-dir); if empty, inside the data folder.</summary>
+    /// <summary>The directory for the write-ahead log (--wal-dir); if empty, inside the data directory.</summary>
     public string WalDir { get; init; } = "";
 
     /// <summary>URLs to listen on for clients (--listen-client-urls).</summary>
@@ -170,7 +170,7 @@ internal sealed record ServerOptions
     /// <summary>The limits by user name (--user-limits).</summary>
     public IReadOnlyDictionary<string, UserLimits> UserLimits { get; init; } = ReadOnlyDictionary<string, UserLimits>.Empty;
 
-    /// <summary>The same as it was given, for the log.</summary>
+    /// <summary>The text of --user-limits as it was given, for the log.</summary>
     public string UserLimitsText { get; init; } = "";
 
     /// <summary>Memory limit of the process; zero for that of its container or machine (--memory-limit-bytes).</summary>
@@ -257,13 +257,13 @@ internal sealed record ServerOptions
     /// <summary>A file with the issuers of external tokens, or its contents (--auth-issuers); empty for none.</summary>
     public string AuthIssuers { get; init; } = "";
 
-    /// <summary>What <see cref="AuthIssuers"/> held at startup.</summary>
+    /// <summary>The issuers that were read from <see cref="AuthIssuers"/> at startup.</summary>
     public Api.Issuers.IssuerList? InitialIssuers { get; init; }
 
     /// <summary>The users of <see cref="ManagedUserGrants"/>, with their passwords; null to leave all users as they are.</summary>
     public IReadOnlyList<Auth.ManagedUser>? ManagedUsers { get; init; }
 
-    /// <summary>The place of the archive (--archive, --archive-s3-endpoint).</summary>
+    /// <summary>The location of the archive (--archive, --archive-s3-endpoint).</summary>
     public ArchivePlace Archive { get; init; } = new("", "");
 
     /// <summary>How often the archive is written, and how long it is kept (--archive-retention-days).</summary>
@@ -353,7 +353,7 @@ internal sealed record ServerOptions
     /// <summary>Whether the other members' certificates are generated ones, which cannot be verified.</summary>
     internal bool PeersAreSelfSigned { get; init; }
 
-    /// <summary>No flag: the loaded certificate files; null if each part loads its own.</summary>
+    /// <summary>The loaded certificate files; null if each component loads its own. There is no flag for it.</summary>
     public TlsFiles? TlsFiles { get; init; }
 
     /// <summary>The name required in all peers' certificates; if empty, the host of each URL.</summary>
@@ -427,10 +427,10 @@ internal sealed record ServerOptions
     /// <summary>Names of flags and feature gates that were set but have no effect here.</summary>
     public IReadOnlyList<string> WithoutEffect { get; init; } = [];
 
-    /// <summary>The data folder in use.</summary>
+    /// <summary>The data directory in use.</summary>
     public string EffectiveDataDir => Path.TrimEndingDirectorySeparator(DataDir.Length > 0 ? DataDir : Name + ".etcd");
 
-    /// <summary>The write-ahead log folder in use.</summary>
+    /// <summary>The write-ahead log directory in use.</summary>
     public string EffectiveWalDir =>
         WalDir.Length > 0 ? Path.TrimEndingDirectorySeparator(WalDir) : Path.Combine(EffectiveDataDir, "member", "wal");
 

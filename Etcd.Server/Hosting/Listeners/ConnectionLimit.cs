@@ -5,11 +5,11 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Hosting.Listeners;
 
 /// <summary>
-/// Limits the number of open client connections on all ports together. Further ones are closed at once, so that their clients turn to another member. (etcd
-/// leaves them waiting until others close.) Thread-safe.
+/// Limits the number of open client connections on all ports together. Further ones are closed immediately, so that their clients
+/// turn to another member. (etcd leaves them waiting until others close.) Thread-safe.
 /// </summary>
-/// <param name="max">The limit of file descriptors.</param>
-/// <param name="admit">Reserves the memory of a connection; gives null if there is none.</param>
+/// <param name="max">The number of connections that the file descriptor limit allows.</param>
+/// <param name="admit">Reserves the memory of a connection; returns null if there is not enough.</param>
 /// <param name="refused">Counts a connection beyond the limit.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Logs that the limit was reached.</param>
@@ -18,7 +18,7 @@ internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposab
     // Read once, because reading the limit opens a file.
     private readonly int? _files = FileLimit.Current;
 
-    // At the limit, clients try again all the time.
+    // Throttled, because refused clients retry constantly.
     private readonly LogThrottle _line = new(time, TimeSpan.FromMinutes(10));
 
     private int _open;
@@ -26,7 +26,7 @@ internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposab
     /// <inheritdoc cref="EtcdListenerOptions.ConnectionsHeadroom"/>
     public int Headroom { get; init; }
 
-    /// <summary>Takes a place. Returns false if there is none.</summary>
+    /// <summary>Takes a slot. Returns false if no slot is free.</summary>
     public bool TryEnter()
     {
         int open = Interlocked.Increment(ref _open);
@@ -40,10 +40,10 @@ internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposab
         return false;
     }
 
-    /// <summary>Counts the memory of a connection that has a place.</summary>
-    /// <returns>The connection, which releases both when it is disposed of; null if there is no memory.</returns>
+    /// <summary>Reserves the memory of a connection that has a slot.</summary>
+    /// <returns>A connection that releases the slot and the memory when it is disposed of; null if there is not enough memory.</returns>
     public ConnectionContext? Admit(ConnectionContext connection) => admit(connection) is { } memory ? new CountedConnection(connection, this, memory) : null;
 
-    /// <summary>Releases the place.</summary>
+    /// <summary>Releases a slot.</summary>
     public void Leave() => Interlocked.Decrement(ref _open);
 }

@@ -6,8 +6,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace Etcd.Server.Hosting.Listeners;
 
 /// <summary>
-/// A connection that keeps its place in a <see cref="ConnectionLimit"/> until its socket is closed. <see cref="ConnectionClosed"/> fires earlier,
-/// when the client stops sending.
+/// A connection that keeps its slot in a <see cref="ConnectionLimit"/> until its socket is closed. <see cref="ConnectionClosed"/>
+/// fires earlier, when the client stops sending.
 /// </summary>
 internal sealed class CountedConnection(ConnectionContext connection, ConnectionLimit limit, IDisposable memory) : ConnectionContext
 {

@@ -16,8 +16,8 @@ internal sealed class EtcdListenerOptions
     public TimeSpan FirstBytesTimeout { get; set; } = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// Maximum number of connections in that state. Beyond it, the oldest is closed for each new one, so that a flood of silent connections cannot
-    /// block real clients.
+    /// Maximum number of connections whose protocol is still unknown. Beyond it, the oldest is closed for each new one, so that a flood
+    /// of silent connections cannot block real clients.
     /// </summary>
     public int SilentConnectionsMax { get; set; } = 1024;
 
@@ -33,15 +33,17 @@ internal sealed class EtcdListenerOptions
     /// <summary>Maximum number of counted connections on all ports of a server.</summary>
     public int ConnectionsMax { get; set; } = int.MaxValue;
 
-    /// <summary>How many more are passed to <see cref="Admit"/>, which decides whether their clients deserve them.</summary>
+    /// <summary>
+    /// How many connections beyond the maximum are passed to <see cref="Admit"/>, which accepts callers below their fair share.
+    /// </summary>
     public int ConnectionsHeadroom { get; set; }
 
     /// <summary>Called for each connection that is refused because of <see cref="ConnectionsMax"/>.</summary>
     public Action? OnConnectionsMax { get; set; }
 
     /// <summary>
-    /// Number of file descriptors to keep free: connections are refused if no more than this are left. So the member can continue and stays reachable
-    /// for the other members, whatever uses up the files.
+    /// Number of file descriptors to keep free: connections are refused if no more than this are left. This keeps the member running and
+    /// reachable for its peers, whatever uses up the descriptors.
     /// </summary>
     public int FilesSpared { get; set; } = 32;
 

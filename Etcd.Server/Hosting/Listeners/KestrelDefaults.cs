@@ -29,7 +29,7 @@ internal static class KestrelDefaults
     /// </summary>
     public const int StreamsPerConnectionCeiling = 1 << 27;
 
-    /// <summary>A connection's flow control window has room for so many calls, so that a slow one does not block the others.</summary>
+    /// <summary>A connection's flow control window holds this many call windows, so that a slow call does not block the others.</summary>
     public const int WindowsPerConnection = 16;
 
     /// <summary>Metadata may contain tokens. grpc-go allows 16 MiB, but Kestrel holds headers before admission sees them.</summary>
@@ -92,7 +92,8 @@ internal static class KestrelDefaults
 
     private static void ApplyHttp2(Http2Limits http2, ConnectionSettings settings)
     {
-        // Admission refuses calls long before. This bounds those that have ended, but whose client has opened no window for their response.
+        // Admission control refuses calls long before this limit. It bounds the calls that have ended, but whose client has opened no
+        // flow control window for the response.
         long streamsMax = Math.Min(4L * settings.Memory.CallsPerMethod, StreamsPerConnectionCeiling);
         http2.MaxStreamsPerConnection = (int)Math.Clamp(settings.StreamsPerConnectionMax, 1, streamsMax);
         http2.InitialStreamWindowSize = settings.Memory.WindowBytes;

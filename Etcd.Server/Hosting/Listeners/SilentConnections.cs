@@ -12,7 +12,9 @@ internal sealed class SilentConnections(EtcdListenerOptions options, TimeProvide
     private readonly LinkedList<Peek> _oldestFirst = new();
     private bool _closed;
 
-    /// <summary>Returns the protocol; null if the connection ended, was silent for too long, or was closed to make room.</summary>
+    /// <summary>
+    /// Returns the protocol; null if the connection ended, was silent for too long, or was closed in favor of a newer one.
+    /// </summary>
     public async ValueTask<WireProtocol?> PeekAsync(ConnectionContext connection)
     {
         PipeReader input = connection.Transport.Input;

@@ -14,7 +14,7 @@ namespace Etcd.Server.Hosting.Listeners;
 /// </summary>
 internal sealed class SocketListener : IConnectionListener
 {
-    // A shortage does not end immediately.
+    // A shortage of descriptors or memory takes a while to pass.
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(50);
 
     private readonly Socket _socket;

@@ -46,7 +46,7 @@ internal static class TlsRejections
         }
 
         handshake.IsPassed = true;
-        // Do not let requests inherit it.
+        // Requests must not inherit the handshake through the async context.
         Handshake.Current = null;
         await next(connection);
     };

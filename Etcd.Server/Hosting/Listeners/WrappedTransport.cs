@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Connections;
 
 namespace Etcd.Server.Hosting.Listeners;
 
-/// <summary>What a connection reads from and writes to while a middleware stands in between.</summary>
+/// <summary>The reader and writer that a connection middleware substitutes for the connection's own.</summary>
 internal sealed record WrappedTransport(PipeReader Input, PipeWriter Output) : IDuplexPipe
 {
     /// <summary>Serves a connection through this transport, and then restores the connection's own.</summary>

@@ -5,9 +5,9 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Hosting.SocketThread;
 
 /// <summary>
-/// Lets the loop that writes the frames of an HTTP/2 connection run as a step of a <see cref="Trampoline"/>. The loop waits on a channel, which knows no
-/// scheduler, but it returns to the synchronization context in which it began to wait. Kestrel's own switch would run it inside the locks of a stream,
-/// where it can deadlock with a window update.
+/// Lets the loop that writes the frames of an HTTP/2 connection run as a step of a <see cref="Trampoline"/>. The loop waits on a
+/// channel, which takes no scheduler, but it resumes on the synchronization context in which it began to wait. Kestrel's own inline
+/// setting would run it inside the locks of a stream, where it can deadlock with a window update.
 /// </summary>
 internal sealed class FrameWriterContext : SynchronizationContext
 {
@@ -68,7 +68,9 @@ internal sealed class FrameWriterContext : SynchronizationContext
 
         public override void Complete(Exception? exception = null) => inner.Complete(exception);
 
-        /// <summary>Only the loop writes DATA frames. But those that it writes while a flush waits are kept, and get here by another thread.</summary>
+        /// <summary>
+        /// Only the loop writes DATA frames. But frames written during a pending flush are buffered, and arrive here on another thread.
+        /// </summary>
         private void Look(int bytes)
         {
             ReadOnlySpan<byte> written = _buffer.Span[..bytes];

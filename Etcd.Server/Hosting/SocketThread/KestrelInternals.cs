@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 namespace Etcd.Server.Hosting.SocketThread;
 
 /// <summary>
-/// The switches of Kestrel and .NET that decide which thread continues a call. They have no public API, or only one for the whole process. Each
-/// method throws if its switch is not where it was in 10.0.12 (<see cref="IsMissing"/>).
+/// Accesses the private settings ("switches") of Kestrel and .NET that decide which thread continues a call. They have no public API,
+/// or only a process-wide one. Each method throws if its switch is not where it was in .NET 10.0.12 (<see cref="IsMissing"/>).
 /// </summary>
 internal static class KestrelInternals
 {

@@ -3,9 +3,12 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Hosting.SocketThread;
 
-/// <summary>Continues the reader of a connection's bytes. If the socket thread has received them and has time, it begins a <see cref="Trampoline"/>.</summary>
+/// <summary>
+/// Schedules the reader of a connection's input. If the socket thread received the bytes and is lightly loaded, the reader runs on
+/// that thread, on a new <see cref="Trampoline"/>.
+/// </summary>
 /// <param name="otherwise">Kestrel's own scheduler.</param>
-/// <param name="load">How much the socket thread has to do.</param>
+/// <param name="load">The load of the socket thread.</param>
 internal sealed class ReceiveScheduler(PipeScheduler otherwise, SocketThreadLoad load) : StepScheduler(otherwise)
 {
     /// <summary>Whether the calling thread is one with which .NET polls sockets.</summary>

@@ -18,14 +18,15 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Hosting.SocketThread;
 
 /// <summary>
-/// While a server has little to do, the thread that polls its sockets serves <see cref="ShortCalls"/> from the first byte to the last, on a
-/// <see cref="Trampoline"/>. Kestrel would hand each call to the pool six times. A connection takes part from its first short call on, so TLS handshakes
-/// and HTTP/1.1 stay on the pool. On an untested major version of .NET, or if Kestrel lacks a switch, all calls do, and the log says so.
+/// Under light load, lets the thread that polls the sockets serve <see cref="ShortCalls"/> from the first byte to the last, on a
+/// <see cref="Trampoline"/>. Kestrel would hand each call to the thread pool six times. A connection is switched over at its first
+/// short call, so TLS handshakes and HTTP/1.1 stay on the pool. On an untested major version of .NET, or if Kestrel lacks one of the
+/// private settings, all calls stay on the pool, and that is logged.
 /// </summary>
-/// <param name="load">How much the socket thread has to do.</param>
+/// <param name="load">The load of the socket thread.</param>
 /// <param name="hasPeers">Whether the cluster has other members now.</param>
-/// <param name="logger">The log.</param>
-/// <param name="isEnabled">False to touch none of the switches (--socket-thread-calls).</param>
+/// <param name="logger">The logger.</param>
+/// <param name="isEnabled">False to leave Kestrel's private settings untouched (--socket-thread-calls).</param>
 /// <param name="runtime">The version of .NET; null for the running one.</param>
 internal sealed class SocketThreadCalls(
     SocketThreadLoad load, Func<bool> hasPeers, ILogger logger, bool isEnabled = true, Version? runtime = null)
@@ -49,7 +50,7 @@ internal sealed class SocketThreadCalls(
             : next(connection);
     });
 
-    /// <summary>Prepares the server, and adds the middleware. Call it before all that may take long.</summary>
+    /// <summary>Prepares the server, and adds the middleware. Call it before adding any middleware that may take long.</summary>
     public void Prepare(IApplicationBuilder app)
     {
         Try(() => KestrelInternals.SetScheduler(app.ApplicationServices.GetRequiredService<IServer>(), new StepScheduler(PipeScheduler.ThreadPool)));
@@ -74,7 +75,9 @@ internal sealed class SocketThreadCalls(
         return new WrappedTransport(connection.Transport.Input, FrameWriterContext.Around(connection.Transport.Output)).ServeAsync(next, connection);
     }
 
-    /// <summary>Gets off the stack of the loop that reads the frames. That loop then reads the request's body, so the call need not wait for it.</summary>
+    /// <summary>
+    /// Leaves the stack of the loop that reads the frames. That loop then reads the request body, so the call need not wait for it.
+    /// </summary>
     private static async Task YieldAsync(RequestDelegate next, HttpContext http, bool stays)
     {
         await Trampoline.YieldAsync(stays);

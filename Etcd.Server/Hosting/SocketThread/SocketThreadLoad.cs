@@ -1,30 +1,36 @@
 namespace Etcd.Server.Hosting.SocketThread;
 
 /// <summary>
-/// Decides whether the thread that polls the sockets also serves calls. With much to do, the pool is faster: it has all processors, and its threads are
-/// awake anyway. What the pool does is not measured here, so the socket thread tries again after a rest, which doubles while the load lasts.
-/// Thread-safe.
+/// Decides whether the thread that polls the sockets also serves calls. Under heavy load the thread pool is faster: it uses all CPUs,
+/// and its threads are awake anyway. The pool's load is not measured here, so the socket thread tries again after a backoff, which
+/// doubles while the load lasts. Thread-safe.
 /// </summary>
-/// <param name="clock">The time.</param>
-/// <param name="sleeps">Counts how often the calling thread has slept; null if that is not known.</param>
+/// <param name="clock">The clock.</param>
+/// <param name="sleeps">Returns how often the calling thread has slept; null if that is unknown.</param>
 internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
 {
-    /// <summary>The load is judged by intervals of this length. It is also the shortest rest.</summary>
+    /// <summary>The load is measured in intervals of this length. It is also the shortest backoff.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
 
-    /// <summary>The longest rest.</summary>
+    /// <summary>The longest backoff.</summary>
     public static readonly TimeSpan RestMax = TimeSpan.FromMilliseconds(320);
 
     /// <summary>
-    /// A thread that works for more than this share of an interval keeps calls waiting. So does one that never sleeps: its time for receiving is not
-    /// counted.
+    /// A thread that is busy for more than this fraction of an interval keeps calls waiting. So does a thread that never sleeps, because
+    /// the time that it spends receiving is not counted.
     /// </summary>
     public const double ShareMax = 0.9;
 
-    /// <summary>From 40,000 calls a second on, many share each wake-up of the pool. Writes get there before this thread is short of time.</summary>
+    /// <summary>
+    /// The most calls per interval. From 40,000 calls a second on, many calls share each wake-up of the pool. Writes reach that rate
+    /// before this thread is saturated.
+    /// </summary>
     public const int CallsMax = 200;
 
-    /// <summary>A call counts this many times on a member with peers. The pool is faster sooner there, because more calls share each message to them.</summary>
+    /// <summary>
+    /// A call counts this many times on a member with peers. There the pool wins at a lower rate, because more calls share each message
+    /// to the peers.
+    /// </summary>
     public const int WeightWithPeers = 3;
 
     private readonly Lock _gate = new();
@@ -37,8 +43,8 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     private long _restsUntil;
 
     /// <summary>
-    /// .NET polls the sockets of all servers in a process with the same thread. From 45 processors on, or 12 on Arm, it has several. Their work and calls
-    /// then add up, and their sleeps tell nothing.
+    /// The shared instance: .NET polls the sockets of all servers in a process with one thread. From 45 CPUs on, or 12 on Arm, it uses
+    /// several threads. Their work and calls then add up, and their sleep counts are meaningless.
     /// </summary>
     public static SocketThreadLoad OfProcess { get; } = new(TimeProvider.System, ThreadSwitches.Sleeps);
 
@@ -51,7 +57,10 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     /// <summary>Counts a call that begins on the socket thread.</summary>
     public void CountCall(bool hasPeers) => Interlocked.Add(ref _calls, hasPeers ? WeightWithPeers : 1);
 
-    /// <summary>A connection comes back after a rest, with its next call. Until all have, the socket thread has not seen the whole load.</summary>
+    /// <summary>
+    /// Records that a connection returned to the socket thread after a backoff, with its next call. Until all have returned, the measured
+    /// load is incomplete.
+    /// </summary>
     public void CountReturn() => _hasReturns = true;
 
     /// <summary>Counts the socket thread's work between a timestamp and now.</summary>
@@ -77,7 +86,7 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
             }
             else if (!_hasReturns)
             {
-                // Not to zero: one light interval may be a pause of the clients.
+                // Halve the backoff instead of resetting it: one light interval may only be a pause of the clients.
                 _rest /= 2;
             }
 

@@ -4,8 +4,10 @@ using Microsoft.AspNetCore.Http.Features;
 
 namespace Etcd.Server.Hosting.SocketThread;
 
-/// <summary>Takes the place of one of Kestrel's schedulers: what a step of a <see cref="Trampoline"/> schedules stays on its thread.</summary>
-/// <param name="otherwise">Kestrel's own.</param>
+/// <summary>
+/// Replaces one of Kestrel's schedulers, so that work scheduled by a step of a <see cref="Trampoline"/> stays on that thread.
+/// </summary>
+/// <param name="otherwise">Kestrel's own scheduler.</param>
 internal class StepScheduler(PipeScheduler otherwise) : PipeScheduler
 {
     /// <inheritdoc/>

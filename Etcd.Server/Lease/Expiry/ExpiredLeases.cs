@@ -8,14 +8,14 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Lease.Expiry;
 
 /// <summary>
-/// The leader's lease duties: it revokes expired leases and checkpoints the remaining time of long ones, both through the log.
-/// A step machine, run by every tick.
+/// On the leader, revokes expired leases and checkpoints the remaining TTL of long ones, both through the log. Driven by the member's
+/// ticks.
 /// <para>A leader that was paused may have been replaced without knowing, and leases that it considers expired may have been renewed
-/// elsewhere (etcd issue 15247). So before it revokes any, it confirms by a round of reads that it still leads, and its
-/// proposals enter the log in that same term or not at all. The same holds for a restore into the running cluster, after which a lease with the same id
-/// may have all of its time.</para>
-/// <para>A renewal resets the checkpoint to zero. That zero must follow any remainder computed before the renewal, so it is proposed
-/// only when no remainder is between its computation and the node's queue.</para>
+/// elsewhere (etcd issue 15247). So before it revokes any, it confirms with a ReadIndex that it still leads, and its proposals enter
+/// the log in that same term or not at all. The same holds for a restore into the running cluster, after which a lease with the same
+/// id may have its full TTL.</para>
+/// <para>A renewal resets the checkpoint to zero. In the log, that zero must follow any remaining TTL computed before the renewal. So
+/// it is proposed only when every computed checkpoint has reached the node's queue.</para>
 /// </summary>
 internal sealed class ExpiredLeases(
     MemberNode node, LeaseManager leases, ClusterState cluster, AuthStore? auth, TimeProvider clock, IMemberEvents events, ICompletions pool)
@@ -25,7 +25,7 @@ internal sealed class ExpiredLeases(
     private long _checkedAt;
     private int _busy;
 
-    // Incomplete while remainders are computed but not yet in the node's queue.
+    // Incomplete while checkpoints are computed but not yet in the node's queue.
     private volatile Task _noted = Task.CompletedTask;
 
     // Snapshots for etcd 3.5 omit checkpoints. A member that installed one would not know to reset the others' on a renewal.
@@ -66,7 +66,7 @@ internal sealed class ExpiredLeases(
     /// </summary>
     public async Task ForgetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term)
     {
-        // Set before the remainders are computed, so a renewal that found one sees it here.
+        // The task is set before the checkpoints are computed, so a renewal that found a checkpoint sees the task here.
         await _noted;
         await ProposeAsync([new LeaseRecord(lease, renewal.TtlSeconds, 0)], term);
         leases.EndCheckpoint(lease, renewal);
@@ -97,7 +97,7 @@ internal sealed class ExpiredLeases(
             leases.RunOnce(_expired, _checkpoints);
             if (_checkpoints.Count > 0)
             {
-                // If this one is lost, the next makes up for it.
+                // If this proposal is lost, the next checkpoint makes up for it.
                 _ = ProposeAsync(_checkpoints, term, seen);
             }
         }

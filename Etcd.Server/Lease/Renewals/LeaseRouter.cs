@@ -7,8 +7,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Lease.Renewals;
 
 /// <summary>
-/// Lease times on any member: the leader answers from its lease manager, after a round of reads that confirms its leadership
-/// (etcd issue 15247); other members ask the leader. Thread-safe.
+/// Routes lease renewals and TTL queries. The leader serves them from its lease manager, after a ReadIndex confirms its leadership
+/// (etcd issue 15247). Other members forward them to the leader. Thread-safe.
 /// </summary>
 internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCalls calls, LeaderCalls leader) : ILeaseTime
 {
@@ -130,7 +130,9 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
         throw EtcdErrors.LessorNotPrimary.ToException();
     }
 
-    /// <summary>Waits for apply only if that may change the result, so that a slow disk or an expensive entry costs no lease.</summary>
+    /// <summary>
+    /// Waits for apply only if that may change the result, so that a slow disk or an expensive entry does not expire leases.
+    /// </summary>
     private async ValueTask<(LeaseRenewal Renewal, Term Term)> ResetTtlAsync(
         LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
     {
@@ -143,7 +145,7 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
             leases.Extend(lease);
 
         await confirmed;
-        // In this order: what is no longer unapplied shows in the leases.
+        // The order matters: once an entry is no longer pending, its effect is visible in the leases.
         if (node.KeepsLeasesIn == default || node.MayEndLease(lease) || !leases.Exists(lease))
         {
             await node.LinearizeAsync(cancellation);

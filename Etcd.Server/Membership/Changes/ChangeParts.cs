@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Membership.Changes;
 
-/// <summary>The parts of the member that <see cref="MemberChanges"/> uses.</summary>
+/// <summary>The components of the member that <see cref="MemberChanges"/> uses.</summary>
 internal sealed record ChangeParts
 {
     public required MemberId Self { get; init; }

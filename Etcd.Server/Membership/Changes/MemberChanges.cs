@@ -43,7 +43,9 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
         return ChangeAsync(ConfChangeCommand.Remove(lost), cancellation);
     }
 
-    /// <summary>Adds a learner with the URLs of such a member. It has no vote, so the quorum stays as it is.</summary>
+    /// <summary>
+    /// Adds a learner with the URLs of a member that has lost its data. A learner has no vote, so the quorum is unchanged.
+    /// </summary>
     public async Task<Member> AddInPlaceAsync(IReadOnlyList<string> peerUrls, CancellationToken cancellation)
     {
         Member member = NewMember(Parse(peerUrls), isLearner: true);
@@ -170,7 +172,7 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
         LeadershipLog.TransferFinished(parts.Log, parts.Self.ToString(), parts.Self.ToString(), target.ToString());
     }
 
-    /// <summary>A member with an id of its own: it includes the time, so that another member can reuse a URL later.</summary>
+    /// <summary>Creates a member with a new id. The id includes the time, so that another member can reuse a URL later.</summary>
     private Member NewMember(string[] urls, bool isLearner) =>
         new(ClusterIds.ForMember(urls, clusterToken: "", parts.Clock.GetUtcNow()), urls, isLearner, Name: "", ClientUrls: []);
 

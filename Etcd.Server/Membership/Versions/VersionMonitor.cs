@@ -44,7 +44,9 @@ internal sealed class VersionMonitor(
     private Task _agreeing = Task.CompletedTask;
     private ClusterState.Snapshot? _settled;
 
-    /// <summary>Call once per heartbeat interval. While there is nothing to ask, the loops set no timers, which would wake the pool.</summary>
+    /// <summary>
+    /// Call once per heartbeat interval. While there is nothing to ask, the loops set no timers, which would wake the thread pool.
+    /// </summary>
     public void Tick()
     {
         ClusterState.Snapshot now = cluster.Current;

@@ -14,7 +14,7 @@ namespace Etcd.Server.Peers.Http;
 /// </summary>
 internal sealed class AttachedStream : IDisposable
 {
-    // The write timeout applies to each piece, so that a backlog on a slow link is not mistaken for a dead connection.
+    // The write timeout applies to each chunk, so that a backlog on a slow link is not mistaken for a dead connection.
     private const int WriteBytesMax = 256 * 1024;
 
     private readonly PeerContext _context;

@@ -4,22 +4,22 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Peers.Http;
 
 /// <summary>
-/// The connection of a stream from another member. Its reader waits in the system call, so a message wakes one thread. With an asynchronous socket it
-/// wakes three: the one that polls all sockets, and two of the pool.
-/// <para>.NET polls a socket for good after its first asynchronous operation. So the few operations that open the stream block too, each on a thread of
-/// its own. Cancelling an operation closes the connection.</para>
+/// A connection with blocking I/O, for a stream from another member. Its reader waits in the system call, so a message wakes one
+/// thread. With an asynchronous socket it wakes three: the one that polls all sockets, and two pool threads.
+/// <para>After a socket's first asynchronous operation, .NET polls it forever. So the few operations that open the stream block too,
+/// each on its own thread. Cancelling an operation closes the connection.</para>
 /// <para>Forcing delayed TCP acknowledgements would save up to 5% CPU under light load, but could stall a sender for 40 ms.</para>
 /// </summary>
 /// <param name="socket">Connected by a blocking call.</param>
 internal sealed class BlockingConnection(Socket socket) : NetworkStream(socket, ownsSocket: true)
 {
-    // HTTP's blocking reads take no token, and HTTP does not tell which connection an answer uses. So the token reaches the connection by the thread.
+    // The HTTP client's blocking reads take no token, and it does not reveal a response's connection. So the token is passed per thread.
     [ThreadStatic]
     private static CancellationToken s_reading;
 
-    /// <summary>Runs a reader, which makes blocking reads of an answer's body, on a thread of its own.</summary>
+    /// <summary>Runs a reader, which makes blocking reads of a response body, on its own thread.</summary>
     /// <param name="read">The reader.</param>
-    /// <param name="cancellation">Ends its reads.</param>
+    /// <param name="cancellation">Cancels its reads.</param>
     public static Task RunReaderAsync(Action read, CancellationToken cancellation) => RunAsync(
         () =>
         {

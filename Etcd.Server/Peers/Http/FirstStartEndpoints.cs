@@ -5,7 +5,9 @@ using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Peers.Http;
 
-/// <summary>Endpoints of the peer port for members that have no data: at their first start, or because they have lost it.</summary>
+/// <summary>
+/// Endpoints of the peer port for members without data: those at their first start, and those that have lost their data.
+/// </summary>
 internal static class FirstStartEndpoints
 {
     public static Task NotStartedAsync(HttpContext http) => PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");

@@ -20,7 +20,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
 {
     private const int PreparedBufferBytes = 256 * 1024;
 
-    // A race only costs a batch.
+    // A race here costs only one extra batch.
     private RenewalBatches Renewals =>
         field ??= new(RenewOneAsync, (url, ids, stop) => PostLeaseAsync(url, PeerPaths.LeaseBatch, ids, stop), TimeProvider.System);
 
@@ -113,7 +113,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             if (status != 404)
                 throw Unexpected(status, url, PeerPaths.FirstStart, body);
 
-            // Members of etcd, and of older versions, create their data at once: until one has published its URLs, nothing has been agreed on.
+            // etcd and older releases create their data immediately, so nothing has been agreed on until one member has published its URLs.
             IReadOnlyList<Member> members = (await MembersAsync([url], cancellation)).Members;
             return new FirstStartAnswer(
                 IsEmpty: members.All(static m => m.ClientUrls.Count == 0),

@@ -3,14 +3,14 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Peers.Http;
 
-/// <summary>What all parts of the peer transport share.</summary>
+/// <summary>The dependencies that all components of the peer transport share.</summary>
 /// <param name="Options">The settings.</param>
 /// <param name="Inbox">Receives the messages.</param>
 /// <param name="Directory">Knows the cluster's members.</param>
 /// <param name="Http">The connections.</param>
 /// <param name="Clock">The clock.</param>
 /// <param name="Metrics">The metrics.</param>
-/// <param name="Log">The log.</param>
+/// <param name="Log">The logger.</param>
 internal sealed record PeerContext(
     PeerTransportOptions Options,
     IPeerInbox Inbox,

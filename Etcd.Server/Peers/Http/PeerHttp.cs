@@ -111,7 +111,8 @@ internal sealed class PeerHttp : IDisposable
         return first;
     }
 
-    // Once it is used, a handler with a short idle time wakes the pool each second. So streams and probes, which always run, have other idle times.
+    // Once used, a handler with a short idle timeout wakes the thread pool every second. So streams and probes, which always run, get
+    // handlers with other idle timeouts.
     private Connections NewConnections() => new(
         _tls.Shown,
         Streams: NewInvoker(TimeSpan.Zero, blocks: true),
@@ -198,7 +199,7 @@ internal sealed class PeerHttp : IDisposable
 
             socket = new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
             {
-                // Closing a unix socket does not end its wait for room in the listener's queue.
+                // Closing a Unix socket does not end its wait for a slot in the listener's backlog.
                 SendTimeout = (int)(_dialTimeout.TotalMilliseconds / 2),
             };
             await ConnectSocketAsync(socket, target, blocks, failsFast: false, cancellation);

@@ -96,14 +96,14 @@ internal static class PeerJson
         return new PeerHash(current, unchecked((uint)Long(root, "hash")), Long(root, "compact_revision"), Long(root, "hash_revision"));
     }
 
-    /// <summary>Encodes the question of a member without data.</summary>
+    /// <summary>Encodes the first-start request of a member without data.</summary>
     public static byte[] FirstStart(FirstStartQuestion question) => Write(json =>
     {
         json.WriteString("member", question.Member.ToString());
         json.WriteString("start", question.Start);
     });
 
-    /// <summary>Decodes the question of a member without data.</summary>
+    /// <summary>Decodes the first-start request of a member without data.</summary>
     /// <exception cref="JsonException">The text is malformed.</exception>
     public static FirstStartQuestion ReadFirstStart(ReadOnlyMemory<byte> json)
     {
@@ -114,7 +114,7 @@ internal static class PeerJson
             : throw new JsonException("start is not valid");
     }
 
-    /// <summary>Encodes the answer to it.</summary>
+    /// <summary>Encodes the response to a first-start request.</summary>
     public static byte[] FirstStartAnswer(FirstStartAnswer answer) => Write(json =>
     {
         json.WriteBoolean("empty", answer.IsEmpty);
@@ -128,7 +128,7 @@ internal static class PeerJson
             json.WriteBoolean("retired", isRetired);
     });
 
-    /// <summary>Decodes the answer to it.</summary>
+    /// <summary>Decodes the response to a first-start request.</summary>
     /// <exception cref="JsonException">The text is malformed.</exception>
     public static FirstStartAnswer ReadFirstStartAnswer(ReadOnlyMemory<byte> json)
     {
@@ -173,7 +173,7 @@ internal static class PeerJson
             : throw new JsonException("urls must be strings");
     }
 
-    /// <summary>Encodes the answer to it; the cluster's id is in a header.</summary>
+    /// <summary>Encodes the response to a replacement request; the cluster id goes in a header.</summary>
     public static byte[] Replacement(Replacement replacement) => Write(json =>
     {
         json.WriteString("member", replacement.Member.Id.ToString());
@@ -181,7 +181,7 @@ internal static class PeerJson
         json.WriteRawValue(Members(replacement.Members));
     });
 
-    /// <summary>Decodes the answer to it.</summary>
+    /// <summary>Decodes the response to a replacement request.</summary>
     /// <exception cref="JsonException">The text is malformed.</exception>
     public static Replacement ReadReplacement(ReadOnlyMemory<byte> json, ulong clusterId)
     {

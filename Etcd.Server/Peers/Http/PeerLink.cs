@@ -154,8 +154,8 @@ internal sealed class PeerLink : IAsyncDisposable
     }
 
     /// <summary>
-    /// Reports that a single request has failed. While all streams are open, that is no news about the member: the request may be older than they
-    /// are, and nothing would mark the member as active again.
+    /// Reports that a single request has failed. This is ignored while all streams are open: the request may be older than the streams,
+    /// and nothing would mark the member as active again.
     /// </summary>
     /// <param name="reason">Logged.</param>
     public void OnRequestFailed(string reason)

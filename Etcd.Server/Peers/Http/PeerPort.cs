@@ -6,8 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Peers.Http;
 
 /// <summary>
-/// The server on --listen-peer-urls. If the member has no data, it opens before the member exists, because empty members wait for each other's answers.
-/// Then the member takes it over without a gap.
+/// The server on --listen-peer-urls. If the member has no data, the port opens before the member exists, because empty members wait
+/// for each other's responses. The member then takes the port over without a gap.
 /// </summary>
 /// <param name="options">The listen URLs and the certificate.</param>
 /// <param name="logging">Creates the loggers.</param>

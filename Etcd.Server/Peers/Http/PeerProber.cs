@@ -36,7 +36,9 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
         }
     }
 
-    /// <summary>The process that responds at the member's URL now; null if none does, or it does not name itself.</summary>
+    /// <summary>
+    /// Identifies the process that responds at the member's URL now; null if there is no response, or it has no process header.
+    /// </summary>
     public async Task<string?> AskProcessAsync(CancellationToken cancellation)
     {
         try

@@ -37,7 +37,10 @@ internal static class PeerReply
         return agrees ? null : new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.HistoryMismatch);
     }
 
-    /// <summary>Refuses a sender while this member receives from another process at that sender's peer URL, unless the sender is there now.</summary>
+    /// <summary>
+    /// Refuses a sender while a stream is open from another process with its ID, unless the sender now responds at that member's peer
+    /// URL.
+    /// </summary>
     public static async ValueTask<PeerRefusal?> RefuseSecondProcessAsync(HttpContext http, PeerTransport transport, PeerRequestHead head)
     {
         string sender = Text(http.Request, PeerHeaders.Process) ?? "";

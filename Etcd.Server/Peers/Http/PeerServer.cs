@@ -28,7 +28,7 @@ internal static class PeerServer
         builder.Services.AddRoutingCore();
         builder.Services.Configure<EtcdListenerOptions>(listeners => listeners.IsForPeers = true);
         builder.Services.Configure<KestrelServerOptions>(kestrel => kestrel.Limits.MaxResponseBufferSize = ConnectionBufferBytes);
-        // The thread that has a message sends it, instead of waking one of the pool for that. Requests still arrive on the pool's threads.
+        // The thread that has a message sends it itself, instead of waking a pool thread. Requests still arrive on the thread pool.
         builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.UnsafePreferInlineScheduling = true);
         builder.Services.AddSingleton<IMemoryPoolFactory<byte>>(_ => new PeerBufferPool(ProcessHeap.BudgetFor(options).BufferBytes));
         return builder.Build();

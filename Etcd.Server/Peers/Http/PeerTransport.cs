@@ -60,7 +60,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     /// <summary>Sends requests to other members; usable before <see cref="Start"/>.</summary>
     public IPeerCalls Calls { get; }
 
-    /// <summary>Limits the log lines about refused copies, which dial continuously.</summary>
+    /// <summary>Throttles the log lines about a refused second process with a member's ID, which redials continuously.</summary>
     public LogThrottle SecondProcessLine { get; }
 
     /// <summary>The metrics.</summary>

@@ -8,14 +8,14 @@ using Microsoft.AspNetCore.Http;
 namespace Etcd.Server.Peers.Http;
 
 /// <summary>
-/// Receives a state that the cluster may switch to, from the member that prepares it. Answers when the state is durable and loaded. Refusals are a status for each
-/// kind (<see cref="StatusOf"/>), and the cause as text.
+/// Receives a prepared state for a live restore from the member that prepares it. Responds when the state is durable and loaded. A
+/// refusal has an HTTP status for its kind (<see cref="StatusOf"/>), and the cause as text.
 /// </summary>
 /// <param name="transport">Identifies the members.</param>
-/// <param name="services">Takes the state.</param>
+/// <param name="services">Stores the state.</param>
 internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServices services)
 {
-    // A read brings some kilobytes, and each write to the disk costs the same. Larger arrays would not be collected soon.
+    // A read returns only a few kilobytes, and each disk write has a fixed cost. Larger arrays would not be collected soon.
     private const int PieceBytes = 32 * 1024;
 
     /// <summary>The status of a refusal.</summary>

@@ -5,13 +5,13 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Peers.Http;
 
 /// <summary>
-/// Forwards lease renewals that arrive together in one request: big-endian 64-bit lease ids, answered by their TTLs. A batch collects until
-/// the previous one to that member is answered, but only briefly. Whatever it does not renew is sent again by etcd's route,
-/// which has the errors. Thread-safe.
+/// Forwards lease renewals that arrive together in one request: big-endian 64-bit lease ids, with their TTLs as the response. A batch
+/// collects renewals until the previous batch to that member is answered, but only briefly. A lease that the batch does not renew is
+/// sent again by etcd's route for single leases, which reports errors. Thread-safe.
 /// </summary>
 /// <param name="renewOne">Renews a lease by etcd's route.</param>
 /// <param name="post">Posts a batch; fails with LeaseNotFound if the member lacks the route.</param>
-/// <param name="clock">The time.</param>
+/// <param name="clock">The clock.</param>
 internal sealed class RenewalBatches(
     Func<string, LeaseId, CancellationToken, Task<long>> renewOne, Func<string, byte[], CancellationToken, Task<byte[]>> post, TimeProvider clock)
 {

@@ -117,8 +117,8 @@ internal sealed class StateEndpoint(PeerTransport transport, IPeerServices servi
     }
 
     /// <summary>
-    /// Gets the first piece, which requires a scan of all records. Runs on another thread than the connection's, and sends signs of progress to the
-    /// receiver meanwhile.
+    /// Gets the first chunk, which requires a scan of all records. The scan runs on another thread, while this sends keep-alive bytes to
+    /// the receiver.
     /// </summary>
     private static async Task<bool> FirstAsync(HttpContext http, IEnumerator<ReadOnlyMemory<byte>> pieces, PeerContext context)
     {

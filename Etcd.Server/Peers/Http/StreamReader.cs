@@ -7,9 +7,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Peers.Http;
 
 /// <summary>
-/// Opens a stream to another member, delivers the received messages, and reopens the stream when it ends. A stream without data for longer than the
-/// heartbeat interval allows is considered dead. Attempts that fail become rarer, until the member shows that it is back: it opens its own streams, or
-/// takes a single request, as which raft's messages travel meanwhile.
+/// Opens a stream to another member, delivers the received messages, and reopens the stream when it ends. A stream that is silent for
+/// longer than the heartbeat interval allows is considered dead. Failed attempts back off until the member shows that it is back,
+/// either by opening its own streams or by accepting a single request, which is how Raft messages travel meanwhile.
 /// </summary>
 internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKind kind, RefusalDetector refusals)
 {
@@ -193,7 +193,10 @@ internal sealed class StreamReader(PeerContext context, PeerLink link, StreamKin
         }
     }
 
-    /// <summary>Receives and delivers what has arrived. A method of its own: .NET never optimizes a precompiled loop that keeps running.</summary>
+    /// <summary>
+    /// Receives and delivers what has arrived. This is a separate method because .NET never optimizes a precompiled loop that keeps
+    /// running.
+    /// </summary>
     /// <returns>False at the end of the stream.</returns>
     private bool ReadOnce(Stream body, IStreamDecoder decoder, ReceiveBuffer buffer)
     {

@@ -9,8 +9,9 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Peers.Services;
 
 /// <summary>
-/// Answers members without data. One that has lost its data is removed, and a learner with its URLs is added, which it becomes. Both are ordinary
-/// changes of the membership, so a majority that does not need the lost member must agree (docs/internals/raft.md, A lost disk). Any thread.
+/// Serves the requests of members without data. A member that has lost its data is removed, a learner with its URLs is added, and it
+/// then starts as that learner. Both steps are ordinary membership changes, so a majority without the lost member must agree
+/// (docs/internals/raft.md, A lost disk). Any thread.
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="cluster">The members.</param>
@@ -38,8 +39,9 @@ internal sealed class MemberReplacement(
 
     private bool IsInTouch => !node.Leader.IsNone && cluster.Current.Find(Self) is { IsLearner: false };
 
-    /// <summary>Answers a member without data, and remembers it if it is about to take part.</summary>
-    /// <exception cref="EtcdErrorException">This member has not yet applied its own log, which may know the other one.</exception>
+    /// <summary>Responds to a member without data, and records it if it is about to participate.</summary>
+    /// <exception cref="EtcdErrorException">This member has not yet applied its own log, which may mention the requesting
+    /// member.</exception>
     public FirstStartAnswer Answer(FirstStartQuestion question) => node.Applied < recovered
         ? throw EtcdErrors.TimeoutWaitAppliedIndex.ToException()
         : starts.Answer(question, isEmpty: false, IsInLog(question.Member)) with
@@ -49,14 +51,14 @@ internal sealed class MemberReplacement(
             IsRetired = starts.IsRetired(question.Member) ? true : IsInTouch ? false : null,
         };
 
-    /// <summary>Replaces a member that has lost its data, if it asks for that; else finds it.</summary>
-    /// <exception cref="ReplacementException">It is not replaced, or not now.</exception>
+    /// <summary>Replaces a member that has lost its data if the request asks for that; otherwise only looks the member up.</summary>
+    /// <exception cref="ReplacementException">The replacement is refused, permanently or for now.</exception>
     public async Task<Replacement> RunAsync(ReplacementRequest request, CancellationToken cancellation)
     {
         if (node.Leader.IsNone && IsLeftOfPair(request))
             throw new ReplacementException(NoMajority, isFinal: false);
 
-        // The caller may be a slower founder, which the election needs.
+        // The caller may be an initial member that is slow to start, and the election needs its vote.
         if (node.Leader.IsNone && request.Member.IsNone)
             throw new ReplacementException(EtcdErrors.NoLeader.Text, isFinal: false);
 
@@ -118,7 +120,8 @@ internal sealed class MemberReplacement(
         // the caller's FirstStartCheck finds that out, and its next request names the ID.
         bool hasTakenPart = IsInLog(lost.Id) || (!request.Member.IsNone && starts.Knows(lost.Id));
 
-        // One with another id that has never taken part was added in its place before. With the same id it is the lost one, also if only others remember it.
+        // A member with another id that has never participated is an earlier replacement. A member with the same id is the lost one, even if
+        // only other members remember its start.
         if (!request.HasBegun || lost.Id == request.Pending || (lost.Id != request.Member && !hasTakenPart))
             return lost;
 
@@ -141,7 +144,9 @@ internal sealed class MemberReplacement(
             throw new ReplacementException($"one member joins at a time, and {learner.Id} is still a learner", isFinal: false);
     }
 
-    /// <summary>Whether only this member is left of two. What it knows may be outdated, so this explains a failure, and decides nothing.</summary>
+    /// <summary>
+    /// Whether this member is the survivor of a two-member cluster. Its view may be outdated, so this only explains a failure.
+    /// </summary>
     private bool IsLeftOfPair(ReplacementRequest request) =>
         Find(request) is { IsLearner: false } && cluster.Current.Members.Count(static m => !m.IsLearner) == 2;
 

@@ -21,7 +21,7 @@ internal sealed class ReplacedMember(
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>Asks until this member is a voter. Does nothing if it has replaced no other.</summary>
+    /// <summary>Requests promotion until this member is a voter. Does nothing if it has not replaced another member.</summary>
     public async Task VoteAgainAsync(CancellationToken stopping)
     {
         if (!starts.IsReplaced)
@@ -60,7 +60,7 @@ internal sealed class ReplacedMember(
         }
         catch (Exception e) when (e is EtcdErrorException or PeerCallException or OperationCanceledException)
         {
-            // It is behind, or the leader is changing or frozen. A stop ends the pause that follows.
+            // This member is behind, or the leader is changing or frozen. A stop cancels the delay that follows.
         }
     }
 }

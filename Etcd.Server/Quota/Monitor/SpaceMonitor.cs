@@ -37,13 +37,15 @@ internal sealed class SpaceMonitor(
     private bool _warnedOfIndex;
     private int _disarming;
 
-    /// <summary>With a reserve, the alarm is disarmed as soon as half of it is free: it keeps the store from filling up again.</summary>
+    /// <summary>
+    /// With a reserve, the alarm is disarmed as soon as half of the reserve is free, because it keeps the store from filling up again.
+    /// </summary>
     public SpaceReserve? Reserve { get; init; }
 
     /// <summary>Call once per heartbeat interval.</summary>
     public void Tick()
     {
-        // Within a second, a flood would pass through a small reserve.
+        // A flood could use up a small reserve within a second, so measure at every tick.
         if (Reserve is { IsOn: true })
         {
             quota.Measure();

@@ -1,11 +1,11 @@
 namespace Aspire.Hosting.Connections;
 
 /// <summary>
-/// The path of the certificate authority's file, for programs on this machine. It is empty for containers, which have other paths, and when the
+/// The path of the CA file, for programs on this machine. It is empty for containers, which have other paths, and when the
 /// application is published.
 /// </summary>
 /// <param name="cluster">The cluster.</param>
-/// <param name="prefix">Stands in front of a path.</param>
+/// <param name="prefix">Text to prepend to a non-empty path.</param>
 internal sealed class CaFile(EtcdClusterResource cluster, string prefix) : IValueProvider, IManifestExpressionProvider
 {
     public string ValueExpression => "";

@@ -5,8 +5,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Aspire.Hosting.Connections;
 
 /// <summary>
-/// A cluster's certificate authority, and the one certificate that its members show to clients and to each other. The authority's key is never stored,
-/// so that nobody can make further certificates that others then trust.
+/// A cluster's CA, and the one certificate that its members present to clients and to each other. The CA's key is never stored, so
+/// that nobody can issue further certificates that others would trust.
 /// </summary>
 internal sealed class ClusterCertificates
 {
@@ -32,7 +32,7 @@ internal sealed class ClusterCertificates
 
     public string KeyFile { get; }
 
-    /// <summary>Takes the certificates in a folder, or makes new ones if there are none or they end soon.</summary>
+    /// <summary>Uses the certificates in a directory, or creates new ones if they are missing or expire soon.</summary>
     public static ClusterCertificates Ensure(string folder, DateTimeOffset now)
     {
         var files = new ClusterCertificates(folder);
@@ -54,7 +54,7 @@ internal sealed class ClusterCertificates
         }
         catch (CryptographicException)
         {
-            // A start that was cut off has left half a file.
+            // An interrupted start left a partial file.
             return false;
         }
     }

@@ -2,7 +2,9 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Aspire.Hosting.Connections;
 
-/// <summary>Makes the resources that refer to a cluster trust its certificate authority, by Aspire's own means: OpenSSL's variables and the like.</summary>
+/// <summary>
+/// Makes the resources that reference a cluster trust its CA, through Aspire's own mechanism (OpenSSL's variables and the like).
+/// </summary>
 internal static class Trust
 {
     public static void Add(IDistributedApplicationBuilder builder, EtcdClusterResource cluster, ClusterCertificates certificates)

@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace Aspire.Hosting.Dashboard;
 
-/// <summary>Adds commands that say what came of them.</summary>
+/// <summary>Adds dashboard commands that report their result.</summary>
 internal static class Buttons
 {
     /// <summary>Adds a command that uses the cluster's client.</summary>
@@ -19,14 +19,14 @@ internal static class Buttons
                 await run(await services.GetRequiredService<ClusterClients>().GetForCommandAsync(cluster, cancellationToken), cancellationToken),
             IsRunning);
 
-    /// <summary>Adds a command.</summary>
-    /// <param name="resource">The resource that has it.</param>
-    /// <param name="name">Its name.</param>
-    /// <param name="text">What the dashboard calls it.</param>
+    /// <summary>Adds a dashboard command.</summary>
+    /// <param name="resource">The resource that gets the command.</param>
+    /// <param name="name">The command's name.</param>
+    /// <param name="text">Its display name in the dashboard.</param>
     /// <param name="icon">Its icon.</param>
-    /// <param name="question">What the dashboard asks first; null for nothing.</param>
-    /// <param name="run">Does it, and returns the message of success.</param>
-    /// <param name="state">Whether it can be used in a state of the resource.</param>
+    /// <param name="question">The confirmation prompt; null to run without confirmation.</param>
+    /// <param name="run">Runs the command, and returns the success message.</param>
+    /// <param name="state">Decides whether the command is enabled in a given state of the resource.</param>
     public static IResourceBuilder<T> WithButton<T>(
         this IResourceBuilder<T> resource,
         string name,
@@ -51,7 +51,7 @@ internal static class Buttons
             },
             new CommandOptions { IconName = icon, ConfirmationMessage = question, UpdateState = context => state(context.ResourceSnapshot.State?.Text) });
 
-    /// <summary>Whether the resource runs. An unhealthy cluster or member does: some commands are its cure.</summary>
+    /// <summary>Enables a command while the resource is running, even if it is unhealthy: some commands are the fix for that.</summary>
     public static ResourceCommandState IsRunning(string? state) =>
         MemberState.IsRunning(state) ? ResourceCommandState.Enabled : ResourceCommandState.Disabled;
 

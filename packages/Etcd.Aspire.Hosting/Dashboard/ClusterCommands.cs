@@ -9,7 +9,7 @@ namespace Aspire.Hosting.Dashboard;
 /// <summary>The buttons that clusters have in the dashboard.</summary>
 internal static class ClusterCommands
 {
-    /// <summary>Longer than any healthy cluster takes. Snapshots and defragmenting copy the whole database.</summary>
+    /// <summary>A timeout longer than any healthy cluster needs. Snapshots and defragmentation copy the whole database.</summary>
     public static readonly EtcdCallOptions Patient = new() { Timeout = TimeSpan.FromMinutes(10) };
 
     public static IResourceBuilder<EtcdClusterResource> WithClusterCommands(this IResourceBuilder<EtcdClusterResource> cluster) => cluster

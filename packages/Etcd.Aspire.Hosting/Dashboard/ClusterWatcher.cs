@@ -6,14 +6,14 @@ using Microsoft.Extensions.Hosting;
 
 namespace Aspire.Hosting.Dashboard;
 
-/// <summary>Keeps up to date what the dashboard shows of clusters and members.</summary>
+/// <summary>Keeps the dashboard's view of clusters and members up to date.</summary>
 internal sealed class ClusterWatcher(DistributedApplicationModel model, ResourceNotificationService notifications, ClusterClients clients) : BackgroundService
 {
     public const string MemberIcon = "Database";
 
     private const string LeaderIcon = "Crown";
 
-    /// <summary>The state of a cluster that has served and does not now.</summary>
+    /// <summary>The state of a cluster that was serving and has stopped serving.</summary>
     private const string Unhealthy = MemberState.Unhealthy;
 
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
@@ -40,7 +40,7 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
             ClusterReport report = await clients.GetReportAsync(cluster, stoppingToken);
             foreach (MemberReport member in report.Members)
             {
-                // It was paused when asked, and answered: somebody else let it go on.
+                // The member was marked as paused but responded, so somebody else has resumed it.
                 if (member.Status is not null && paused.Contains(member.Member))
                     member.Member.IsPaused = false;
 
@@ -55,7 +55,7 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
             }
 
             UrlSnapshot[] links = ClusterLinks.Of(cluster, report, model);
-            // Aspire looks at the health of what was healthy only every 30 seconds, and at once if the state changes.
+            // Aspire checks a healthy resource only every 30 seconds, but immediately when its state changes.
             await notifications.PublishUpdateAsync(
                 cluster, s => ClusterLinks.AddTo(With(cluster.HasServed ? WithState(s, report.Failure) : s, Describe(report)), links));
         }
@@ -68,7 +68,7 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
         [
             ("Role", Role(member)),
             ("Revision", status?.Header.Revision),
-            // They answered at different moments, so the member may even look ahead.
+            // The two responded at different moments, so the member may even appear to be ahead.
             ("Entries behind the leader", status is null || leader is null ? null : Math.Max(0, (long)(leader.RaftIndex - status.RaftAppliedIndex))),
             ("Database size", status is null ? null : Size(status.DbSizeBytes)),
             ("Database size in use", status is null ? null : Size(status.DbSizeInUseBytes)),

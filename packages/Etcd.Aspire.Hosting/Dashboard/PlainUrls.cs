@@ -1,12 +1,13 @@
 namespace Aspire.Hosting.Dashboard;
 
 /// <summary>
-/// Shows a resource's URLs as links of their own. Aspire looks a URL that belongs to an endpoint up in its orchestrator's list. On a busy machine that may
-/// have an endpoint twice; then Aspire stops following all resources until the next start (microsoft/aspire, issue 14514), and members that die stay down.
+/// Detaches a resource's URLs from their endpoints, to work around an Aspire bug. Aspire looks up an endpoint's URL in its
+/// orchestrator's list, which on a busy machine may contain the endpoint twice. Aspire then stops tracking all resources until the
+/// next start (microsoft/aspire, issue 14514), and members that die stay down.
 /// </summary>
 internal static class PlainUrls
 {
-    /// <summary>Call it when nobody will change the URLs any more.</summary>
+    /// <summary>Call this once the URLs are final.</summary>
     public static void Use(IResource resource) => resource.Annotations.Add(new ResourceUrlsCallbackAnnotation(static context =>
     {
         for (int i = 0; i < context.Urls.Count; i++)

@@ -19,7 +19,7 @@ internal sealed class MemberChanges(
 
     private readonly SemaphoreSlim _turn = new(1);
 
-    /// <summary>Adds a member, and returns it when it votes.</summary>
+    /// <summary>Adds a member, and returns it once it is a voter.</summary>
     public async Task<EtcdMemberResource> AddAsync(EtcdClusterResource cluster, CancellationToken cancellationToken)
     {
         using IDisposable turn = await TakeTurnAsync(cancellationToken);
@@ -70,7 +70,7 @@ internal sealed class MemberChanges(
         if (member.Parent.Members.Count == 1)
             throw new DistributedApplicationException($"{member.Name} is the only member: the data would be lost with it. Add a member first.");
 
-        // Else its end would look like a crash. It counts as leaving until it runs again.
+        // Otherwise its exit would look like a crash. It counts as leaving until it runs again.
         member.IsLeaving = true;
         try
         {
@@ -112,7 +112,7 @@ internal sealed class MemberChanges(
 
     private async Task JoinAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
-        // Left over from an attempt that was cut off.
+        // Left over from an interrupted attempt.
         await RemoveFromClusterAsync(member, cancellationToken);
         if (Directory.Exists(member.DataDirectory))
             Directory.Delete(member.DataDirectory, recursive: true);
@@ -121,7 +121,7 @@ internal sealed class MemberChanges(
         IReadOnlyList<EtcdMember> others = await client.Cluster.ListMembersAsync(cancellationToken: cancellationToken);
         if (others is [var lone] && member.Parent.Members is [var only] && !lone.PeerUrls.Contains(only.Peer.Url))
         {
-            // It was started on other ports, or with TLS, since it had its data. Nobody had to reach it until now.
+            // Its ports or TLS settings have changed since its data was created. That did not matter while it had no peers.
             await client.Cluster.UpdateMemberAsync(lone.Id, [only.Peer.Url], null, cancellationToken);
             others = await client.Cluster.ListMembersAsync(cancellationToken: cancellationToken);
         }
@@ -146,7 +146,7 @@ internal sealed class MemberChanges(
     private static async Task PromoteAsync(EtcdClient client, EtcdMember learner, CancellationToken cancellationToken) => await RetryAsync(
         () => Run(client.Cluster.PromoteMemberAsync(learner.Id, null, cancellationToken)), EtcdErrorId.LearnerNotReady, JoinTime, cancellationToken);
 
-    /// <summary>Makes the change last, and shows it.</summary>
+    /// <summary>Persists the membership change, and shows it in the dashboard.</summary>
     private async Task RecordAsync(EtcdMemberResource member, bool isMember, CancellationToken cancellationToken)
     {
         EtcdClusterResource cluster = member.Parent;

@@ -76,7 +76,9 @@ internal static partial class PublishedMember
         _ => cluster.PublishedPeople?.FindProblem(cluster),
     };
 
-    /// <summary>Kubernetes requires it of a volume's name. A name that it accepts may be in use, and stays as it is.</summary>
+    /// <summary>
+    /// Makes a volume's name a DNS label, as Kubernetes requires. A name that is already valid may be in use, so it is kept.
+    /// </summary>
     private static void UseDnsLabel(EtcdMemberResource member, string target)
     {
         if (member.MountAt(target) is not { Type: ContainerMountType.Volume, Source: { } name } mount)

@@ -7,7 +7,7 @@ using Etcd.Server.Tls.Trust;
 
 namespace Aspire.Hosting.Publish;
 
-/// <summary>What members need to know of <see cref="EtcdSingleSignOn"/>.</summary>
+/// <summary>The members' settings for <see cref="EtcdSingleSignOn"/>.</summary>
 /// <param name="Groups">The groups of each user. These users have no password.</param>
 /// <param name="Issuers">The value of --auth-issuers, in base64 because publishers expand braces.</param>
 internal sealed record PublishedPeople(ILookup<string, EtcdUserGroup> Groups, string Issuers)
@@ -16,7 +16,7 @@ internal sealed record PublishedPeople(ILookup<string, EtcdUserGroup> Groups, st
 
     public static PublishedPeople Of(EtcdSingleSignOn signOn)
     {
-        // A mistake that only the members noticed would stop them all.
+        // Validate here: a mistake that only the members detect would stop them all.
         string tokenIssuer = signOn.AccessTokenIssuer ?? signOn.Issuer;
         if (!IsIssuer(signOn.Issuer) || !IsIssuer(tokenIssuer))
             throw new ArgumentException("The issuer must be an https URL, without credentials or a query.", nameof(signOn));
@@ -66,7 +66,7 @@ internal sealed record PublishedPeople(ILookup<string, EtcdUserGroup> Groups, st
         }
     }
 
-    /// <summary>Why a group would get the wrong keys; null if none would.</summary>
+    /// <summary>Returns why a group would get access to the wrong keys; null if all groups are fine.</summary>
     public string? FindProblem(EtcdClusterResource cluster)
     {
         if (cluster.Users.Find(user => Groups.Contains(user.UserName)) is { } shared)

@@ -5,7 +5,7 @@ using Etcd.Protocol.Errors;
 
 namespace Aspire.Hosting.Run;
 
-/// <summary>A client for each cluster, for the AppHost's own questions and commands.</summary>
+/// <summary>One client per cluster, for the AppHost's own status requests and commands.</summary>
 internal sealed class ClusterClients : IAsyncDisposable
 {
     private static readonly EtcdCallOptions StatusOptions = new() { Timeout = TimeSpan.FromSeconds(5) };
@@ -42,7 +42,7 @@ internal sealed class ClusterClients : IAsyncDisposable
     /// <summary>Asks one member.</summary>
     public async Task<MemberReport> GetReportAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
-        // Not sampled, so that the dashboard does not list a trace for each of these questions.
+        // Not sampled, so that the dashboard does not list a trace for each status request.
         using Activity unseen = new Activity("etcd status").SetIdFormat(ActivityIdFormat.W3C).Start();
         unseen.ActivityTraceFlags = ActivityTraceFlags.None;
         MemberReport report = await GetStatusAsync(member, cancellationToken);

@@ -1,6 +1,6 @@
 namespace Aspire.Hosting.Run;
 
-/// <summary>What is known of a cluster at one moment.</summary>
+/// <summary>A snapshot of a cluster's health: the reports of all its members.</summary>
 internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
 {
     private const string NoSpace = "NOSPACE";
@@ -20,10 +20,10 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
 
     public int Needed => (Votes / 2) + 1;
 
-    /// <summary>How many of the members that serve now the cluster can do without.</summary>
+    /// <summary>How many of the serving members the cluster can lose and still have a quorum.</summary>
     public int MayBeLost => Math.Max(0, Serving - Needed);
 
-    /// <summary>What is wrong with members, whether or not the cluster can do without them.</summary>
+    /// <summary>The members' problems, whether or not the cluster still has a quorum.</summary>
     public IEnumerable<string> Problems => Members.Where(static m => m.Problem is not null).Select(static m => $"{m.Member.Name} {m.Problem}");
 
     /// <summary>Why the cluster does not serve all requests; null if it does.</summary>

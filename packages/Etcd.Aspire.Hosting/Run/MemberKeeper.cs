@@ -27,7 +27,7 @@ internal sealed partial class MemberKeeper(
     /// <summary>Stops the cluster's users before its members: releasing locks and leases takes long without the cluster.</summary>
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        // A suspended process would not hear that it is to end.
+        // A suspended process cannot handle the signal to stop.
         foreach (EtcdMemberResource member in Members.Where(static m => m.IsPaused))
             await MemberProcess.ResumeAsync(member, notifications);
 
@@ -40,7 +40,7 @@ internal sealed partial class MemberKeeper(
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    /// <summary>Gives up the clusters' data folders, when no member uses them any more.</summary>
+    /// <summary>Releases the clusters' data directories, once no member uses them.</summary>
     public Task StoppedAsync(CancellationToken cancellationToken)
     {
         folders.Dispose();
@@ -59,7 +59,7 @@ internal sealed partial class MemberKeeper(
         }
         catch (OperationCanceledException) when (stoppingToken.IsCancellationRequested)
         {
-            // It stops before the host does, which would report this as a failure.
+            // This service stops before the host does, and the host would report the cancellation as a failure.
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed partial class MemberKeeper(
         LogRestart(log, member.Name, e.Snapshot.ExitCode, delay.TotalSeconds, cause);
         LogRestart(loggers.GetLogger(member), member.Name, e.Snapshot.ExitCode, delay.TotalSeconds, cause);
         await Task.Delay(delay, _clock, stoppingToken);
-        // A command has taken it out of the cluster in the meantime, and would find its process in the way.
+        // A command has removed it from the cluster meanwhile, and a restarted process would get in that command's way.
         if (member.IsLeaving)
             return;
 
@@ -139,7 +139,7 @@ internal sealed partial class MemberKeeper(
             LogNotStarted(log, member.Name, result.Message);
     }
 
-    /// <summary>Whether the rest of the cluster says so.</summary>
+    /// <summary>Asks the rest of the cluster whether the member was removed.</summary>
     private async Task<bool> WasRemovedAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
         EtcdClient client = await clients.GetAsync(member.Parent, cancellationToken);

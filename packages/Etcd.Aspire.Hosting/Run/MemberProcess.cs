@@ -1,7 +1,7 @@
 namespace Aspire.Hosting.Run;
 
 /// <summary>
-/// Suspends a member's process and lets it go on. A suspended process keeps its connections and answers nothing, like a machine that hangs.
+/// Suspends and resumes a member's process. A suspended process keeps its connections but never responds, like a machine that hangs.
 /// </summary>
 internal static class MemberProcess
 {
@@ -10,7 +10,7 @@ internal static class MemberProcess
 
     private const string PidProperty = "executable.pid";
 
-    // A process that is suspended twice would stay so on Windows.
+    // On Windows, a process that is suspended twice would stay suspended after one resume.
     private static readonly Lock Gate = new();
 
     /// <exception cref="DistributedApplicationException">It has no process.</exception>
@@ -27,7 +27,7 @@ internal static class MemberProcess
         await ShowAsync(member, notifications);
     }
 
-    /// <summary>Lets it go on. Does nothing if its process is gone.</summary>
+    /// <summary>Resumes the member. Does nothing if its process is gone.</summary>
     public static async Task ResumeAsync(EtcdMemberResource member, ResourceNotificationService notifications)
     {
         lock (Gate)
@@ -48,7 +48,9 @@ internal static class MemberProcess
             : s;
     });
 
-    /// <summary>The process of a member; null if it has none. The id of one that has ended may be another program's by now.</summary>
+    /// <summary>
+    /// A member's process ID; null if it has no running process. An exited process's ID may belong to another program by now.
+    /// </summary>
     public static int? IdOf(CustomResourceSnapshot member) =>
         !KnownResourceStates.TerminalStates.Contains(member.State?.Text)
         && member.Properties.FirstOrDefault(static p => p.Name == PidProperty)?.Value is int process and > 1 ? process : null;

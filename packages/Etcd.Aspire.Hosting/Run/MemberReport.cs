@@ -4,9 +4,9 @@ using Etcd.Protocol.Errors;
 
 namespace Aspire.Hosting.Run;
 
-/// <summary>What is known of a member at one moment.</summary>
+/// <summary>A snapshot of a member's health.</summary>
 /// <param name="Member">The member.</param>
-/// <param name="Status">Its answer; null if it gave none.</param>
+/// <param name="Status">Its status response; null if it did not respond.</param>
 internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus? Status)
 {
     private const string AlarmMark = "alarm:";
@@ -25,7 +25,7 @@ internal sealed record MemberReport(EtcdMemberResource Member, EtcdMemberStatus?
     /// <summary>Whether it can serve requests.</summary>
     public bool Serves => Status is { Leader: > 0 } && Stall is null;
 
-    /// <summary>Whether it has a problem that a member does not have just because it is starting.</summary>
+    /// <summary>Whether it has a problem that a normal startup does not explain.</summary>
     public bool NeedsHelp => IsPortTaken || RejectsCredentials || Member.IsPaused || Member.IsRemoved || Alarms.Count > 0;
 
     public bool IsLearner => Status is { IsLearner: true };

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Aspire.Hosting.Run;
 
-/// <summary>Says what a start is waiting for. The repository's AppHost compiles this file too.</summary>
+/// <summary>Describes the resources that startup is still waiting for. The repository's AppHost compiles this file too.</summary>
 internal static class PendingResources
 {
     /// <summary>How often to ask. Resources that become healthy together then cause one line.</summary>

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Hosting;
 namespace Aspire.Hosting.Run;
 
 /// <summary>
-/// Holds back the failures that belong to an ordinary start or shutdown, which would be logged as errors. Aspire counts a resource as unhealthy
-/// until its first result. Thread-safe.
+/// Wraps a health check to suppress the failures of an ordinary startup or shutdown, which would be logged as errors. Aspire counts a
+/// resource as unhealthy until its first result. Thread-safe.
 /// </summary>
 internal sealed class QuietHealthCheck(IHealthCheck inner, QuietHealthCheck.Startup startup, IHostApplicationLifetime lifetime) : IHealthCheck
 {
@@ -89,7 +89,7 @@ internal sealed class QuietHealthCheck(IHealthCheck inner, QuietHealthCheck.Star
         }
     }
 
-    /// <summary>What all runs of one check share.</summary>
+    /// <summary>The startup state that all runs of one check share.</summary>
     internal sealed class Startup
     {
         public SemaphoreSlim Gate { get; } = new(1);

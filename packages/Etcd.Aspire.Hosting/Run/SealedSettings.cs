@@ -47,7 +47,10 @@ internal sealed class SealedSettings(string service, string prefix, Dictionary<s
         PublicKey = Convert.ToBase64String(File.ReadAllBytes(publicFile));
     }
 
-    /// <summary>A stored value that has the same secret stays. Sealing is randomized, so each start would otherwise be a change.</summary>
+    /// <summary>
+    /// Seals the secrets, but keeps a stored value that holds the same secret. Sealing is randomized, so each start would otherwise be a
+    /// change.
+    /// </summary>
     public async Task<IReadOnlyDictionary<string, string?>> SealAsync(EtcdSettingsStore store, CancellationToken cancellationToken)
     {
         IReadOnlyDictionary<string, string?> stored = await store.ExportAsync(cancellationToken);

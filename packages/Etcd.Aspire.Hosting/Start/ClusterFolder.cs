@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Aspire.Hosting.Start;
 
 /// <summary>
-/// The folder with the data of a cluster's members, and the exclusive right to use it. The right ends when this is disposed of, or with the process.
-/// Without it, a second AppHost could start members on the same data, or delete the data of a running cluster.
+/// The directory with the data of a cluster's members, and an exclusive lock on it. The lock is released on disposal, or when the
+/// process exits. Without it, a second AppHost could start members on the same data, or delete the data of a running cluster.
 /// </summary>
 internal sealed class ClusterFolder : IDisposable
 {
@@ -39,7 +39,7 @@ internal sealed class ClusterFolder : IDisposable
 
     public string Path { get; }
 
-    /// <summary>The claims to the cluster's ports. They are given up with the folder.</summary>
+    /// <summary>The claims on the cluster's ports. They are released with the directory.</summary>
     public Dictionary<int, IDisposable> PortClaims { get; } = [];
 
     /// <summary>The folder for the members' certificates.</summary>
@@ -49,7 +49,7 @@ internal sealed class ClusterFolder : IDisposable
 
     private string DeclaredFile => System.IO.Path.Combine(Path, DeclaredName);
 
-    /// <summary>Takes the folder; a new, temporary one if the cluster has none.</summary>
+    /// <summary>Locks the cluster's directory, or a new temporary directory if the cluster has no data directory.</summary>
     public static ClusterFolder Take(EtcdClusterResource cluster) => cluster.DataDirectory is { } path
         ? new(path, cluster, isTemporary: false)
         : new(Directory.CreateTempSubdirectory($"{cluster.Name}-").FullName, cluster, isTemporary: true);
@@ -58,8 +58,8 @@ internal sealed class ClusterFolder : IDisposable
     public void Ignore() => GitIgnore.Add(Path, _ignored);
 
     /// <summary>
-    /// The members that have data here, each as name=peer URL, or as its name where nothing more is known. They keep to these for good: only an empty
-    /// member reads its flags.
+    /// The members that have data here, each as name=peer URL, or only as a name if its URL is unknown. These values are permanent,
+    /// because only an empty member reads its flags.
     /// </summary>
     public IReadOnlyList<string> ReadMembers()
     {
@@ -67,14 +67,16 @@ internal sealed class ClusterFolder : IDisposable
         return stored.Length > 0 && File.Exists(RecordFile) ? File.ReadAllText(RecordFile).Trim().Split(',') : stored;
     }
 
-    /// <summary>How many members the program asked for when commands last changed them; null if none did.</summary>
+    /// <summary>How many members the AppHost declared when a command last changed the membership; null if no command has.</summary>
     public int? ReadDeclared() =>
         File.Exists(DeclaredFile) && int.TryParse(File.ReadAllText(DeclaredFile), CultureInfo.InvariantCulture, out int count) ? count : null;
 
-    /// <summary>Writes down the members that get data here.</summary>
+    /// <summary>Records the members that get data here.</summary>
     public void Record(IEnumerable<string> members) => File.WriteAllText(RecordFile, string.Join(',', members) + Environment.NewLine);
 
-    /// <summary>Writes down the members after a command has changed them. The next start takes these, as long as the program asks for as many as now.</summary>
+    /// <summary>
+    /// Records the members after a command has changed them. The next start uses this list, unless the declared count has changed.
+    /// </summary>
     public void RecordChange(IEnumerable<string> members, int declared)
     {
         File.WriteAllText(DeclaredFile, declared.ToString(CultureInfo.InvariantCulture));
@@ -90,7 +92,7 @@ internal sealed class ClusterFolder : IDisposable
         File.Delete(DeclaredFile);
     }
 
-    /// <summary>Gives the folder up. Deletes it if it is temporary, or if nothing is left in it.</summary>
+    /// <summary>Releases the directory. Deletes it if it is temporary or empty.</summary>
     public void Dispose()
     {
         foreach (IDisposable claim in PortClaims.Values)
@@ -114,8 +116,8 @@ internal sealed class ClusterFolder : IDisposable
         }
     }
 
-    // The folder may also hold what is not ours. etcd keeps a member's data below "member". Data that cannot be read must not pass for none,
-    // so this asks for the attributes, which throws then. Only root may read a volume's lost+found.
+    // The directory may also hold unrelated files. etcd keeps a member's data below "member". Unreadable data must not look like missing
+    // data, so this reads the attributes, which throws in that case. Only root may read a volume's lost+found.
     private IEnumerable<string> Members() => Directory.EnumerateDirectories(Path).Where(static d =>
         System.IO.Path.GetFileName(d) != "lost+found" && new DirectoryInfo(System.IO.Path.Combine(d, "member")) is var member
         && (int)member.Attributes != -1 && member.Exists);

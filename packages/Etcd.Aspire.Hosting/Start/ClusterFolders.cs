@@ -1,6 +1,8 @@
 namespace Aspire.Hosting.Start;
 
-/// <summary>The folders that this application's clusters use. They are given up when the members have stopped, or with the application.</summary>
+/// <summary>
+/// The directories that this application's clusters use. They are released when the members have stopped, or with the application.
+/// </summary>
 internal sealed class ClusterFolders : IDisposable
 {
     private readonly Dictionary<EtcdClusterResource, ClusterFolder> _folders = [];

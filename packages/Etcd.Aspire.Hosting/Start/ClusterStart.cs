@@ -7,10 +7,11 @@ namespace Aspire.Hosting.Start;
 /// <summary>Gives the members of an application's clusters their ports and folders, before anything is started.</summary>
 internal static partial class ClusterStart
 {
-    // All that an archive has is in its timelines (docs/internals/archive-format.md).
+    // An archive keeps everything in its timeline directories (docs/internals/archive-format.md).
     private const string TimelinePattern = "/[0-9]*Z-*/";
 
-    /// <exception cref="DistributedApplicationException">A cluster cannot start so; the message says why, and what to do.</exception>
+    /// <exception cref="DistributedApplicationException">A cluster cannot start as declared; the message says why, and what to
+    /// do.</exception>
     public static void Prepare(IReadOnlyList<EtcdClusterResource> clusters, ClusterFolders folders, Func<IResource, ILogger> log)
     {
         // Clusters that need certain ports choose first: those with a port or with data.
@@ -44,7 +45,7 @@ internal static partial class ClusterStart
             if (members is [_, _, ..] && stored is [var any, ..] && any.Contains('=') && !members.SequenceEqual(stored))
                 throw NeedsItsAddresses(folder.Path, stored, scheme);
 
-            // Only now: a start that is refused changes nothing.
+            // This comes after the checks, so that a refused start changes nothing.
             folder.Ignore();
             if (cluster.IsFresh)
                 folder.DeleteData();
@@ -52,7 +53,7 @@ internal static partial class ClusterStart
             if (!members.SequenceEqual(stored))
                 folder.Record(members);
 
-            // The program has followed a removal, so its former count now means growth.
+            // The declared count was lowered to match a removal, so raising it again later means growth.
             if (cluster.DeclaredMembers < folder.ReadDeclared())
                 folder.RecordChange(members, members.Length);
 
@@ -94,7 +95,7 @@ internal static partial class ClusterStart
 
     private static void TakeStoredMembers(EtcdClusterResource cluster, ClusterFolder folder, IReadOnlyList<string> stored)
     {
-        // Commands may have added and removed some. Their changes last while the program asks for as many as it did then.
+        // Commands may have added or removed members. Their changes last as long as the declared count stays the same.
         int? declaredBefore = folder.ReadDeclared();
         int missing = cluster.DeclaredMembers == declaredBefore ? 0 : cluster.DeclaredMembers - stored.Count;
         if (missing < 0)
@@ -122,7 +123,7 @@ internal static partial class ClusterStart
 
     private static string Count(int members) => members == 1 ? "1 member" : $"{members} members";
 
-    /// <summary>The ports for clients that go with the recorded ones for peers; null if those are not known.</summary>
+    /// <summary>The client ports that belong to the recorded peer ports; null if the peer ports are unknown.</summary>
     private static int[]? PortsOf(IReadOnlyList<string> members)
     {
         int[] ports = [.. members.Select(static m => int.TryParse(m[(m.LastIndexOf(':') + 1)..], CultureInfo.InvariantCulture, out int peer) ? peer - 1 : 0)];

@@ -1,20 +1,20 @@
 namespace Aspire.Hosting.Start;
 
 /// <summary>
-/// Chooses the ports of a cluster's members, and claims them. Each member has two: one for clients, and the next one for other members.
+/// Chooses and claims the ports of a cluster's members. Each member has a client port, and the next port as its peer port.
 /// </summary>
 internal static class MemberPorts
 {
-    // These rows end below the ports that Linux gives to outgoing connections.
+    // These port ranges end below Linux's ephemeral ports.
     private const int IsolatedRows = 200;
 
-    // Those of etcd's own example of a local cluster, continued.
+    // The ports of etcd's own example of a local cluster, extended to seven members.
     private static readonly int[] s_usual = [2379, 22379, 32379, 42379, 52379, 62379, 12379];
 
-    /// <summary>Returns each member's port for clients.</summary>
+    /// <summary>Returns each member's client port.</summary>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="recorded">Those that its data were made with; null if there are none.</param>
-    /// <param name="claims">Receives the claims to the ports.</param>
+    /// <param name="recorded">The ports that its data was created with; null if they are not recorded.</param>
+    /// <param name="claims">Receives the claims on the ports.</param>
     /// <exception cref="DistributedApplicationException">A port that the cluster must have is in use.</exception>
     public static int[] Choose(EtcdClusterResource cluster, int[]? recorded, Dictionary<int, IDisposable> claims)
     {
@@ -25,7 +25,7 @@ internal static class MemberPorts
             if (recorded is null)
                 return Require(cluster, asked, claims);
 
-            // Members that a command added have ports elsewhere. They keep them, even if the program asks for as many members by now.
+            // Members that a command added have ports elsewhere. They keep them, even if the AppHost now declares that many members.
             bool isSameBase = asked.Zip(recorded).Any(static p => p.First == p.Second);
             return Require(cluster, [.. cluster.Members.Select((m, i) => isSameBase || IsAdded(m) ? recorded[i] : asked[i])], claims);
         }
@@ -33,7 +33,7 @@ internal static class MemberPorts
         if (cluster.IsTemporary || (cluster.IsIsolated && recorded is null))
             return Find(cluster, count, claims);
 
-        // Members know each other by their ports. One that is alone may move.
+        // Members find each other by their ports, so only a single member may change them.
         if (recorded is not null && count > 1)
             return Require(cluster, recorded, claims);
 
@@ -49,12 +49,12 @@ internal static class MemberPorts
     }
 
     /// <summary>
-    /// Gives members that may be added later their ports, without claiming these: other applications may need them first. They are not next to those of
-    /// the others, because another cluster may be told to use these.
+    /// Assigns ports to spare members that may be added later, without claiming them: other applications may need them first. They are
+    /// not adjacent to the current members' ports, because another cluster may be configured to use those.
     /// </summary>
     public static void ChooseLater(IEnumerable<EtcdMemberResource> members, Action<EtcdMemberResource, int> set)
     {
-        // Only until all have chosen.
+        // These claims last only until all spare members have their ports.
         var claims = new Dictionary<int, IDisposable>();
         foreach (EtcdMemberResource member in members)
             set(member, Find(member.Parent, 1, claims)[0]);
@@ -67,13 +67,13 @@ internal static class MemberPorts
     public static bool TryTake(EtcdMemberResource member, Dictionary<int, IDisposable> claims)
     {
         int port = member.Endpoint(EtcdMemberResource.ClientEndpointName).Port ?? 0;
-        // A place whose member was removed still has its claims.
+        // The resource of a removed member still holds its claims.
         return claims.ContainsKey(port) ? !PortClaim.IsListenedTo(port) && !PortClaim.IsListenedTo(port + 1) : TryTake([port], claims);
     }
 
     private static int PlaceOf(EtcdMemberResource member) => member.Parent.Places.IndexOf(member);
 
-    /// <summary>Whether a command added it, in a place that the program does not ask for.</summary>
+    /// <summary>Whether a command added the member, beyond those that the AppHost declares.</summary>
     private static bool IsAdded(EtcdMemberResource member) => PlaceOf(member) >= member.Parent.DeclaredMembers;
 
     private static int[] Require(EtcdClusterResource cluster, int[] ports, Dictionary<int, IDisposable> claims)
@@ -98,12 +98,12 @@ internal static class MemberPorts
         }
     }
 
-    /// <summary>The first free row that resembles etcd's own ports.</summary>
+    /// <summary>The first free set of ports that resembles etcd's usual ones.</summary>
     private static int[] Find(EtcdClusterResource cluster, int count, Dictionary<int, IDisposable> claims)
     {
         const int step = 100;
         const int last = 60000;
-        // A stopped cluster with data needs its ports back, so temporary clusters take the rows in between.
+        // A stopped cluster with data needs its ports back, so temporary clusters use the ranges in between.
         int first = cluster.IsTemporary ? 12379 + (step / 2) : 12379;
         // Members with data keep their ports. So isolated clusters should differ even if their first runs do not overlap.
         if (cluster.IsIsolated)
@@ -119,7 +119,7 @@ internal static class MemberPorts
         throw new DistributedApplicationException($"No {2 * count} consecutive ports are free for etcd.");
     }
 
-    /// <summary>Claims all of these ports and the ones above them, or none.</summary>
+    /// <summary>Claims these ports and the port above each, either all or nothing.</summary>
     private static bool TryTake(int[] ports, Dictionary<int, IDisposable> claims)
     {
         var taken = new Dictionary<int, IDisposable>();

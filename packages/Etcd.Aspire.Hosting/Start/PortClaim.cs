@@ -5,8 +5,9 @@ using System.Net.Sockets;
 namespace Aspire.Hosting.Start;
 
 /// <summary>
-/// The right to a port of this machine, until this is disposed of or the process ends. Members listen some time after their ports are chosen. Without
-/// the claim, two applications that start together would choose the same ones, and the second would use the first one's cluster.
+/// Reserves a port on this machine, until the claim is disposed of or the process exits. Members start listening some time after
+/// their ports are chosen. Without the claim, two applications that start together would choose the same ports, and the second would
+/// use the first one's cluster.
 /// </summary>
 internal static class PortClaim
 {

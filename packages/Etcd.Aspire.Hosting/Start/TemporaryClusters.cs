@@ -1,6 +1,8 @@
 namespace Aspire.Hosting.Start;
 
-/// <summary>Detaches an application's clusters from all that they would share with another run. Registered only by UseTemporaryEtcd.</summary>
+/// <summary>
+/// Isolates an application's clusters from everything that they would share with another run. Registered only by UseTemporaryEtcd.
+/// </summary>
 internal sealed class TemporaryClusters(DistributedApplicationModel model)
 {
     /// <summary>Call it before ports and folders are assigned.</summary>

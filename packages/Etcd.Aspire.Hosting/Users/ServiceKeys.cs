@@ -8,7 +8,7 @@ namespace Aspire.Hosting.Users;
 /// <param name="SettingsPrefix">The prefix above the layers, with or without the final slash.</param>
 internal sealed record ServiceKeys(string SettingsName, string HostName, string SettingsPrefix)
 {
-    /// <summary>All but the layers of its environment.</summary>
+    /// <summary>The prefixes that the service reads, except for the layers of its environment.</summary>
     public IEnumerable<string> Read => [.. Layer("common"), .. Layer(SettingsName), "services/"];
 
     /// <param name="locks">Prefixes of the names of its locks; null for all.</param>

@@ -7,13 +7,15 @@ internal static class Teams
 {
     private static readonly string[] s_ownLocks = ["[service]/"];
 
-    /// <summary>One for each declaration of the service. A service that may use all locks does not pass that on to its team.</summary>
+    /// <summary>
+    /// The team's keys for each declaration of the service. A service that may use all locks does not pass that on to its team.
+    /// </summary>
     public static IEnumerable<TeamKeys> KeysOf(string name, IEnumerable<DeclaredService> declared) => declared
         .Where(service => service.Keys.SettingsName == name)
         .Select(static service => new TeamKeys(service.Keys, service.SharedEnvironments, service.Locks ?? s_ownLocks))
         .DefaultIfEmpty(new TeamKeys(new ServiceKeys(name, name, "config/"), [], s_ownLocks));
 
-    /// <summary>Why a name would grant other keys than those of the service that it means; null if it would not.</summary>
+    /// <summary>Returns why a name would grant keys beyond those of the intended service; null if the name is safe.</summary>
     public static string? FindProblem(string name, IReadOnlyList<DeclaredService> declared)
     {
         if (name.Length == 0 || name != name.Trim() || name.AsSpan().ContainsAny("/@*"))

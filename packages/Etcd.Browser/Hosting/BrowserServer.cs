@@ -21,7 +21,7 @@ internal static class BrowserServer
 
     public static WebApplication Create(BrowserOptions options)
     {
-        // The pages' files lie beside the program, wherever it is started.
+        // The static files are next to the executable, regardless of the working directory.
         WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions
         {
             ContentRootPath = AppContext.BaseDirectory,
@@ -29,10 +29,10 @@ internal static class BrowserServer
         });
         // With *, Kestrel listens on both address families, and falls back to IPv4 where IPv6 is disabled.
         builder.WebHost.UseUrls(options.Listen.GetLeftPart(UriPartial.Authority).Replace("[::]", "*", StringComparison.Ordinal)).UseStaticWebAssets();
-        // Of a start that fails, the command line tells in one line.
+        // The command line reports a failed start itself, in one line.
         builder.Logging.AddFilter("Microsoft", LogLevel.Warning).AddFilter("Microsoft.AspNetCore.DataProtection", LogLevel.Error)
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
-        // A form from before a restart is no fault. The sign-in page says that it has expired.
+        // A form from before a restart is not an error. The sign-in page says that it has expired.
         builder.Logging.AddFilter("Microsoft.AspNetCore.Antiforgery", LogLevel.None);
         builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(static hub => hub.MaximumReceiveMessageSize = MessageBytesMax);
         builder.Services.AddFluentUIComponents();

@@ -4,8 +4,9 @@ using Etcd.Browser.SignIn;
 namespace Etcd.Browser.Hosting;
 
 /// <summary>
-/// Keeps other sites out of the page. A site could give its own name this machine's address, and would then be the same origin as the page: so only known
-/// names are served. It could also connect to the page's socket from its own pages: so requests must come from the page's own. A proxy may speak https for the page, so only host and port count.
+/// Protects the key browser from other sites. A site could point its own name at this machine (DNS rebinding) and so become the same
+/// origin, so only known host names are served. A site could also open the WebSocket from its own pages, so requests must come from
+/// this origin. A proxy may terminate TLS, so only host and port are compared.
 /// </summary>
 internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
 {
@@ -32,7 +33,7 @@ internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
         IHeaderDictionary headers = http.Response.Headers;
         headers.ContentSecurityPolicy = Policy;
         headers.XContentTypeOptions = "nosniff";
-        // Without any referrer, browsers do not say either that a form comes from the page itself.
+        // With no-referrer, browsers would also omit the origin of the page's own form posts.
         headers["Referrer-Policy"] = "same-origin";
         return next(http);
     }
@@ -48,7 +49,7 @@ internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
         return http.Response.WriteAsync(reason);
     }
 
-    // An address cannot be somebody else's name.
+    // An IP address is always allowed, because it cannot be used for DNS rebinding.
     private bool IsKnown(string host) =>
         IPAddress.TryParse(host, out _) || _names.Contains(host) || host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
         || host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase) || host.Equals(options.PublicUrl?.Host, StringComparison.OrdinalIgnoreCase);

@@ -9,8 +9,8 @@ namespace Etcd.Browser.Keys;
 public readonly record struct Change(long Revision, IReadOnlyList<EtcdWatchEvent> Events);
 
 /// <summary>
-/// Follows the changes of a store for a page, a few times a second. A store that is written faster than anyone can look at is not followed change by change:
-/// the page is told to read again what it shows, which costs the same however much is written.
+/// Delivers a store's changes to a page, a few times a second. If the store changes faster than anyone can read, the page is told to
+/// reload instead of getting each change. That costs the same however much is written.
 /// </summary>
 internal sealed class ChangeFeed(IEtcdClient client, KeyRanges readable, SessionToken? token = null)
 {
@@ -25,9 +25,9 @@ internal sealed class ChangeFeed(IEtcdClient client, KeyRanges readable, Session
 
     /// <summary>Runs until it is cancelled.</summary>
     /// <param name="seen">The revision that the page shows.</param>
-    /// <param name="take">Takes changes, in their order.</param>
-    /// <param name="reload">Reads again what the page shows, and returns its revision.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="take">Receives the changes, in order.</param>
+    /// <param name="reload">Reloads what the page shows, and returns its revision.</param>
+    /// <param name="cancellationToken">Stops the feed.</param>
     /// <exception cref="EtcdAuthException">The user may no longer read the keys.</exception>
     public async Task RunAsync(long seen, Func<IReadOnlyList<Change>, Task> take, Func<Task<long>> reload, CancellationToken cancellationToken)
     {
@@ -40,7 +40,7 @@ internal sealed class ChangeFeed(IEtcdClient client, KeyRanges readable, Session
             }
             catch (EtcdException e) when (e is EtcdCompactedException or EtcdClusterChangedException)
             {
-                // What changed meanwhile is not known any more.
+                // The missed changes are no longer available.
             }
             catch (EtcdAuthException) when (token?.Problem is not null)
             {

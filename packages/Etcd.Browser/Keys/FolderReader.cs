@@ -3,36 +3,36 @@ using Etcd.Client;
 
 namespace Etcd.Browser.Keys;
 
-/// <summary>A key, or a folder of keys that have the same beginning up to a '/'.</summary>
-/// <param name="Path">The key, or what the folder's keys begin with.</param>
+/// <summary>A key, or a folder: the keys that share a prefix ending in '/'.</summary>
+/// <param name="Path">The key, or the folder's prefix.</param>
 /// <param name="Item">The key without its value; null for a folder.</param>
 internal readonly record struct FolderEntry(EtcdKey Path, EtcdKeyValue? Item);
 
-/// <summary>A part of what is in a folder.</summary>
+/// <summary>One page of a folder's entries.</summary>
 /// <param name="Entries">The entries, in order.</param>
-/// <param name="Next">Where the next page begins; null after the last one.</param>
-/// <param name="Revision">The revision of the store to which it belongs.</param>
+/// <param name="Next">Where the next page begins; null after the last page.</param>
+/// <param name="Revision">The store revision at which the page was read.</param>
 internal sealed record FolderPage(IReadOnlyList<FolderEntry> Entries, EtcdKey? Next, long Revision);
 
 /// <summary>
-/// Lists folders page by page. etcd knows keys only, so a folder is found by its first key, and the next request begins behind its last one. However many
-/// keys there are, a request never asks for more than a page, and for no values.
+/// Lists folders page by page. etcd has only keys, so a folder is found by its first key, and the next request begins after its last
+/// key. However many keys there are, a request never asks for more than a page, and never for values.
 /// </summary>
 internal sealed class FolderReader(IEtcdKv kv, KeyRanges readable)
 {
     public const int PageSize = 100;
 
-    // A folder that fills a whole answer was probably followed by others like it.
+    // The smallest request: a folder that fills a whole response is probably followed by others like it.
     private const int LimitMin = 4;
 
     private const byte Separator = (byte)'/';
 
     /// <summary>Reads a page.</summary>
-    /// <param name="folder">What the names of the entries leave out: everything up to a '/', or nothing.</param>
+    /// <param name="folder">The prefix that the entries' names omit: text up to a '/', or empty.</param>
     /// <param name="range">The keys to list, all below the folder.</param>
     /// <param name="revision">The revision to read at; 0 for the newest.</param>
-    /// <param name="size">How many entries to read at most.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="size">The maximum number of entries.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     public async Task<FolderPage> ReadAsync(EtcdKey folder, EtcdRange range, long revision, int size, CancellationToken cancellationToken)
     {
         var entries = new List<FolderEntry>();
@@ -78,7 +78,7 @@ internal sealed class FolderReader(IEtcdKv kv, KeyRanges readable)
             entries.Add(new(path, null));
     }
 
-    /// <summary>The keys of a range behind an entry; null if there are none.</summary>
+    /// <summary>The part of a range after an entry; null if nothing is left.</summary>
     private static EtcdRange? Behind(FolderEntry entry, EtcdRange range)
     {
         if (entry.Item is not null)

@@ -4,12 +4,12 @@ using Etcd.Client;
 namespace Etcd.Browser.Keys;
 
 /// <summary>
-/// How many keys a folder has, and which of them were changed last. It follows changes that it is told of, also those that arrive before the answer to a read
-/// that is older. Used from one thread at a time.
+/// A folder's key count and its most recently changed keys. It applies the changes that it is given, including those that arrive
+/// before the response to an older read. Not thread-safe.
 /// </summary>
 /// <param name="kv">The store.</param>
-/// <param name="readable">The keys that the person may read.</param>
-/// <param name="path">What the folder's keys begin with; empty for all keys.</param>
+/// <param name="readable">The keys that the user may read.</param>
+/// <param name="path">The folder's prefix; empty for all keys.</param>
 /// <param name="at">The revision to show; 0 to follow the newest.</param>
 internal sealed class FolderSummary(IEtcdKv kv, KeyRanges readable, EtcdKey path, long at)
 {
@@ -32,14 +32,14 @@ internal sealed class FolderSummary(IEtcdKv kv, KeyRanges readable, EtcdKey path
     /// <summary>The keys that were changed last, the newest first. Empty for an earlier revision, and for very many keys.</summary>
     public IReadOnlyList<EtcdKeyValue> Last { get; private set; } = [];
 
-    /// <summary>Reads it anew.</summary>
+    /// <summary>Reloads the summary.</summary>
     public async Task ReadAsync(CancellationToken cancellationToken)
     {
         int read = ++_reads;
         _meanwhile = [];
         (long revision, long count) = await CountAsync(cancellationToken);
         List<EtcdKeyValue> last = at != 0 || count > SortedMax ? [] : await FindLastAsync(revision, cancellationToken);
-        // If another read has begun since, that one counts.
+        // A newer read supersedes this one.
         if (read != _reads)
             return;
 
@@ -49,7 +49,7 @@ internal sealed class FolderSummary(IEtcdKv kv, KeyRanges readable, EtcdKey path
         Apply(meanwhile);
     }
 
-    /// <summary>Takes over changes. Those that are known already do nothing.</summary>
+    /// <summary>Applies changes, ignoring those that are already reflected.</summary>
     public void Apply(IReadOnlyList<Change> changes)
     {
         if (at != 0)

@@ -6,7 +6,9 @@ using Etcd.Client;
 
 namespace Etcd.Browser.Keys;
 
-/// <summary>Keys as text. Bytes that are no text are shown as \xNN, and invisible characters as \uNNNN, so that different keys look different.</summary>
+/// <summary>
+/// Formats keys as text. Non-text bytes are shown as \xNN, and invisible characters as \uNNNN, so that different keys look different.
+/// </summary>
 internal static class KeyText
 {
     private const string HexMark = "hex:";
@@ -35,7 +37,7 @@ internal static class KeyText
         return text.ToString();
     }
 
-    /// <summary>For the page's address.</summary>
+    /// <summary>Encodes a key for the page's URL.</summary>
     public static string ToQuery(EtcdKey key) =>
         Utf8.IsValid(key.Span) && !key.Span.StartsWith("hex:"u8) ? key.ToString() : HexMark + Convert.ToHexStringLower(key.Span);
 

@@ -4,12 +4,12 @@ using Etcd.Client;
 namespace Etcd.Browser.Keys;
 
 /// <summary>
-/// The part of the store's keys that a person has opened, as a tree. It reads a page of a folder when asked to, and follows changes that it is told of. Used
-/// from one thread at a time.
+/// The tree of the keys and folders that the user has expanded. It loads folders page by page on demand, and applies the changes that
+/// it is given. Not thread-safe.
 /// </summary>
 public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
 {
-    // More than this of a folder is read again only when somebody asks for it.
+    // A reload reads at most this many entries of a folder. The rest are loaded on demand.
     private const int ReloadMax = 5 * FolderReader.PageSize;
 
     // etcd's --max-txn-ops allows 128.
@@ -17,16 +17,16 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
 
     private readonly FolderReader _reader = new(kv, readable);
 
-    // Changes that arrived while something was being read. Its answer may be older than they are.
+    // Changes that arrived during a read, whose response may be older than they are.
     private readonly List<Change> _meanwhile = [];
     private int _openReads;
     private int _reloads;
     private long _readRevision;
 
-    /// <summary>The root, which is no row.</summary>
+    /// <summary>The root, which is not shown as a row.</summary>
     public TreeNode Root { get; private set; } = new(null, default, null) { IsExpanded = true };
 
-    /// <summary>What all keys in the tree begin with.</summary>
+    /// <summary>The common prefix of all keys in the tree.</summary>
     public EtcdKey Prefix { get; private set; }
 
     /// <summary>The revision that the tree shows; 0 to follow the newest.</summary>
@@ -35,7 +35,7 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
     /// <summary>The newest revision that the tree has read or was told of.</summary>
     public long SeenRevision { get; private set; }
 
-    /// <summary>The rows from top to bottom. A null stands for what is left of the folder above it.</summary>
+    /// <summary>The rows from top to bottom. A row without a node stands for the unloaded rest of its folder.</summary>
     public IReadOnlyList<TreeRow> Rows { get; private set; } = [];
 
     /// <summary>Shows other keys, or the keys at another revision. What was open stays open.</summary>
@@ -58,7 +58,7 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
         int reload = ++_reloads;
         var root = new TreeNode(null, Root.Path, null) { IsExpanded = true };
         long revision = await ReloadAsync(root, Root, Revision, cancellationToken);
-        // If another one has begun since, perhaps of other keys, that one counts.
+        // A newer reload, perhaps of other keys, supersedes this one.
         if (reload != _reloads)
             return;
 
@@ -120,7 +120,9 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
         return null;
     }
 
-    /// <summary>Takes over what a revision has changed. If the person may read several ranges, each tells its part, and one may be behind another.</summary>
+    /// <summary>
+    /// Applies a revision's changes. If the user may read several ranges, each reports its own part, and one may lag behind another.
+    /// </summary>
     public void Apply(long revision, IReadOnlyList<EtcdWatchEvent> events)
     {
         var change = new Change(revision, events);
@@ -228,7 +230,7 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
         }
     }
 
-    /// <summary>What has changed in a range since an answer that arrived only now.</summary>
+    /// <summary>The changes under a prefix that are newer than a response that has just arrived.</summary>
     private IEnumerable<(long Revision, EtcdWatchEvent Event)> Since(long revision, EtcdKey prefix) =>
         from change in _meanwhile
         where Revision == 0 && change.Revision > revision

@@ -5,7 +5,7 @@ namespace Etcd.Browser.Keys;
 /// <summary>A row of the tree: a key, or a folder of them.</summary>
 public sealed class TreeNode(TreeNode? parent, EtcdKey path, EtcdKeyValue? item)
 {
-    /// <summary>The key, or what the folder's keys begin with.</summary>
+    /// <summary>The key, or the folder's prefix.</summary>
     public EtcdKey Path => path;
 
     public TreeNode? Parent => parent;
@@ -21,7 +21,7 @@ public sealed class TreeNode(TreeNode? parent, EtcdKey path, EtcdKeyValue? item)
 
     public bool IsLoading { get; set; }
 
-    /// <summary>What was read of the folder so far, in order.</summary>
+    /// <summary>The folder's entries loaded so far, in order.</summary>
     public List<TreeNode> Children { get; set; } = [];
 
     /// <summary>Where the next page of the folder begins; null if all is read.</summary>
@@ -33,16 +33,18 @@ public sealed class TreeNode(TreeNode? parent, EtcdKey path, EtcdKeyValue? item)
     /// <summary>The revision that <see cref="Count"/> belongs to.</summary>
     public long CountRevision { get; set; }
 
-    /// <summary>The revision that last changed the key, or one of the folder's, while somebody looked; 0 if none did.</summary>
+    /// <summary>The revision that last changed the key, or a key in the folder, while the page was open; 0 if there was no change.</summary>
     public long ChangedAt { get; set; }
 
-    /// <summary>Whether the key was just deleted. It stays for a moment, so that one sees it.</summary>
+    /// <summary>Whether the key was just deleted. Its row stays for a moment, so that the user notices.</summary>
     public bool IsDeleted { get; set; }
 
     /// <summary>The name within the parent.</summary>
     public EtcdKey Name => path.Memory[(parent is null ? 0 : Math.Min(parent.Path.Length, path.Length))..];
 
-    /// <summary>Finds a child by its path, or where it would be: then the number is negative, as that of a list's search.</summary>
+    /// <summary>
+    /// Finds a child by its path. If it is missing, the result is negative and encodes the insertion point, as in a binary search.
+    /// </summary>
     public int IndexOf(EtcdKey childPath)
     {
         int low = 0;

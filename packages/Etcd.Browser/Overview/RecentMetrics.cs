@@ -5,9 +5,9 @@ using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Browser.Overview;
 
-/// <summary>What happened between two readings of the members' metrics. Each is null if it is unknown.</summary>
+/// <summary>The activity between two readings of the members' metrics. Each value is null if it is unknown.</summary>
 /// <param name="Writes">Revisions per second.</param>
-/// <param name="Latency">The mean latency of writes in milliseconds; null also if there were none.</param>
+/// <param name="Latency">The mean latency of writes in milliseconds; also null if there were no writes.</param>
 /// <param name="LeaderChanges">How many new leaders a member has seen.</param>
 internal sealed record ActivitySample(double? Writes, double? Latency, double? LeaderChanges);
 

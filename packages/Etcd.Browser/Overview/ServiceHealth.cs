@@ -8,11 +8,11 @@ using Etcd.Ctl.Work;
 
 namespace Etcd.Browser.Overview;
 
-/// <summary>What a service's reports, rollouts and schedules say about it.</summary>
-/// <param name="Name">The service, or the start of schedules' names.</param>
-/// <param name="Reports">Those of its running instances.</param>
+/// <summary>A service's health, from its reports, rollouts and schedules.</summary>
+/// <param name="Name">The service, or the prefix of its schedules' names.</param>
+/// <param name="Reports">The reports of its running instances.</param>
 /// <param name="Rollouts">The running rollouts of settings that it reads.</param>
-/// <param name="Schedules">Those whose names start with its name.</param>
+/// <param name="Schedules">The schedules whose names start with its name.</param>
 internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, EtcdRolloutProgress[] Rollouts, EtcdScheduleStatus[] Schedules)
 {
     public int Instances => Reports.DistinctBy(static r => r.Instance).Count();

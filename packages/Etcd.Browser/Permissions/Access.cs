@@ -3,7 +3,7 @@ using Etcd.Client;
 
 namespace Etcd.Browser.Permissions;
 
-/// <summary>What a user may do. It decides what pages request and offer; the members enforce it.</summary>
+/// <summary>A user's permissions. They decide what pages request and offer; the members enforce them.</summary>
 internal sealed class Access
 {
     private const string RootRole = "root";
@@ -24,7 +24,7 @@ internal sealed class Access
         ];
     }
 
-    /// <summary>That of root, and of everybody while authentication is disabled.</summary>
+    /// <summary>The permissions of root, and of everybody while authentication is disabled.</summary>
     public static Access Full { get; } = new([new(RootRole, [])]);
 
     public static Access None { get; } = new([]);

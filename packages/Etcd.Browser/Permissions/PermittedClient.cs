@@ -5,8 +5,9 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Browser.Permissions;
 
 /// <summary>
-/// Denies a read without sending it if the user lacks the permission. The settings API also looks in parent folders, and expects denials there.
-/// At a member, each would be an audit record in the person's name. It does not own <paramref name="client"/>.
+/// A client that denies a read locally if the user lacks the permission. The settings API also looks in parent folders, and expects
+/// denials there. If those reads reached a member, each would be an audit record in the user's name. It does not own
+/// <paramref name="client"/>.
 /// </summary>
 internal sealed class PermittedClient(IEtcdClient client, Func<Access> access) : IEtcdClient
 {

@@ -42,7 +42,7 @@ public sealed class BatchDraft() : Draft("")
 
     public override async Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
     {
-        // Planned again, each edit notices what others have changed while it waited.
+        // Planning each edit again detects what others have changed while it waited.
         List<(Draft Draft, EtcdSettingsPlan Plan)> current = [];
         foreach ((Draft draft, _) in _edits)
             current.Add((draft, await draft.PlanAsync(client, cancellationToken)));

@@ -19,7 +19,7 @@ public sealed class KeyEffects(IEnumerable<EtcdKeyEffect> effects)
         return all.Where(e => e.Effect != EtcdSettingEffect.NotRead || !e.Instances.All(r => readers.Contains((r.Service, r.Instance))));
     }
 
-    /// <summary>A flag that is off counts as not read only if none of its settings is.</summary>
+    /// <summary>A flag that is off counts as unread only if none of its settings is read.</summary>
     public IEnumerable<EtcdKeyEffect> ProblemsOf(StoredFlag flag)
     {
         bool hasIdleFilters = !flag.Definition.IsOn && !flag.Settings.All(setting => ProblemsOf(setting).Any());

@@ -2,13 +2,15 @@ using Etcd.Configuration;
 
 namespace Etcd.Browser.Settings;
 
-/// <summary>The keys for which people can seal. They never come from the store, whose writers could replace them.</summary>
+/// <summary>
+/// The public keys with which users can seal values. They never come from the store, whose writers could replace them.
+/// </summary>
 internal static class PublicKeys
 {
     public const string VariablePrefix = "ETCD_BROWSER_PUBLIC_KEY_";
 
-    /// <summary>Reads them anew, so that a rotation needs no restart.</summary>
-    /// <exception cref="EtcdConfigurationException">One is unusable.</exception>
+    /// <summary>Reads the files again on each call, so that a key rotation needs no restart.</summary>
+    /// <exception cref="EtcdConfigurationException">A key file is unusable.</exception>
     public static (string Name, EtcdSealingKey Key)[] Read(IEnumerable<string> files) =>
     [
         .. files.Select(static file => (Path.GetFileNameWithoutExtension(file), EtcdSealingKey.Read(file))),

@@ -4,14 +4,14 @@ using Etcd.Configuration;
 namespace Etcd.Browser.Settings;
 
 /// <summary>
-/// What the instances say to a change before it is saved. Only a rejection stops the save: during an outage, the instances that cannot
-/// respond may be waiting for this very change.
+/// The result of asking the instances to validate a change before it is saved. Only a rejection stops the save: during an outage, the
+/// instances that cannot respond may be waiting for this very change.
 /// </summary>
 /// <param name="Rejection">Who rejects the change and why; null if nobody does.</param>
 /// <param name="Gap">Why not all instances have checked it; null if they have.</param>
 internal sealed record SaveCheck(string? Rejection, string? Gap)
 {
-    // It outlasts an election.
+    // The timeout outlasts an election.
     private static readonly EtcdRolloutOptions Options = new() { CheckTimeout = TimeSpan.FromSeconds(10) };
 
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>

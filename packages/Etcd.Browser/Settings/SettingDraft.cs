@@ -94,7 +94,7 @@ public sealed class SettingDraft : Draft
             return null;
         if (IsDocument)
             throw new EtcdConfigurationException("A document cannot be sealed whole. Seal its values with 'etcdctl config seal'.");
-        // Nobody could see a pasted space or line end afterwards.
+        // Once the value is sealed, nobody could spot a pasted space or line break.
         if (Text != Text.Trim())
             throw new EtcdConfigurationException("The value starts or ends with a space or a line break. Remove it before sealing.");
         if (_sealed.Input != (SealingKey.Id, SettingName, Text))

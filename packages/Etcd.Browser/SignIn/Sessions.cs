@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Authentication.Cookies;
 
 namespace Etcd.Browser.SignIn;
 
-/// <summary>Who is signed in. Passwords and tokens stay here; browsers get a random id.</summary>
+/// <summary>The sessions of signed-in users. Passwords and tokens stay on the server; web browsers get only a random id.</summary>
 internal sealed class Sessions : IDisposable
 {
     /// <summary>How long a session lasts after it was last used to open a page.</summary>
@@ -21,7 +21,7 @@ internal sealed class Sessions : IDisposable
     public Sessions(TimeProvider clock)
     {
         _clock = clock;
-        // Nobody else may ever sign in or open a page, and passwords should not stay here for that long.
+        // Expire sessions on a timer: there may be no further sign-in or page load to trigger it, and passwords should not linger.
         _sweep = clock.CreateTimer(_ => EndOld(), null, SweepPause, SweepPause);
     }
 
@@ -111,7 +111,7 @@ internal sealed class Session : IDisposable
 
     public DateTimeOffset UsedAt { get; set; }
 
-    /// <summary>Is cancelled when the person signs out, for the pages that are open.</summary>
+    /// <summary>Cancelled when the person signs out, for the pages that are open.</summary>
     public CancellationToken Ended { get; }
 
     /// <summary>Takes over the credentials of a later sign-in, whose session it disposes of.</summary>

@@ -3,13 +3,13 @@ using Microsoft.AspNetCore.Components;
 
 namespace Etcd.Browser.SignIn;
 
-/// <summary>The way to the sign-in page, and back to the page that the visitor wanted.</summary>
+/// <summary>Redirects to the sign-in page, and back to the page that the visitor wanted.</summary>
 internal static class SignInRedirect
 {
     private const string Page = "/sign-in";
     private const string TargetParameter = "return";
 
-    // In a URL, the text could come from anybody's link.
+    // The message goes in a cookie, because anybody could put text into a link's URL.
     private const string ProblemCookie = "etcd-browser-problem";
 
     /// <summary>The address of a step of the sign-in that leads to <paramref name="target"/> afterwards.</summary>

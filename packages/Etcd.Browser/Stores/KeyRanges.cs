@@ -2,7 +2,9 @@ using Etcd.Client;
 
 namespace Etcd.Browser.Stores;
 
-/// <summary>A set of keys, as ranges that are in order and do not touch. A member checks each request against one range, so those that touch are joined.</summary>
+/// <summary>
+/// A set of keys, as sorted, disjoint ranges. Adjacent ranges are merged, because a member checks each request against one range.
+/// </summary>
 public sealed class KeyRanges
 {
     private static readonly EtcdKey Infinity = "\0";
@@ -59,7 +61,7 @@ public sealed class KeyRanges
         let start = range.Start.Length > prefix.Length ? (EtcdKey)range.Start.Memory[prefix.Length..] : Infinity
         select EtcdRange.Between(start, range.End.StartsWith(prefix) ? (EtcdKey)range.End.Memory[prefix.Length..] : Infinity));
 
-    /// <summary>With an end also if it is a single key.</summary>
+    /// <summary>Converts a single key to a range with an explicit end.</summary>
     private static EtcdRange Normal(EtcdRange range) => range.IsSingle ? EtcdRange.Between(range.Start, range.Start.Append("\0")) : range;
 
     private static EtcdKey Later(EtcdKey one, EtcdKey other) => one == Infinity || other == Infinity ? Infinity : one > other ? one : other;

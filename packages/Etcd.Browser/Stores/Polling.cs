@@ -17,7 +17,7 @@ internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
     /// <summary>Reads and renders until cancelled.</summary>
     /// <param name="read">Reads what the page shows.</param>
     /// <param name="render">Shows it.</param>
-    /// <param name="cancellationToken">Is cancelled when the part is closed.</param>
+    /// <param name="cancellationToken">Cancelled when the part is closed.</param>
     /// <param name="interval">The pause between reads; two seconds by default.</param>
     /// <param name="restPerRead">Extends the pause by this multiple of the last read's duration, so that large reads do not keep a member busy.</param>
     public async Task RunAsync(Func<Task> read, Action render, CancellationToken cancellationToken, TimeSpan? interval = null, int restPerRead = 0)
@@ -58,7 +58,7 @@ internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
     [LoggerMessage(LogLevel.Warning, "A page could not be refreshed.")]
     private static partial void LogFailure(ILogger logger, Exception exception);
 
-    // Pages show the failures that they expect. Another must not end their updates.
+    // Pages show the failures that they expect. An unexpected failure must not stop their updates.
     private async Task TryAsync(Func<Task> read, CancellationToken cancellationToken)
     {
         try

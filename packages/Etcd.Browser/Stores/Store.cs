@@ -9,13 +9,13 @@ using Microsoft.AspNetCore.Components.Authorization;
 
 namespace Etcd.Browser.Stores;
 
-/// <summary>The store as the person sees it who has the page open. Each open page has its own.</summary>
+/// <summary>The current visitor's connection to the cluster, with their identity and permissions. Each open page has its own.</summary>
 internal sealed class Store(BrowserOptions options, Sessions sessions, AuthenticationStateProvider people, ILoggerFactory log) : IAsyncDisposable
 {
     /// <summary>The name by which the holder of an external token asks for its own roles.</summary>
     public const string UserOfToken = "";
 
-    // A page that shows nothing for longer seems broken.
+    // A page that stays blank for longer than this seems broken.
     private static readonly EtcdRangeOptions Question = new() { CountOnly = true, Serializable = true, Timeout = TimeSpan.FromSeconds(5) };
 
     private EtcdClient? _client;
@@ -29,7 +29,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>The client.</summary>
     public EtcdClient Client => _client ?? throw new InvalidOperationException("The store was not opened.");
 
-    /// <summary>The client for APIs that also look at keys beside those that they are asked for.</summary>
+    /// <summary>A client that denies forbidden reads locally, for APIs that also read keys other than the requested ones.</summary>
     public IEtcdClient PermittedClient => field ??= new PermittedClient(Client, () => Access);
 
     /// <summary>How the client connects, for work that outlives the page.</summary>
@@ -65,7 +65,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
     /// <summary>The users as whom the person's token may act.</summary>
     public IReadOnlyList<string> TokenUsers { get; private set; } = [];
 
-    /// <summary>Is cancelled when the person signs out.</summary>
+    /// <summary>Cancelled when the person signs out.</summary>
     public CancellationToken SignedOut { get; private set; }
 
     /// <summary>Connects as the person who has opened the page.</summary>
@@ -163,7 +163,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         }
         catch (EtcdAuthException)
         {
-            // A simple token does not tell its user.
+            // A simple token does not identify its user.
         }
 
         static string CommonNameOf(string file)
@@ -182,7 +182,7 @@ internal sealed class Store(BrowserOptions options, Sessions sessions, Authentic
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {
-            // Older releases of etcd tell only root. So authentication is enabled.
+            // Older etcd releases return the auth status only to root. A denial means that authentication is enabled.
         }
 
         // Enabling authentication does not advance the revision.

@@ -3,7 +3,7 @@ using Etcd.Client;
 
 namespace Etcd.Browser.Times;
 
-/// <summary>A key that is not as it was.</summary>
+/// <summary>A key that differs between a past revision and now.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Kind">The label in the list: new, deleted or changed.</param>
 internal sealed record Difference(EtcdKey Key, string Kind)
@@ -88,7 +88,7 @@ internal sealed class DifferenceReader(EtcdClient client, KeyRanges readable, lo
 
         var found = new SortedDictionary<EtcdKey, (EtcdKeyValue? Then, EtcdKeyValue? Now)>();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        // The last changes of the store may be of other keys, so the watch has to say when it has told all.
+        // The store's latest changes may be to other keys, so only a progress notification shows that the watch has caught up.
         Task asking = AskAsync(end.Token);
         try
         {

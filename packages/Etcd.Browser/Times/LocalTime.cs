@@ -3,7 +3,7 @@ using Microsoft.JSInterop;
 
 namespace Etcd.Browser.Times;
 
-/// <summary>Times as the person reads them who has the page open, by the clock of the browser's place.</summary>
+/// <summary>Formats times in the time zone of the visitor's web browser.</summary>
 internal sealed class LocalTime(TimeProvider clock)
 {
     private TimeSpan _offset;

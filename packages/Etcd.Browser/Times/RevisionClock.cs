@@ -13,8 +13,8 @@ internal sealed class RevisionClock(EtcdClient client)
     public async Task<DateTimeOffset?> FindOldestAsync(CancellationToken cancellationToken) =>
         await AskAsync(0, cancellationToken) is { OldestTime: > 0 and var oldest } ? DateTimeOffset.FromUnixTimeSeconds(oldest) : null;
 
-    /// <summary>Asks for the beginning of a second of Unix time; 0 for now.</summary>
-    /// <returns>The answer; null if the store knows no times.</returns>
+    /// <summary>Asks for the revision at the start of a second of Unix time; 0 for now.</summary>
+    /// <returns>The response; null if the store does not record times.</returns>
     public async Task<RevisionAtResponse?> AskAsync(long second, CancellationToken cancellationToken)
     {
         try

@@ -9,18 +9,18 @@ namespace Etcd.Browser.Times;
 /// <param name="OldestTime">The oldest time whose revision is known; null if the store knows no times.</param>
 internal sealed record StoreHistory(long OldestRevision, long NewestRevision, DateTimeOffset? OldestTime)
 {
-    /// <summary>Finds the limits.</summary>
+    /// <summary>Finds the oldest and newest readable revisions.</summary>
     /// <param name="client">The store.</param>
     /// <param name="readable">A key that may be read. It need not exist.</param>
-    /// <param name="oldest">The oldest revision when somebody last looked; 1 if nobody did.</param>
-    /// <param name="cancellationToken">Ends it.</param>
+    /// <param name="oldest">The oldest revision at the last check; 1 for the first check.</param>
+    /// <param name="cancellationToken">Cancels the search.</param>
     public static async Task<StoreHistory> ReadAsync(EtcdClient client, EtcdKey readable, long oldest, CancellationToken cancellationToken)
     {
         DateTimeOffset? oldestTime = await new RevisionClock(client).FindOldestAsync(cancellationToken);
         long newest = (await client.Kv.GetRangeAsync(EtcdRange.Single(readable), new() { CountOnly = true }, cancellationToken)).Header.Revision;
 
-        // No answer tells what was compacted, but a read of it is refused. Mostly nothing was since the last time. Otherwise this halves the history until it
-        // has the oldest revision that is not refused.
+        // No response reports the compaction revision, but reading a compacted revision fails. Usually nothing was compacted since the last
+        // check. Otherwise a binary search finds the oldest readable revision.
         if (await CanReadAsync(client.Kv, readable, oldest, cancellationToken))
             return new(oldest, newest, oldestTime);
 

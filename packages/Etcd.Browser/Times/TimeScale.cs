@@ -1,10 +1,10 @@
 namespace Etcd.Browser.Times;
 
 /// <summary>
-/// The slider's scale, with now at its end. What was just now is wanted more often, and more exactly, than what was long ago: so the scale of a long history is
-/// logarithmic.
+/// The time slider's scale, with the present at its end. Users want recent revisions more often and more precisely than old ones, so
+/// the scale of a long history is logarithmic.
 /// </summary>
-/// <param name="units">The length of the history, in units that a person would tell apart at its end.</param>
+/// <param name="units">The length of the history, in the smallest units that a user would distinguish near the present.</param>
 internal readonly struct TimeScale(double units)
 {
     public const int Steps = 1000;

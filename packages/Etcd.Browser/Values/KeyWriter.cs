@@ -2,10 +2,10 @@ using Etcd.Client;
 
 namespace Etcd.Browser.Values;
 
-/// <summary>What came of a write.</summary>
-/// <param name="IsDone">Whether it was carried out. If not, somebody else was first.</param>
-/// <param name="Revision">The revision of the store after it.</param>
-/// <param name="Now">The key as it is then; null if it does not exist.</param>
+/// <summary>The result of a conditional write.</summary>
+/// <param name="IsDone">Whether the write was applied. If not, somebody else changed the key first.</param>
+/// <param name="Revision">The store's revision afterwards.</param>
+/// <param name="Now">The key afterwards; null if it does not exist.</param>
 internal readonly record struct WriteResult(bool IsDone, long Revision, EtcdKeyValue? Now);
 
 /// <summary>Writes keys only if nobody has changed them since they were read.</summary>
@@ -16,7 +16,7 @@ internal static class KeyWriter
     /// <param name="key">The key.</param>
     /// <param name="value">The value.</param>
     /// <param name="seen">The key as it was read; null to create it.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
     public static async Task<WriteResult> PutAsync(IEtcdKv kv, EtcdKey key, EtcdValue value, EtcdKeyValue? seen, CancellationToken cancellationToken)
     {
         var read = EtcdOp.Get(key);

@@ -3,7 +3,7 @@ using Etcd.Client;
 
 namespace Etcd.Browser.Values;
 
-/// <summary>The newest state of a key that is known. Reads, writes and changes tell it, in whatever order they arrive.</summary>
+/// <summary>The newest known state of a key. Reads, writes and watch events update it, in whatever order they arrive.</summary>
 internal sealed class NewestItem(EtcdKey key)
 {
     private long _revision;
@@ -11,8 +11,8 @@ internal sealed class NewestItem(EtcdKey key)
     /// <summary>The key; null if it does not exist.</summary>
     public EtcdKeyValue? Item { get; private set; }
 
-    /// <summary>Takes what an answer says, unless something newer is known.</summary>
-    /// <param name="revision">The revision of the store to which the answer belongs.</param>
+    /// <summary>Applies a response, unless a newer state is already known.</summary>
+    /// <param name="revision">The store revision of the response.</param>
     /// <param name="item">The key; null if it did not exist then.</param>
     public void Take(long revision, EtcdKeyValue? item)
     {
@@ -20,7 +20,7 @@ internal sealed class NewestItem(EtcdKey key)
             (_revision, Item) = (revision, item);
     }
 
-    /// <summary>Takes changes, of whichever keys.</summary>
+    /// <summary>Applies changes, ignoring those of other keys.</summary>
     public void Take(IReadOnlyList<Change> changes)
     {
         foreach (Change change in changes)

@@ -16,7 +16,7 @@ public enum ValueFormat
     Bytes,
 }
 
-/// <summary>Turns values into what an editor shows, and back. What was not edited comes back as it was, byte by byte.</summary>
+/// <summary>Converts values to editor text and back. Unedited content round-trips byte for byte.</summary>
 internal static class ValueText
 {
     private const int BytesPerLine = 16;
@@ -54,7 +54,7 @@ internal static class ValueText
         _ => TextOf(value),
     };
 
-    /// <summary>The beginning of a long value. A letter that is cut in two is left out.</summary>
+    /// <summary>The beginning of a long value. A character that would be split is left out.</summary>
     public static string ShowStart(EtcdValue value, ValueFormat format, int bytes)
     {
         ReadOnlyMemory<byte> start = value.Memory[..bytes];
@@ -64,12 +64,12 @@ internal static class ValueText
         return format == ValueFormat.Bytes ? ToHex(start.Span) : Show(start, ValueFormat.Text);
     }
 
-    /// <summary>What the editor's text means.</summary>
+    /// <summary>Parses the editor's text into a value.</summary>
     /// <param name="text">The text. Browsers end lines with a line feed.</param>
     /// <param name="format">How the value was shown.</param>
     /// <param name="before">The value that was shown.</param>
     /// <param name="value">The new value.</param>
-    /// <param name="problem">Why the text means none.</param>
+    /// <param name="problem">Why the text is invalid.</param>
     public static bool TryRead(string text, ValueFormat format, EtcdValue before, out EtcdValue value, [NotNullWhen(false)] out string? problem)
     {
         problem = null;

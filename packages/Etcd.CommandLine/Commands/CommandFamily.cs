@@ -2,14 +2,14 @@ using System.CommandLine;
 
 namespace Etcd.CommandLine.Commands;
 
-/// <summary>The name before several commands, such as lease in <c>lease grant</c>. By itself it shows its help.</summary>
+/// <summary>A command that only has subcommands, such as lease in <c>lease grant</c>. By itself it shows its help.</summary>
 public sealed class CommandFamily : ConsoleCommand
 {
-    /// <summary>Creates a family.</summary>
+    /// <summary>Creates a parent command.</summary>
     /// <param name="usage">Its name and what follows it: <c>lease &lt;subcommand&gt;</c>.</param>
     /// <param name="summary">One line for the list of commands.</param>
-    /// <param name="group">Where the list has it.</param>
-    /// <param name="commands">The commands.</param>
+    /// <param name="group">Its section in the list of commands.</param>
+    /// <param name="commands">The subcommands.</param>
     public CommandFamily(string usage, string summary, CommandGroup? group, params IEnumerable<ConsoleCommand> commands)
         : base(usage, summary, group)
     {

@@ -17,13 +17,13 @@ namespace Etcd.CommandLine.Commands;
 /// </example>
 public abstract class ConsoleCommand : Command
 {
-    // Names no user can type: the one place where System.CommandLine puts what is not a flag.
+    // The catch-all argument in which System.CommandLine collects everything that is not a flag.
     private readonly Argument<string[]> _arguments = new("arguments") { Arity = ArgumentArity.ZeroOrMore, DefaultValueFactory = _ => [] };
 
     /// <summary>Creates a command.</summary>
-    /// <param name="usage">Its name and what follows it: <c>get [options] &lt;key&gt; [range_end]</c>.</param>
+    /// <param name="usage">Its name and arguments: <c>get [options] &lt;key&gt; [range_end]</c>.</param>
     /// <param name="summary">One line for the list of commands.</param>
-    /// <param name="group">Where the list has it; null below another command.</param>
+    /// <param name="group">Its section in the list of commands; null for a subcommand.</param>
     protected ConsoleCommand(string usage, string summary, CommandGroup? group = null)
         : base(usage.Split(' ')[0], summary)
     {
@@ -34,31 +34,35 @@ public abstract class ConsoleCommand : Command
         Add(Help);
     }
 
-    /// <summary>The name and what follows it.</summary>
+    /// <summary>The usage line: the name and the arguments.</summary>
     public string Usage { get; }
 
-    /// <summary>Where the list of commands has it.</summary>
+    /// <summary>Its section in the list of commands.</summary>
     public CommandGroup? Group { get; }
 
-    /// <summary>What its own help says instead of the summary; null for nothing more than the summary.</summary>
+    /// <summary>The long description in the command's own help; null to show the summary.</summary>
     public virtual string? Details => null;
 
     /// <summary>Whether its usage ends in [flags], as cobra adds it.</summary>
     public virtual bool NamesFlagsInUsage => true;
 
-    /// <summary>Whether it does something, and is not only the name before others.</summary>
+    /// <summary>False for a command that only groups subcommands.</summary>
     public virtual bool IsRunnable => true;
 
-    /// <summary>Whether the program's flags may come from environment variables, as they do for all that connect to a server.</summary>
+    /// <summary>
+    /// Whether the global flags may come from environment variables, as they may for all commands that connect to a server.
+    /// </summary>
     public virtual bool ReadsVariables => false;
 
-    /// <summary>Whether SIGINT reaches it even as a script's background job, as it does the commands of etcd that handle the signal.</summary>
+    /// <summary>
+    /// Whether SIGINT reaches the command even in a script's background job, as it does for etcd's commands that handle the signal.
+    /// </summary>
     public virtual bool IsInterruptibleInBackground => false;
 
-    /// <summary>What a shell proposes for its arguments.</summary>
+    /// <summary>The shell completions for its arguments.</summary>
     public virtual IReadOnlyList<string> ArgumentChoices => [];
 
-    /// <summary>Asks for help instead.</summary>
+    /// <summary>The <c>--help</c> flag.</summary>
     internal Flag<bool> Help { get; }
 
     /// <summary>Its own flags.</summary>
@@ -71,16 +75,16 @@ public abstract class ConsoleCommand : Command
     /// <summary>The program, the commands above this one, and this one.</summary>
     internal IEnumerable<ConsoleCommand> Path => [.. Parents.OfType<ConsoleCommand>().SelectMany(p => p.Path), this];
 
-    /// <summary>Carries it out.</summary>
-    /// <param name="call">What was asked for.</param>
-    /// <param name="cancellation">Ends it.</param>
-    /// <exception cref="CommandFailedException">It failed.</exception>
+    /// <summary>Runs the command.</summary>
+    /// <param name="call">The parsed command line.</param>
+    /// <param name="cancellation">Cancels the command.</param>
+    /// <exception cref="CommandFailedException">The command failed.</exception>
     public abstract Task RunAsync(Invocation call, CancellationToken cancellation);
 
-    /// <summary>Reads the arguments behind its name, without carrying anything out.</summary>
+    /// <summary>Parses the arguments after the command's name, without running anything.</summary>
     /// <param name="input">The arguments.</param>
-    /// <param name="terminal">What it is to read from and write to.</param>
-    /// <exception cref="UsageException">They cannot be read.</exception>
+    /// <param name="terminal">The streams that the command will use.</param>
+    /// <exception cref="UsageException">The arguments are invalid.</exception>
     public Invocation Read(IReadOnlyList<string> input, Terminal terminal)
     {
         (IReadOnlyList<GivenFlag> given, IReadOnlyList<string> arguments, int? beforeSeparator) = FlagReader.Read(AllFlags, input);

@@ -4,7 +4,7 @@ using Etcd.CommandLine.Parsing;
 namespace Etcd.CommandLine.Commands;
 
 /// <summary><c>help [command]</c>: the same as the command with <c>--help</c>.</summary>
-/// <param name="group">Where the list of commands has it.</param>
+/// <param name="group">Its section in the list of commands.</param>
 public sealed class HelpCommand(CommandGroup? group = null) : ConsoleCommand("help [command]", "Shows help for a command", group)
 {
     /// <inheritdoc/>

@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Commands;
 
-/// <summary>What a command was asked for: its flags and arguments, and where it reads and writes.</summary>
+/// <summary>A parsed command line: the command, its flags and arguments, and its terminal.</summary>
 public sealed class Invocation
 {
     private static readonly ParserConfiguration Plain = new() { EnablePosixBundling = false, ResponseFileTokenReplacer = null };
@@ -28,19 +28,19 @@ public sealed class Invocation
     /// <summary>The program that the command belongs to.</summary>
     public ProgramCommand Program => (ProgramCommand)Command.Path.First();
 
-    /// <summary>What is no flag.</summary>
+    /// <summary>The positional arguments.</summary>
     public IReadOnlyList<string> Arguments { get; }
 
-    /// <summary>Whether the command line has <c>--</c>, behind which nothing is a flag.</summary>
+    /// <summary>Whether the command line contains <c>--</c>, after which nothing is a flag.</summary>
     public bool HasSeparator => BeforeSeparator is not null;
 
-    /// <summary>How many of the arguments stand before <c>--</c>; all without one.</summary>
+    /// <summary>How many arguments come before <c>--</c>; all of them if there is no separator.</summary>
     public int ArgumentsBeforeSeparator => BeforeSeparator ?? Arguments.Count;
 
     /// <summary>Where the command reads and writes.</summary>
     public Terminal Terminal { get; }
 
-    /// <summary>The flags that are not left out.</summary>
+    /// <summary>The flags that were set.</summary>
     internal IReadOnlyList<GivenFlag> Given { get; }
 
     internal int? BeforeSeparator { get; init; }
@@ -58,19 +58,19 @@ public sealed class Invocation
     /// <summary>Whether the command line or an environment variable has the flag.</summary>
     public bool Has(IFlag flag) => Given.Any(g => g.Flag == flag);
 
-    /// <summary>What the user has to change to change a flag: the flag, or the environment variable that has given it.</summary>
+    /// <summary>The name by which the user set a flag: the flag itself, or its environment variable.</summary>
     public string NameOf(IFlag flag) => Given.LastOrDefault(g => g.Flag == flag)?.Variable ?? "--" + flag.LongName;
 
-    /// <summary>Refuses any other number of arguments, in cobra's words.</summary>
-    /// <exception cref="UsageException">There are more or fewer.</exception>
+    /// <summary>Requires exactly this many arguments, with cobra's error text.</summary>
+    /// <exception cref="UsageException">There are more or fewer arguments.</exception>
     public void RequireArguments(int count)
     {
         if (Arguments.Count != count)
             throw new UsageException($"accepts {count} arg(s), received {Arguments.Count}");
     }
 
-    /// <summary>Refuses a call without these flags, in cobra's words.</summary>
-    /// <exception cref="UsageException">One is missing.</exception>
+    /// <summary>Requires these flags, with cobra's error text.</summary>
+    /// <exception cref="UsageException">A flag is missing.</exception>
     public void RequireFlags(params IEnumerable<IFlag> flags)
     {
         string[] missing = [.. flags.Where(f => !Has(f)).Select(f => f.LongName).Order(StringComparer.Ordinal)];
@@ -78,6 +78,6 @@ public sealed class Invocation
             throw new UsageException($"required flag(s) \"{string.Join("\", \"", missing)}\" not set");
     }
 
-    /// <summary>The same with more flags.</summary>
+    /// <summary>Returns a copy with additional flags.</summary>
     internal Invocation With(IEnumerable<GivenFlag> given) => new(Command, [.. given, .. Given], Arguments, Terminal) { BeforeSeparator = BeforeSeparator };
 }

@@ -3,7 +3,7 @@ using Etcd.CommandLine.Help;
 namespace Etcd.CommandLine.Commands;
 
 /// <summary><c>options</c>: lists the flags that all commands take, where their own help leaves them out.</summary>
-/// <param name="group">Where the list of commands has it.</param>
+/// <param name="group">Its section in the list of commands.</param>
 public sealed class OptionsCommand(CommandGroup? group = null) : ConsoleCommand("options", "Lists the global flags", group)
 {
     /// <inheritdoc/>

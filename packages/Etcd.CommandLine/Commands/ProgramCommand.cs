@@ -7,12 +7,12 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Commands;
 
-/// <summary>A whole program: its commands, and the flags that all of them have.</summary>
+/// <summary>The root command of a program, with its commands and global flags.</summary>
 public abstract class ProgramCommand : ConsoleCommand
 {
     /// <summary>Creates a program.</summary>
     /// <param name="name">Its name.</param>
-    /// <param name="summary">What it is.</param>
+    /// <param name="summary">Its one-line description.</param>
     protected ProgramCommand(string name, string summary)
         : base(name, summary)
     {
@@ -24,19 +24,19 @@ public abstract class ProgramCommand : ConsoleCommand
     /// <summary>The last line of each help; null for none.</summary>
     public string? HelpEnd { get; protected init; }
 
-    /// <summary>Whether the help of a command is only how it is used, as that of etcdutl.</summary>
+    /// <summary>Whether a command's help shows only its usage, as in etcdutl.</summary>
     public bool HelpsByUsage { get; protected init; }
 
-    /// <summary>Whether a command line that cannot be read ends with the error once more, as in etcdutl.</summary>
+    /// <summary>Whether a usage error is printed again at the end, as in etcdutl.</summary>
     public bool RepeatsErrors { get; protected init; }
 
     /// <summary>Whether the help of each command lists the program's flags.</summary>
     public bool ListsOwnFlags { get; protected init; } = true;
 
-    /// <summary>What the names of environment variables begin with, such as ETCDCTL; null if there are none.</summary>
+    /// <summary>The prefix of the environment variables, such as ETCDCTL; null if the program reads no variables.</summary>
     public string? VariablePrefix { get; protected init; }
 
-    /// <summary>Variables with this beginning that belong to no flag.</summary>
+    /// <summary>Variables with this prefix that do not correspond to a flag.</summary>
     public IReadOnlyList<string> OtherVariables { get; protected init; } = [];
 
     /// <inheritdoc/>
@@ -45,10 +45,10 @@ public abstract class ProgramCommand : ConsoleCommand
     /// <inheritdoc/>
     public override Task RunAsync(Invocation call, CancellationToken cancellation) => throw new NotSupportedException($"{Name} needs a command.");
 
-    /// <summary>Carries out a command line.</summary>
+    /// <summary>Parses and runs a command line.</summary>
     /// <param name="input">The arguments of the program.</param>
-    /// <param name="terminal">Where it reads and writes.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <param name="terminal">The streams to use.</param>
+    /// <param name="cancellation">Cancels the command.</param>
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync(IReadOnlyList<string> input, Terminal terminal, CancellationToken cancellation)
     {
@@ -103,7 +103,9 @@ public abstract class ProgramCommand : ConsoleCommand
         }
     }
 
-    /// <summary>Says how a failure of another type than <see cref="CommandFailedException"/> ends the program; null if it is none that users cause.</summary>
+    /// <summary>
+    /// Converts another exception to a <see cref="CommandFailedException"/>; returns null if it is a bug rather than a user's error.
+    /// </summary>
     protected virtual CommandFailedException? Explain(Exception exception) => null;
 
     private async Task RunAsync(ConsoleCommand command, IReadOnlyList<string> input, Terminal terminal, CancellationToken cancellation)
@@ -124,7 +126,7 @@ public abstract class ProgramCommand : ConsoleCommand
         }
         finally
         {
-            // Before stderr tells of a failure, which may be that this cannot be written.
+            // Flush before a failure is reported on stderr, because the failure may be that stdout cannot be written.
             terminal.Output.Flush();
         }
     }

@@ -1,8 +1,8 @@
 namespace Etcd.CommandLine.Commands;
 
-/// <summary><c>version</c>: shows the version of etcd's tool that this one stands for.</summary>
+/// <summary><c>version</c>: shows the version of the etcd tool that this program is compatible with.</summary>
 /// <param name="program">The name of the program.</param>
-/// <param name="group">Where the list of commands has it.</param>
+/// <param name="group">Its section in the list of commands.</param>
 public sealed class VersionCommand(string program, CommandGroup? group = null) : ConsoleCommand("version", $"Shows the version of {program}", group)
 {
     private const string Version = "3.7.1";

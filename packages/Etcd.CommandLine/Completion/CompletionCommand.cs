@@ -6,7 +6,7 @@ namespace Etcd.CommandLine.Completion;
 
 /// <summary><c>completion SHELL</c>: writes the script with which a shell completes this program's commands and flags.</summary>
 /// <param name="program">The name of the program.</param>
-/// <param name="group">Where the list of commands has it.</param>
+/// <param name="group">Its section in the list of commands.</param>
 public sealed class CompletionCommand(string program, CommandGroup? group = null)
     : ConsoleCommand("completion [bash|zsh|fish|powershell]", "Generates a shell completion script", group)
 {

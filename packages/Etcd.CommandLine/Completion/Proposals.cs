@@ -3,24 +3,24 @@ using Etcd.CommandLine.Parsing;
 
 namespace Etcd.CommandLine.Completion;
 
-/// <summary>Answers what may stand at the cursor of a shell; see <see cref="ShellScripts"/>.</summary>
+/// <summary>Computes the shell completions at the cursor; see <see cref="ShellScripts"/>.</summary>
 internal static class Proposals
 {
-    /// <summary>Asks for proposals with descriptions.</summary>
+    /// <summary>The hidden command that returns completions with descriptions.</summary>
     public const string Command = "__complete";
 
-    /// <summary>Asks for proposals without descriptions.</summary>
+    /// <summary>The hidden command that returns completions without descriptions.</summary>
     public const string CommandWithoutDescriptions = "__completeNoDesc";
 
-    // What cobra's scripts read behind the colon: whether the shell may propose files instead.
+    // The directive that cobra's scripts read after the colon: whether the shell may complete file names instead.
     private const int MayBeFile = 0;
     private const int IsNoFile = 4;
 
-    /// <summary>Writes a line for each proposal.</summary>
+    /// <summary>Writes one line per completion.</summary>
     /// <param name="program">The program.</param>
-    /// <param name="words">The words of the command line up to the cursor. The last one is not complete, and may be empty.</param>
+    /// <param name="words">The words of the command line up to the cursor. The last one is incomplete, and may be empty.</param>
     /// <param name="terminal">Where to write.</param>
-    /// <param name="hasDescriptions">Whether to describe them.</param>
+    /// <param name="hasDescriptions">Whether to include descriptions.</param>
     public static void Write(ProgramCommand program, IReadOnlyList<string> words, Terminal terminal, bool hasDescriptions)
     {
         string begun = words.Count == 0 ? "" : words[^1].TrimStart();

@@ -1,8 +1,8 @@
 namespace Etcd.CommandLine.Completion;
 
 /// <summary>
-/// The scripts that ask a program what may stand at the cursor. They call <c>PROGRAM __complete WORDS</c> as those of cobra do, and get a proposal a line, with
-/// a tab and a description behind it, and a last line with a colon.
+/// The shell completion scripts. Like cobra's, they call <c>PROGRAM __complete WORDS</c>. The output has one completion per line,
+/// followed by a tab and a description, and a last line that starts with a colon.
 /// </summary>
 internal static class ShellScripts
 {
@@ -59,7 +59,7 @@ internal static class ShellScripts
 
         """;
 
-    // Windows PowerShell drops empty arguments, so that a space stands for a word that has not begun.
+    // Windows PowerShell drops empty arguments, so a space stands for an empty word.
     private const string PowerShell = """
         # Completes the commands and flags of PROGRAM in PowerShell.
         Register-ArgumentCompleter -Native -CommandName PROGRAM -ScriptBlock {

@@ -17,7 +17,7 @@ public static class FlagTable
     private static string HeadOf(IFlag flag) =>
         $"  {(flag.Letter is { } letter ? $"-{letter}," : "   ")} --{flag.LongName}{(flag.ValueName.Length > 0 ? " " + flag.ValueName : "")}";
 
-    // What a flag has anyway is not worth a word.
+    // A zero or empty default is not shown.
     private static string DefaultOf(IFlag flag) => (flag.ValueName, flag.DefaultText) switch
     {
         (_, "") or ("", "false") or ("int" or "uint", "0") or ("duration", "0s") or ("strings", "[]") => "",

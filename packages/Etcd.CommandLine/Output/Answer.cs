@@ -1,9 +1,9 @@
 namespace Etcd.CommandLine.Output;
 
-/// <summary>What a command answers, in each format that it has. Formats that are null are refused, as etcd's tools do.</summary>
+/// <summary>A command's output, with one writer per format. A format whose writer is null is refused, as in etcd's tools.</summary>
 public sealed class Answer
 {
-    /// <summary>Writes lines for people.</summary>
+    /// <summary>Writes human-readable lines.</summary>
     public Action<ByteOutput>? Simple { get; init; }
 
     /// <summary>Writes a line for each field: <c>"Revision" : 7</c>.</summary>
@@ -12,16 +12,16 @@ public sealed class Answer
     /// <summary>Writes a value, without the end of the line.</summary>
     public Action<GoJson>? Json { get; init; }
 
-    /// <summary>Writes the message as it came.</summary>
+    /// <summary>Writes the raw protobuf message.</summary>
     public Action<ByteOutput>? Protobuf { get; init; }
 
     /// <summary>Makes a table.</summary>
     public Func<TextTable>? Table { get; init; }
 
-    /// <summary>Writes it.</summary>
+    /// <summary>Writes the output in one format.</summary>
     /// <param name="format">One of the formats of <c>--write-out</c>.</param>
-    /// <param name="output">The stdout.</param>
-    /// <exception cref="CommandFailedException">This command has no such format.</exception>
+    /// <param name="output">Standard output.</param>
+    /// <exception cref="CommandFailedException">This command does not support the format.</exception>
     public void Write(string format, ByteOutput output)
     {
         Action<ByteOutput>? write = format switch

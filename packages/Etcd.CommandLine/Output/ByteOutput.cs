@@ -3,7 +3,7 @@ using System.Buffers;
 namespace Etcd.CommandLine.Output;
 
 /// <summary>
-/// Writes text as UTF-8, and keys and values as the bytes that they are. Lines end with a line feed on every system. What is written waits for
+/// Writes text as UTF-8, and keys and values as raw bytes. Lines end with a line feed on every system. Output is buffered until
 /// <see cref="Flush"/>. Not safe for concurrent use.
 /// </summary>
 /// <param name="stream">Receives the bytes.</param>
@@ -13,13 +13,13 @@ public sealed class ByteOutput(Stream stream)
 
     private readonly ArrayBufferWriter<byte> _buffer = new(256);
 
-    /// <summary>Whether a command goes on where this cannot be written.</summary>
+    /// <summary>Whether a command continues if this output cannot be written.</summary>
     public bool IsOptional { get; init; }
 
-    /// <summary>Tells that nobody reads this any more; null if that does not matter.</summary>
+    /// <summary>Returns whether the reader has closed this output; null if that does not matter.</summary>
     public Func<bool>? HasNoReader { get; init; }
 
-    /// <summary>Writes text; see <see cref="RawText"/> for bytes in it that are none.</summary>
+    /// <summary>Writes text. See <see cref="RawText"/> for how it can carry bytes that are not valid UTF-8.</summary>
     public void Write(string text)
     {
         _buffer.Write(RawText.Encode(text));
@@ -47,9 +47,9 @@ public sealed class ByteOutput(Stream stream)
         Write("\n"u8);
     }
 
-    /// <summary>Hands over what was written. What cannot be handed over is dropped, and not tried again.</summary>
-    /// <exception cref="IOException">It cannot be written; the disk may be full.</exception>
-    /// <exception cref="CommandFailedException">Nobody reads it any more.</exception>
+    /// <summary>Writes the buffer to the stream. If that fails, the buffered output is dropped.</summary>
+    /// <exception cref="IOException">The stream cannot be written; the disk may be full.</exception>
+    /// <exception cref="CommandFailedException">The reader has closed the stream.</exception>
     public void Flush()
     {
         if (_buffer.WrittenCount == 0)
@@ -65,7 +65,7 @@ public sealed class ByteOutput(Stream stream)
         }
         catch (IOException) when (IsOptional)
         {
-            // There is nowhere left to tell of it.
+            // There is nowhere left to report the failure.
         }
         finally
         {

@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 
 namespace Etcd.CommandLine.Output;
 
-/// <summary>What the system tells of a file descriptor of this process.</summary>
+/// <summary>Polls the file descriptors of this process.</summary>
 internal static class Descriptor
 {
     private const int StandardOutput = 1;
@@ -12,8 +12,8 @@ internal static class Descriptor
     private const short Gone = 0x8 | 0x10;
 
     /// <summary>
-    /// Whether stdout is a pipe that nobody reads any more. .NET keeps such a pipe from ending the process, and drops what is written to it, so a command that
-    /// runs until it is interrupted would run for ever. Windows does not tell.
+    /// Whether stdout is a broken pipe. .NET ignores SIGPIPE and drops what is written to such a pipe, so a command that runs until it is
+    /// interrupted would run forever. This cannot be detected on Windows.
     /// </summary>
     public static bool OutputHasNoReader()
     {
@@ -22,7 +22,7 @@ internal static class Descriptor
         return !OperatingSystem.IsWindows() && Poll(ref output, 1, 0) > 0 && (output.Found & Gone) != 0;
     }
 
-    /// <summary>Waits until it takes more, or fails.</summary>
+    /// <summary>Waits until the descriptor is writable, or has failed.</summary>
     public static void WaitForRoom(int descriptor)
     {
         var output = new PollEntry { File = descriptor, Events = Room };

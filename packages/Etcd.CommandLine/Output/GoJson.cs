@@ -4,8 +4,9 @@ using System.Text;
 namespace Etcd.CommandLine.Output;
 
 /// <summary>
-/// Writes JSON as Go's encoding/json does, byte for byte: no spaces, &lt;, &gt; and &amp; escaped, bytes in base64. Members are left out while they have
-/// their default value, as most of etcd's are; where one is always there, say so with <c>always</c>. Not safe for concurrent use.
+/// Writes JSON as Go's encoding/json does, byte for byte: no spaces, &lt;, &gt; and &amp; escaped, bytes in base64. A property with
+/// its default value is omitted, as most of etcd's are (omitempty); pass <c>always</c> to write it anyway. Not safe for concurrent
+/// use.
 /// </summary>
 /// <param name="output">Receives the text.</param>
 public sealed class GoJson(ByteOutput output)
@@ -20,7 +21,7 @@ public sealed class GoJson(ByteOutput output)
         Close("}"u8);
     }
 
-    /// <summary>Writes a message as a member; nothing if there is none.</summary>
+    /// <summary>Writes a message as a property, unless it is null.</summary>
     public void Object<T>(string? name, T? value, Action<GoJson, T> write)
         where T : class
     {
@@ -32,7 +33,7 @@ public sealed class GoJson(ByteOutput output)
         Close("}"u8);
     }
 
-    /// <summary>Writes a list of objects; nothing if it is empty, unless it is always there.</summary>
+    /// <summary>Writes a list of objects. An empty list is omitted unless <c>always</c> is set.</summary>
     public void List<T>(string? name, IReadOnlyCollection<T> items, Action<GoJson, T> write, bool always = false)
     {
         if (items.Count == 0 && !always)
@@ -89,10 +90,10 @@ public sealed class GoJson(ByteOutput output)
     /// <summary>Writes an unsigned number.</summary>
     public void Number(string name, ulong value, bool always = false) => Member(name, value != 0 || always, GoText.Number(value));
 
-    /// <summary>Writes true; false only if it is always there.</summary>
+    /// <summary>Writes a Boolean. False is omitted unless <c>always</c> is set.</summary>
     public void Bool(string name, bool value, bool always = false) => Member(name, value || always, GoText.Bool(value));
 
-    /// <summary>Writes null, as Go does for a list or a pointer that is always there and has nothing.</summary>
+    /// <summary>Writes null, as Go does for a nil slice or pointer without omitempty.</summary>
     public void Null(string? name = null)
     {
         if (name is null)
@@ -103,7 +104,7 @@ public sealed class GoJson(ByteOutput output)
         output.Write("null"u8);
     }
 
-    /// <summary>Writes text; nothing if it is empty, unless it is always there.</summary>
+    /// <summary>Writes a string. An empty one is omitted unless <c>always</c> is set.</summary>
     public void Text(string name, string value, bool always = false)
     {
         if (value.Length == 0 && !always)

@@ -3,7 +3,7 @@ using Etcd.CommandLine.Commands;
 
 namespace Etcd.CommandLine.Output;
 
-/// <summary>Tells how far long work has come: a line every few seconds, and none for short work.</summary>
+/// <summary>Reports the progress of long work, one line every few seconds. Short work prints nothing.</summary>
 /// <param name="output">Receives the lines, usually stderr.</param>
 /// <param name="clock">The clock.</param>
 public sealed class Progress(Action<string> output, TimeProvider clock)
@@ -12,20 +12,20 @@ public sealed class Progress(Action<string> output, TimeProvider clock)
 
     private long _last = clock.GetTimestamp();
 
-    /// <summary>For work of which nobody is told.</summary>
+    /// <summary>An instance that reports nothing.</summary>
     public static Progress None { get; } = new(static _ => { }, TimeProvider.System);
 
-    /// <summary>For the work of a command, told on stderr.</summary>
+    /// <summary>Creates an instance that reports on a command's stderr.</summary>
     public static Progress Of(Invocation call) => new(line =>
     {
         call.Terminal.Error.WriteLine(line);
         call.Terminal.Error.Flush();
     }, TimeProvider.System);
 
-    /// <summary>Tells how much is done, if it is time to.</summary>
+    /// <summary>Reports the progress, if a line is due.</summary>
     /// <param name="done">The amount that is done.</param>
-    /// <param name="total">The whole amount.</param>
-    /// <param name="what">What is counted.</param>
+    /// <param name="total">The total amount.</param>
+    /// <param name="what">The unit that is counted.</param>
     public void Tell(long done, long total, string what)
     {
         if (clock.GetElapsedTime(_last) < Interval)

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace Etcd.CommandLine.Output;
 
 /// <summary>
-/// Writes to a terminal of this process, and nothing but what it is given. If another program has made the terminal non-blocking, it waits for room, which
-/// .NET's streams of files do not.
+/// Writes to this process's terminal without adding control sequences. If another program has made the terminal non-blocking, it
+/// waits until the terminal is writable, which .NET's file streams do not.
 /// </summary>
 /// <param name="descriptor">The file descriptor.</param>
 internal sealed class TerminalStream(int descriptor) : Stream

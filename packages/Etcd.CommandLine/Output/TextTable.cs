@@ -11,7 +11,7 @@ public sealed class TextTable(IReadOnlyList<string> header, IEnumerable<IReadOnl
     private readonly string[] _names = [.. header.Select(n => n.Replace('_', ' ').ToUpperInvariant())];
     private readonly string[][] _rows = [.. rows.Select(r => r.Select(c => c.Trim()).ToArray())];
 
-    /// <summary>Draws it.</summary>
+    /// <summary>Renders the table.</summary>
     public override string ToString()
     {
         int[] widths = [.. _names.Select((n, i) => _rows.Select(r => WidthOf(r[i])).Append(WidthOf(n)).Max())];

@@ -2,15 +2,15 @@ using System.Globalization;
 
 namespace Etcd.CommandLine.Output;
 
-/// <summary>Lines of JSON on stderr, in which etcd's tools tell what is no part of an answer.</summary>
+/// <summary>Writes the JSON log lines that etcd's tools print on stderr, apart from a command's output.</summary>
 public static class ToolLog
 {
     /// <summary>Writes a line.</summary>
-    /// <param name="error">The stderr.</param>
+    /// <param name="error">Standard error.</param>
     /// <param name="level">info, warn, error or fatal.</param>
-    /// <param name="message">What has happened.</param>
-    /// <param name="fields">Writes what belongs to it.</param>
-    /// <param name="logger">Who tells it; null for the program itself.</param>
+    /// <param name="message">The message.</param>
+    /// <param name="fields">Writes the additional fields.</param>
+    /// <param name="logger">The logger's name; null for the program itself.</param>
     public static void Write(ByteOutput error, string level, string message, Action<GoJson> fields, string? logger = null)
     {
         // Calls that run at the same time may both fail.

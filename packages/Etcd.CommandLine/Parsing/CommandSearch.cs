@@ -5,8 +5,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.CommandLine.Parsing;
 
 /// <summary>
-/// Finds the command of a command line by cobra's rules: flags may stand before and between its words, and the beginning of a name is enough where
-/// only one command begins so.
+/// Finds the command in a command line by cobra's rules: flags may come before and between its words, and an unambiguous prefix of a
+/// name is enough.
 /// </summary>
 internal static class CommandSearch
 {
@@ -16,7 +16,7 @@ internal static class CommandSearch
     /// <param name="program">The program.</param>
     /// <param name="input">Its arguments.</param>
     /// <returns>The command, and the arguments without its name.</returns>
-    /// <exception cref="UnknownCommandException">The first word is the name of none.</exception>
+    /// <exception cref="UnknownCommandException">The first word does not name a command.</exception>
     public static (ConsoleCommand Command, IReadOnlyList<string> Input) Find(ProgramCommand program, IReadOnlyList<string> input)
     {
         ConsoleCommand command = program;
@@ -47,7 +47,7 @@ internal static class CommandSearch
         before.FindLast(static argument => argument.StartsWith('-')) is { } last
         && command.AllFlags.Any(flag => flag.IsSecret && last.Split('=')[0] == "--" + flag.LongName);
 
-    // The value of a flag is no word. An unknown flag counts as one with a value.
+    // A flag's value is not a command word. An unknown flag is assumed to take a value.
     private static int FindWord(ConsoleCommand command, List<string> input)
     {
         IReadOnlyList<IFlag> flags = command.AllFlags;
@@ -85,7 +85,7 @@ internal static class CommandSearch
         return similar.Length == 0 ? "" : $"\n\nDid you mean this?\n{string.Concat(similar.Select(n => $"\t{n}\n"))}";
     }
 
-    /// <summary>How many letters must be added, removed or replaced to make one word of the other (Levenshtein), whatever their case.</summary>
+    /// <summary>The Levenshtein distance between two words, ignoring case.</summary>
     private static int Distance(string one, string other)
     {
         int[] row = [.. Enumerable.Range(0, other.Length + 1)];

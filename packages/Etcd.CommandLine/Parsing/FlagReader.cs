@@ -23,11 +23,11 @@ internal sealed class FlagReader
         _input = input;
     }
 
-    /// <summary>Reads the arguments behind a command.</summary>
-    /// <param name="flags">The flags that it has.</param>
+    /// <summary>Parses the arguments after a command.</summary>
+    /// <param name="flags">The command's flags.</param>
     /// <param name="input">The arguments.</param>
-    /// <returns>The flags, the other arguments, and how many of them stand before <c>--</c>; null without one.</returns>
-    /// <exception cref="UsageException">They cannot be read.</exception>
+    /// <returns>The flags, the positional arguments, and how many of those come before <c>--</c> (null if there is no separator).</returns>
+    /// <exception cref="UsageException">The arguments are invalid.</exception>
     public static (IReadOnlyList<GivenFlag> Given, IReadOnlyList<string> Arguments, int? BeforeSeparator) Read(IReadOnlyList<IFlag> flags, IReadOnlyList<string> input)
     {
         var reader = new FlagReader(flags, input);

@@ -6,10 +6,10 @@ namespace Etcd.CommandLine.Parsing;
 /// <summary>Reads text in double quotes as Go has it, with escapes such as <c>\n</c>, <c>\x00</c> and <c>\u00e4</c>.</summary>
 public static class GoQuoted
 {
-    /// <summary>Takes quoted text from the beginning of a text.</summary>
+    /// <summary>Parses a quoted string at the start of a text.</summary>
     /// <param name="text">Begins with a double quote.</param>
-    /// <param name="value">What the quotes hold; see <see cref="RawText"/> for bytes that are no text.</param>
-    /// <returns>How many characters it took; 0 if there is no quoted text, or an escape that Go does not know.</returns>
+    /// <param name="value">The unquoted value; see <see cref="RawText"/> for bytes that are not valid UTF-8.</param>
+    /// <returns>The number of characters consumed; 0 if there is no quoted string, or it has an escape that Go does not know.</returns>
     public static int Take(string text, out string value)
     {
         value = "";

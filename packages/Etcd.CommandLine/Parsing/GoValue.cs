@@ -5,11 +5,11 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Parsing;
 
-/// <summary>Reads numbers, switches and durations as Go's strconv and time do, and refuses with their words.</summary>
+/// <summary>Parses numbers, Booleans and durations as Go's strconv and time packages do, with their error texts.</summary>
 public static class GoValue
 {
     /// <summary>Reads a signed number in decimal.</summary>
-    /// <exception cref="FormatException">It is none, or does not fit.</exception>
+    /// <exception cref="FormatException">The text is malformed, or the value is out of range.</exception>
     public static long ParseInt64(string text)
     {
         string digits = text.StartsWith('-') || text.StartsWith('+') ? text[1..] : text;
@@ -22,7 +22,7 @@ public static class GoValue
     }
 
     /// <summary>Reads an id in hexadecimal.</summary>
-    /// <exception cref="FormatException">It is none, or does not fit.</exception>
+    /// <exception cref="FormatException">The text is malformed, or the value is out of range.</exception>
     public static long ParseHex(string text)
     {
         // A sign comes before the digits, which .NET does not read in hexadecimal.
@@ -37,7 +37,7 @@ public static class GoValue
     }
 
     /// <summary>Reads an unsigned number in hexadecimal, such as the id of a member.</summary>
-    /// <exception cref="FormatException">It is none, or does not fit.</exception>
+    /// <exception cref="FormatException">The text is malformed, or the value is out of range.</exception>
     public static ulong ParseUnsignedHex(string text)
     {
         if (text.Length == 0 || !text.All(char.IsAsciiHexDigit))
@@ -49,7 +49,7 @@ public static class GoValue
     }
 
     /// <summary>Reads an unsigned number in decimal.</summary>
-    /// <exception cref="FormatException">It is none, or does not fit.</exception>
+    /// <exception cref="FormatException">The text is malformed, or the value is out of range.</exception>
     public static ulong ParseUnsigned(string text)
     {
         if (text.Length == 0 || !text.All(char.IsAsciiDigit))
@@ -60,8 +60,8 @@ public static class GoValue
             : throw Refuse("ParseUint", text, "value out of range");
     }
 
-    /// <summary>Reads a switch: 1, t, T, TRUE, true, True, and the same for false.</summary>
-    /// <exception cref="FormatException">It is none of them.</exception>
+    /// <summary>Parses a Boolean: 1, t, T, TRUE, true, True, and the same for false.</summary>
+    /// <exception cref="FormatException">The text is not one of these.</exception>
     public static bool ParseBool(string text) => text switch
     {
         "1" or "t" or "T" or "TRUE" or "true" or "True" => true,
@@ -70,7 +70,7 @@ public static class GoValue
     };
 
     /// <summary>Reads a duration: <c>300ms</c>, <c>1h30m</c>, <c>-1.5s</c>, <c>0</c>.</summary>
-    /// <exception cref="FormatException">It is none, or does not fit.</exception>
+    /// <exception cref="FormatException">The text is malformed, or the value is out of range.</exception>
     public static TimeSpan ParseDuration(string text)
     {
         try

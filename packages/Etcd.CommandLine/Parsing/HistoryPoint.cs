@@ -4,10 +4,10 @@ using Etcd.CommandLine.Output;
 
 namespace Etcd.CommandLine.Parsing;
 
-/// <summary>A point in the history of a cluster as people write it: a revision, a time, or a duration ago.</summary>
-/// <param name="Revision">The revision; 0 if it is none.</param>
-/// <param name="Time">The time; null if it is none.</param>
-/// <param name="Ago">How long ago; zero if it is neither.</param>
+/// <summary>A point in a cluster's history as users write it: a revision, a time, or a duration ago.</summary>
+/// <param name="Revision">The revision; 0 if the point is not a revision.</param>
+/// <param name="Time">The time; null if the point is not a time.</param>
+/// <param name="Ago">How long ago; zero if the point is not a duration.</param>
 public readonly partial record struct HistoryPoint(long Revision, DateTimeOffset? Time, TimeSpan Ago)
 {
     [GeneratedRegex(@"(?<![0-9.])([0-9]{1,9}(?:\.[0-9]{1,9})?)([dw])")]
@@ -16,11 +16,11 @@ public readonly partial record struct HistoryPoint(long Revision, DateTimeOffset
     [GeneratedRegex("(?<=[a-z]) (ago$)?")]
     private static partial Regex Filler { get; }
 
-    /// <summary>Reads a point. A time without a zone is local, and one without a date is today's.</summary>
-    /// <param name="flag">The flag that has it, such as --to.</param>
+    /// <summary>Parses a point. A time without a zone is local, and one without a date is today's.</summary>
+    /// <param name="flag">The flag's name, such as --to.</param>
     /// <param name="text">Its value.</param>
     /// <param name="clock">The current time and the local zone; null for the system's.</param>
-    /// <exception cref="CommandFailedException">It is none of these, or a time that is not exactly one instant in the past.</exception>
+    /// <exception cref="CommandFailedException">The text is invalid, or is a time that is not exactly one instant in the past.</exception>
     public static HistoryPoint Parse(string flag, string text, TimeProvider? clock = null)
     {
         string given = $"{flag} {GoText.Quote(text)}";

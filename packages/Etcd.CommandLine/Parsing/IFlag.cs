@@ -1,6 +1,6 @@
 namespace Etcd.CommandLine.Parsing;
 
-/// <summary>What the reader of a command line and the help need to know of a flag, whatever its type is.</summary>
+/// <summary>A flag as the parser and the help see it, independent of its value's type.</summary>
 public interface IFlag
 {
     /// <summary>The name without dashes.</summary>
@@ -9,7 +9,7 @@ public interface IFlag
     /// <summary>The letter for its short form, such as w in <c>-w</c>; null if it has none.</summary>
     char? Letter { get; }
 
-    /// <summary>What it takes, as the help calls it: string, strings, int, duration; empty for a switch.</summary>
+    /// <summary>The value's type as the help shows it: string, strings, int, duration; empty for a switch.</summary>
     string ValueName { get; }
 
     /// <summary>The default as one would write it; a list stands in brackets.</summary>
@@ -18,7 +18,7 @@ public interface IFlag
     /// <summary>The description.</summary>
     string Description { get; }
 
-    /// <summary>The values that a shell proposes.</summary>
+    /// <summary>The values for shell completion.</summary>
     IReadOnlyList<string> Choices { get; }
 
     /// <summary>Whether it is a switch, which needs no value: <c>--prefix</c> means <c>--prefix=true</c>.</summary>
@@ -30,7 +30,7 @@ public interface IFlag
     /// <summary>Whether its value must never be shown.</summary>
     bool IsSecret => this is Flag<SecretValue>;
 
-    /// <summary>Checks a value.</summary>
-    /// <exception cref="FormatException">The flag cannot have it; the message says why in Go's words.</exception>
+    /// <summary>Validates a value.</summary>
+    /// <exception cref="FormatException">The value is invalid; the message says why, in Go's wording.</exception>
     void Check(string value);
 }

@@ -48,7 +48,9 @@ internal readonly partial record struct TypedTime(DateOnly? Date, TimeOnly TimeO
     public DateOnly Today(TimeProvider clock) =>
         DateOnly.FromDateTime((Offset is { } offset ? clock.GetUtcNow().ToOffset(offset) : clock.GetLocalNow()).DateTime);
 
-    /// <summary>The instants that it can mean, in order: none or two for a local time that daylight saving time skips or repeats.</summary>
+    /// <summary>
+    /// The instants that it can mean, in order. A local time that daylight saving time skips has no instant, and a repeated one has two.
+    /// </summary>
     public DateTimeOffset[] Instants(TimeProvider clock)
     {
         var wall = (Date ?? Today(clock)).ToDateTime(TimeOfDay);

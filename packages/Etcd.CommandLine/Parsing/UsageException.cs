@@ -1,5 +1,5 @@
 namespace Etcd.CommandLine.Parsing;
 
-/// <summary>The command line cannot be read. The program says why, shows how the command is used, and exits with 1.</summary>
-/// <param name="message">Why.</param>
+/// <summary>The command line is invalid. The program prints the reason and the command's usage, and exits with 1.</summary>
+/// <param name="message">The reason.</param>
 public sealed class UsageException(string message) : Exception(message);

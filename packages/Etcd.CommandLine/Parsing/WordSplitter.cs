@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace Etcd.CommandLine.Parsing;
 
-/// <summary>Splits a line of stdin into words, as the interactive modes of etcdctl do: single quotes hold text as it is, double quotes as Go has it.</summary>
+/// <summary>
+/// Splits a line of stdin into words, like etcdctl's interactive modes: single quotes are literal, and double quotes use Go's
+/// escapes.
+/// </summary>
 public static partial class WordSplitter
 {
     /// <summary>Splits a line.</summary>

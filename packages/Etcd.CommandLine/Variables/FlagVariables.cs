@@ -5,16 +5,16 @@ using Etcd.CommandLine.Parsing;
 namespace Etcd.CommandLine.Variables;
 
 /// <summary>
-/// Gives the program's flags the values of environment variables: <c>--dial-timeout</c> that of ETCDCTL_DIAL_TIMEOUT. A flag and its variable together
-/// are refused, as etcd does: it is not clear which of them is meant.
+/// Sets global flags from environment variables, such as <c>--dial-timeout</c> from ETCDCTL_DIAL_TIMEOUT. As in etcd, setting both a
+/// flag and its variable is an error, because it is unclear which is meant.
 /// </summary>
 internal static class FlagVariables
 {
     private const string Conflict =
         "conflicting environment variable is shadowed by corresponding command-line flag (either unset environment variable or disable flag))";
 
-    /// <summary>Adds to a call what the variables have.</summary>
-    /// <exception cref="CommandFailedException">A flag is given twice.</exception>
+    /// <summary>Adds the flags that environment variables set to an invocation.</summary>
+    /// <exception cref="CommandFailedException">A flag is also set on the command line.</exception>
     public static Invocation Apply(ProgramCommand program, Invocation call)
     {
         var given = new List<GivenFlag>();
@@ -44,7 +44,7 @@ internal static class FlagVariables
         return given.Count == 0 ? call : call.With(given);
     }
 
-    // etcd's tools go on with the default, and say nothing.
+    // etcd's tools silently continue with the default if a variable is invalid.
     private static bool IsUsable(IFlag flag, string name, string value, Terminal terminal)
     {
         try

@@ -8,7 +8,7 @@ using Etcd.Ctl.Cluster.Snapshots;
 
 namespace Etcd.Ctl.Cluster;
 
-/// <summary>The commands that look after a cluster.</summary>
+/// <summary>The commands for cluster administration.</summary>
 internal static class ClusterCommands
 {
     public static IEnumerable<ConsoleCommand> All =>
@@ -37,7 +37,7 @@ internal static class ClusterCommands
         var family = new CommandFamily(
             "endpoint <subcommand>", "Inspects individual endpoints", CommandGroups.Maintenance,
             new EndpointHealthCommand(), new EndpointStatusCommand(), new EndpointHashKvCommand());
-        // It may also stand before the subcommand, which reads it.
+        // The flag may also come before the subcommand, which reads it.
         family.Add(EndpointList.ClusterFlag());
         return family;
     }

@@ -10,7 +10,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Cluster;
 
-/// <summary><c>defrag</c>: one member after another, because a member serves nothing meanwhile.</summary>
+/// <summary><c>defrag</c>: defragments one member after another, because an etcd member serves nothing meanwhile.</summary>
 internal sealed class DefragCommand : ClientCommand
 {
     private readonly Flag<bool> _cluster = EndpointList.ClusterFlag();

@@ -10,7 +10,9 @@ using Google.Protobuf;
 
 namespace Etcd.Ctl.Concurrency;
 
-/// <summary><c>elect NAME PROPOSAL</c>: stands for an election, and leads until it is interrupted. <c>elect -l NAME</c> shows who leads.</summary>
+/// <summary>
+/// <c>elect NAME PROPOSAL</c>: campaigns in an election, and leads until interrupted. <c>elect -l NAME</c> shows the leader.
+/// </summary>
 internal sealed class ElectCommand : ClientCommand
 {
     private static readonly TimeSpan SessionTime = TimeSpan.FromSeconds(60);
@@ -62,14 +64,14 @@ internal sealed class ElectCommand : ClientCommand
     {
         try
         {
-            // Its header stands in for those of the messages that bring the news.
+            // This read's header is printed in place of the headers of the later leader updates.
             ResponseHeader header = (await server.Keys.RangeAsync(SessionKeys.RequestOf(name), cancellationToken: interrupted)).Header;
             await foreach (EtcdKeyValue leader in EtcdElection.ObserveAsync(server.Client, name, interrupted))
                 server.Answer(RangeOutput.Answer(ResponseOf(leader, header), server.Style));
         }
         catch (OperationCanceledException) when (interrupted.IsCancellationRequested)
         {
-            // It has shown what it was to show.
+            // An interruption is the normal way to end.
         }
     }
 

@@ -71,7 +71,7 @@ internal sealed class LockCommand : ClientCommand
         terminal.Error.Flush();
     }
 
-    // The token lags behind the store, so only the store can confirm that the program had the lock to its end.
+    // The lock's LostToken lags behind the store, so only the store can confirm that the program held the lock until it exited.
     private static async Task RequireStillHeldAsync(EtcdSession session, EtcdLock held)
     {
         string cause;

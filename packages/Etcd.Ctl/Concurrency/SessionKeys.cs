@@ -4,10 +4,10 @@ using Google.Protobuf;
 
 namespace Etcd.Ctl.Concurrency;
 
-/// <summary>The keys that stand for a lock or a leadership, and last as long as the session behind them.</summary>
+/// <summary>Helpers for the key that represents a lock or a leadership, and lasts as long as its session.</summary>
 internal static class SessionKeys
 {
-    /// <summary>Makes the request that reads one.</summary>
+    /// <summary>Creates the request that reads such a key.</summary>
     public static RangeRequest RequestOf(EtcdKey key) => new() { Key = ByteString.CopyFrom(key.Span) };
 
     /// <summary>Whether a read found the key that the session created at this revision.</summary>

@@ -6,10 +6,10 @@ using Grpc.Core.Interceptors;
 
 namespace Etcd.Ctl.Connection;
 
-/// <summary>Tells of failed calls on stderr, as etcd's Go client does, and refuses requests that are too long with its words.</summary>
-/// <param name="error">The stderr.</param>
-/// <param name="endpoints">The endpoints that are asked.</param>
-/// <param name="requestBytesMax">The length of the longest request.</param>
+/// <summary>Logs failed calls on stderr, and refuses oversized requests, both in the wording of etcd's Go client.</summary>
+/// <param name="error">Standard error.</param>
+/// <param name="endpoints">The endpoints, for the log.</param>
+/// <param name="requestBytesMax">The maximum request size.</param>
 internal sealed class CallLog(ByteOutput error, string endpoints, long requestBytesMax) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
@@ -40,10 +40,10 @@ internal sealed class CallLog(ByteOutput error, string endpoints, long requestBy
         }
     }
 
-    /// <summary>Tells of a failed call.</summary>
-    /// <param name="method">The method, as gRPC calls it; empty if the client has not said.</param>
+    /// <summary>Logs a failed call.</summary>
+    /// <param name="method">The gRPC method; empty if it is unknown.</param>
     /// <param name="text">The failure as Go prints a gRPC status.</param>
-    /// <param name="limit">The limit at which it was refused, if the member has named one.</param>
+    /// <param name="limit">The limit at which the call was refused, if the member named one.</param>
     public void Tell(string method, string text, string? limit = null) => ToolLog.Write(error, "warn", "retrying of unary invoker failed", logger: "etcd-client", fields: json =>
     {
         json.Text("target", endpoints);

@@ -5,10 +5,10 @@ using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Ctl.Connection;
 
-/// <summary>What is wrong with the files of certificates, in etcdctl's words and with the flags or variables that name them.</summary>
+/// <summary>Validates the certificate files. Errors use etcdctl's wording, and name the flag or variable at fault.</summary>
 internal static class CertificateFiles
 {
-    /// <summary>Checks what the flags name; null is what they do not.</summary>
+    /// <summary>Checks the files that the flags name; null stands for a flag that is not set.</summary>
     /// <exception cref="CommandFailedException">A file is missing, or cannot be read.</exception>
     public static void Check(
         Invocation call, Flag<string> certificateFlag, string? certificate, Flag<string> keyFlag, string? key, Flag<string> authoritiesFlag, string? authorities)

@@ -8,7 +8,7 @@ using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Ctl.Connection;
 
-/// <summary>What the flags of all commands say about the connection.</summary>
+/// <summary>The connection settings from the global flags.</summary>
 internal sealed class ConnectionSettings
 {
     private const long RequestBytesDefault = 2 * 1024 * 1024;

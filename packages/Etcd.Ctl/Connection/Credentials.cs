@@ -16,7 +16,7 @@ internal static class Credentials
         (string user, string password, string token) = (call.Get(flags.User).Value, call.Get(flags.Password).Value, call.Get(flags.Token).Value);
         if (call.Get(flags.TokenFile) is { Length: > 0 } file)
         {
-            // One of them may come from the environment, and the command must not run as somebody else than was meant.
+            // One of the credentials may come from the environment, and the command must not run as an unintended user.
             options.TokenFile = password.Length + token.Length == 0 && !user.Contains(':', StringComparison.Ordinal)
                 ? file
                 : throw new CommandFailedException(ExitCodes.BadArguments, "--token-file cannot be combined with a password or --auth-jwt-token");
@@ -35,7 +35,7 @@ internal static class Credentials
 
         (user, password) = Read(call.Terminal, user, password, "Password: ");
 
-        // Without one of them, etcdctl does not sign in, and the members say what is missing.
+        // If either is missing, etcdctl does not sign in, and the members report what is missing.
         if (user.Length > 0 && password.Length > 0)
             (options.Username, options.Password) = (user, password);
     }

@@ -19,7 +19,7 @@ internal sealed class DebugLog : ILoggerFactory, ILogger
         _error.Flush();
     }
 
-    /// <summary>Creates it if a call asks for it; null if not.</summary>
+    /// <summary>Creates the log if --debug is set; otherwise returns null.</summary>
     public static DebugLog? Of(Invocation call) => GlobalFlags.Of(call) is var flags && call.Get(flags.Debug) ? new DebugLog(call, flags) : null;
 
     public ILogger CreateLogger(string categoryName) => this;

@@ -5,13 +5,13 @@ using Grpc.Core;
 
 namespace Etcd.Ctl.Connection;
 
-/// <summary>Says in the words of etcdctl what has failed.</summary>
+/// <summary>Formats failures with etcdctl's error texts.</summary>
 internal static class Failures
 {
-    /// <summary>Makes the end of a command of a failed request.</summary>
+    /// <summary>Converts a failed request to the exception that ends the command.</summary>
     /// <param name="failure">The failure.</param>
     /// <param name="exitCode">The exit code of this command.</param>
-    /// <param name="wrap">Puts the text into a sentence: etcdctl does so for some commands.</param>
+    /// <param name="wrap">Formats a message around the error text, as etcdctl does for some commands.</param>
     public static CommandFailedException Of(EtcdException failure, int exitCode = ExitCodes.Error, Func<string, string>? wrap = null)
     {
         string text = TextOf(failure);
@@ -21,7 +21,7 @@ internal static class Failures
             : new CommandFailedException(exitCode, wrap is null ? text : wrap(text), failure);
     }
 
-    /// <summary>How a failure ends a command that says nothing about it itself; null for a fault of the program.</summary>
+    /// <summary>Converts a failure that the command did not handle itself; returns null if it is a bug in the program.</summary>
     public static CommandFailedException? Explain(Exception exception) => exception switch
     {
         EtcdException failure => Of(failure),
@@ -41,7 +41,7 @@ internal static class Failures
     /// <summary>The failure as Go prints a gRPC status.</summary>
     public static string StatusTextOf(EtcdException failure)
     {
-        // What gRPC says of a lost connection names .NET's classes; the client says it in plain words, but for the names of its options.
+        // gRPC's text for a lost connection names .NET classes. The client's text is plain, except for the names of its options.
         (StatusCode code, string detail) = AnswerOf(failure) is { } answer
             ? (answer.StatusCode, answer.Detail)
             : (failure.Code, InFlags(failure.Message));
@@ -56,11 +56,11 @@ internal static class Failures
         .Replace("EtcdTlsOptions.CaFile or CaData", "the file of --cacert or in --cacert-data", StringComparison.Ordinal)
         .Replace(" If the certificate has another name, set EtcdTlsOptions.ServerName.", "", StringComparison.Ordinal);
 
-    // What may be repeated was, as long as the command had time; only then the last failure counts.
+    // A retryable failure was retried until the command's time ran out, so it is reported as a timeout.
     private static bool EndsWithTheTime(EtcdException failure) =>
         failure is EtcdTimeoutException or EtcdUnavailableException { IsTransient: true, OutcomeUnknown: false };
 
-    /// <summary>What the member has said; null if the call got no answer.</summary>
+    /// <summary>The status that the member returned; null if the call got no response.</summary>
     private static Status? AnswerOf(EtcdException failure) =>
         failure.InnerException is RpcException { Status: { DebugException: null } status } && (failure.ErrorId is not null || status.StatusCode != StatusCode.DeadlineExceeded)
             ? status

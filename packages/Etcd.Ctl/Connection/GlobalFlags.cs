@@ -4,7 +4,7 @@ using Etcd.CommandLine.Parsing;
 
 namespace Etcd.Ctl.Connection;
 
-/// <summary>The flags that all commands take: how to connect, and how to answer.</summary>
+/// <summary>The flags that all commands take: the connection settings and the output format.</summary>
 internal sealed class GlobalFlags
 {
     public readonly Flag<IReadOnlyList<string>> Endpoints = Flag.Texts("endpoints", "endpoints to connect to", "127.0.0.1:2379");
@@ -53,6 +53,6 @@ internal sealed class GlobalFlags
     /// <summary>All of them.</summary>
     public IReadOnlyList<IFlag> All { get; }
 
-    /// <summary>Those of the program that a call belongs to.</summary>
+    /// <summary>The global flags of an invocation's program.</summary>
     public static GlobalFlags Of(Invocation call) => ((EtcdctlCommand)call.Program).Global;
 }

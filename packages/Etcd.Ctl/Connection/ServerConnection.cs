@@ -11,8 +11,8 @@ using Grpc.Core.Interceptors;
 namespace Etcd.Ctl.Connection;
 
 /// <summary>
-/// The members that a command asks, and how it answers. Its requests and answers are the messages of etcd's protocol, because json and protobuf show
-/// all that is in them. Connects with the first call.
+/// A command's connection to the cluster, and its output settings. It exposes the raw messages of etcd's protocol, because the json
+/// and protobuf formats show all their fields. Connects on the first call.
 /// </summary>
 internal sealed class ServerConnection : IAsyncDisposable
 {
@@ -31,13 +31,13 @@ internal sealed class ServerConnection : IAsyncDisposable
             call.Terminal.Error.WriteLine("Warning: etcdctl does not replace [service] with the name of a service");
     }
 
-    /// <summary>How it connects.</summary>
+    /// <summary>The connection settings.</summary>
     public ConnectionSettings Settings { get; }
 
-    /// <summary>The client, for all that goes beyond one request: locks, sessions, snapshots.</summary>
+    /// <summary>The client, for operations that take more than one request: locks, sessions, snapshots.</summary>
     public EtcdClient Client { get; }
 
-    /// <summary>How to answer.</summary>
+    /// <summary>The output options.</summary>
     public AnswerStyle Style { get; }
 
     /// <summary>Requests for keys.</summary>
@@ -75,10 +75,10 @@ internal sealed class ServerConnection : IAsyncDisposable
         return new(call, settings);
     }
 
-    /// <summary>Calls of one endpoint, as it stands in <see cref="ConnectionSettings.Endpoints"/>, and of no other.</summary>
+    /// <summary>An invoker that calls only one endpoint, given as in <see cref="ConnectionSettings.Endpoints"/>.</summary>
     public CallInvoker At(string endpoint) => Client.CreateCallInvoker(Settings.AddressOf(endpoint)).Intercept(_log);
 
-    /// <summary>Waits for something that the client does in several calls, and tells of its failure as of that of a call.</summary>
+    /// <summary>Awaits a client operation that takes several calls, and logs its failure like that of a single call.</summary>
     public async Task<T> WaitAsync<T>(ValueTask<T> work)
     {
         try
@@ -113,7 +113,7 @@ internal sealed class ServerConnection : IAsyncDisposable
         }
     }
 
-    /// <summary>Writes an answer in the format that is asked for.</summary>
+    /// <summary>Writes a command's output in the requested format.</summary>
     public void Answer(Answer answer) => answer.Write(Style.Format, _call.Terminal.Output);
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();

@@ -12,7 +12,7 @@ namespace Etcd.Ctl.Connection;
 /// </summary>
 internal static class ServiceRecords
 {
-    /// <summary>The addresses that the flags ask for; none if they do not.</summary>
+    /// <summary>The endpoints that DNS discovery finds; empty if the flags do not ask for discovery.</summary>
     /// <exception cref="CommandFailedException">There are no such records.</exception>
     public static IReadOnlyList<string> Find(Invocation call, GlobalFlags flags, CancellationToken cancellation)
     {
@@ -25,13 +25,13 @@ internal static class ServiceRecords
         return Find(dns, domain, call.Get(flags.DiscoveryName), call.Get(flags.InsecureDiscovery), call.Terminal.Error, cancellation);
     }
 
-    /// <summary>Asks a name server.</summary>
+    /// <summary>Queries a name server.</summary>
     /// <param name="dns">The name server.</param>
     /// <param name="domain">The domain.</param>
-    /// <param name="name">What the name of the service ends in; empty for nothing.</param>
-    /// <param name="acceptsInsecure">Whether addresses without TLS are wanted.</param>
-    /// <param name="error">Is told of those that are not.</param>
-    /// <param name="cancellation">Ends the lookup.</param>
+    /// <param name="name">The suffix of the service name; may be empty.</param>
+    /// <param name="acceptsInsecure">Whether to accept endpoints without TLS.</param>
+    /// <param name="error">Receives a warning for each endpoint that is ignored.</param>
+    /// <param name="cancellation">Cancels the lookup.</param>
     public static IReadOnlyList<string> Find(
         SrvResolver dns, string domain, string name, bool acceptsInsecure, ByteOutput error, CancellationToken cancellation)
     {

@@ -6,7 +6,9 @@ using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Diagnosis;
 
-/// <summary><c>diagnose</c>: what is wrong with a cluster, and what to type. etcd's own etcdctl has no such command.</summary>
+/// <summary>
+/// <c>diagnose</c>: reports a cluster's problems, and the commands that fix them. etcd's own etcdctl has no such command.
+/// </summary>
 internal sealed class DiagnoseCommand : ClientCommand
 {
     private readonly Flag<string> _bundle = Flag.Text("bundle", "also write a new ZIP file for bug reports, without values or secrets", "");

@@ -18,7 +18,7 @@ internal static class DiagnosisBundle
             output.Flush();
         }
 
-        // Members choose their names, so those are no file names.
+        // Members choose their own names, so those are not safe as file names.
         foreach ((int index, EndpointFacts endpoint) in report.Facts.Endpoints.Index())
         {
             if (endpoint.Last.Metrics is not { } metrics)

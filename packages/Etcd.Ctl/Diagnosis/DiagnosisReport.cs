@@ -5,7 +5,9 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Diagnosis;
 
-/// <summary>What is wrong with a cluster. Etcd.Aspire.Hosting and the key browser compile this file too, with the survey and the rules.</summary>
+/// <summary>
+/// The findings about a cluster. Etcd.Aspire.Hosting and the key browser compile this file too, with the survey and the rules.
+/// </summary>
 internal sealed class DiagnosisReport
 {
     private const int CallersMax = 5;
@@ -44,7 +46,7 @@ internal sealed class DiagnosisReport
     /// <summary>Null if unknown.</summary>
     public int? FailureTolerance => Facts.HasSeveralClusters ? null : Facts.FailureTolerance();
 
-    /// <summary>The heaviest callers. One that does as little as this survey is left out.</summary>
+    /// <summary>The heaviest callers. A caller whose load is as small as this survey's is left out.</summary>
     public IReadOnlyList<CallerLoad> Callers =>
         [.. Facts.Callers.Where(static c => c.Calls >= 20 || c.WrittenBytes + c.Refused + c.Watches + c.Leases > 0).Take(CallersMax)];
 
@@ -71,7 +73,7 @@ internal sealed class DiagnosisReport
         return new(await new ClusterSurvey(clients, options).RunBrieflyAsync(isRoot, denial, cancellation), isAboutSecurity: false);
     }
 
-    /// <summary>What a security review would find.</summary>
+    /// <summary>Creates a report with the findings of a security review.</summary>
     public static async Task<DiagnosisReport> CreateForSecurityAsync(EtcdClient client, EtcdClientOptions options, CancellationToken cancellation)
     {
         await using var clients = new SurveyClients(client, options);

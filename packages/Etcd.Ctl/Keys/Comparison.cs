@@ -8,8 +8,8 @@ namespace Etcd.Ctl.Keys;
 /// <summary>Reads the conditions of a transaction: <c>mod("key") > "0"</c>.</summary>
 internal static class Comparison
 {
-    /// <summary>Reads a condition.</summary>
-    /// <exception cref="CommandFailedException">It is none.</exception>
+    /// <summary>Parses a condition.</summary>
+    /// <exception cref="CommandFailedException">The line is not a valid condition.</exception>
     public static Compare Parse(string line)
     {
         int open = line.IndexOf('(', StringComparison.Ordinal);

@@ -11,7 +11,7 @@ namespace Etcd.Ctl.Keys;
 /// <summary><c>del KEY [RANGE_END]</c>: deletes a key or a range.</summary>
 internal sealed class DelCommand : ClientCommand
 {
-    // A second key is easily taken for one more key to delete, and not for the end of a range.
+    // The pause after the warning: a second key is easily mistaken for another key to delete, rather than the end of a range.
     private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(2);
 
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "delete all keys that begin with <key>");

@@ -97,7 +97,7 @@ internal sealed class GetCommand : ClientCommand
         server.Answer(RangeOutput.Answer(response, server.Style with { HasOnlyValues = call.Get(_valueOnly) }));
     }
 
-    /// <summary>Whether a value of <c>--consistency</c> lets the asked member answer alone.</summary>
+    /// <summary>Whether a value of <c>--consistency</c> asks for a serializable read, which a member serves alone.</summary>
     public static bool IsSerializable(string consistency) => consistency switch
     {
         "s" => true,

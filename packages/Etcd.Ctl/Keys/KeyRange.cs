@@ -3,9 +3,9 @@ using Google.Protobuf;
 
 namespace Etcd.Ctl.Keys;
 
-/// <summary>The keys from one on and before another, as the protocol has them. An end of one zero byte means: to the last key.</summary>
+/// <summary>A half-open key range in the protocol's form. An end of one zero byte means that the range has no end.</summary>
 /// <param name="Key">The first key.</param>
-/// <param name="End">The key behind the last; empty for one key.</param>
+/// <param name="End">The exclusive end; empty for a single key.</param>
 internal readonly record struct KeyRange(ByteString Key, ByteString End)
 {
     private static readonly ByteString Zero = ByteString.CopyFrom(0);
@@ -19,13 +19,13 @@ internal readonly record struct KeyRange(ByteString Key, ByteString End)
     /// <summary>The keys before an end.</summary>
     public static KeyRange Between(string key, string end) => new(BytesOf(key), BytesOf(end));
 
-    /// <summary>The key and all behind it.</summary>
+    /// <summary>The key and all keys after it.</summary>
     public static KeyRange From(string key) => new(key.Length == 0 ? Zero : BytesOf(key), Zero);
 
     /// <summary>The keys with a prefix; all if it is empty.</summary>
     public static KeyRange Prefix(string prefix)
     {
-        // The first key behind them is the prefix with its last byte one higher, without those that cannot be.
+        // The end is the prefix with its last byte incremented, after dropping trailing 0xFF bytes.
         byte[] end = [.. RawText.Encode(prefix).Reverse().SkipWhile(b => b == byte.MaxValue).Reverse()];
         if (end.Length == 0)
             return From(prefix);

@@ -8,7 +8,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Keys;
 
-/// <summary><c>txn</c>: reads conditions and requests from stdin, and has them carried out as one.</summary>
+/// <summary><c>txn</c>: reads conditions and requests from stdin, and runs them as one transaction.</summary>
 internal sealed class TxnCommand : ClientCommand
 {
     private readonly Flag<bool> _interactive = Flag.Switch("interactive", "prompt for each part of the transaction", 'i');
@@ -68,7 +68,7 @@ internal sealed class TxnCommand : ClientCommand
         call.Terminal.Output.Flush();
     }
 
-    // Each line is read when its turn comes, so that a mistake is told at once.
+    // Lines are read lazily, so that a mistake is reported immediately.
     private static IEnumerable<string> ReadPart(Terminal terminal)
     {
         while (true)

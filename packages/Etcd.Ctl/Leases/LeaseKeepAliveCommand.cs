@@ -54,7 +54,9 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
             : throw new CommandFailedException(ExitCodes.BadConnection, response is null ? "EOF" : EtcdErrors.LeaseNotFound.Text));
     }
 
-    /// <summary>Renews the lease after each third of its time. A lost connection is replaced while the lease can still be there.</summary>
+    /// <summary>
+    /// Renews the lease after each third of its TTL. Reconnects after a lost connection for as long as the lease may still exist.
+    /// </summary>
     private static async Task KeepAsync(ServerConnection server, long lease, CancellationToken cancellation)
     {
         var left = TimeSpan.FromSeconds(5);

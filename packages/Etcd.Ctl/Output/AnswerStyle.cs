@@ -1,6 +1,6 @@
 namespace Etcd.Ctl.Output;
 
-/// <summary>How to answer.</summary>
+/// <summary>The output options.</summary>
 /// <param name="Format">The format: fields, json, protobuf, simple or table.</param>
 /// <param name="IsHex">Whether to show keys, values and ids in hexadecimal.</param>
 internal sealed record AnswerStyle(string Format, bool IsHex)

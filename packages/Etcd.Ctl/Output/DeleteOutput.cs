@@ -3,7 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Output;
 
-/// <summary>What del answers, in each format.</summary>
+/// <summary>The output of del, in each format.</summary>
 internal static class DeleteOutput
 {
     public static Answer Answer(DeleteRangeResponse response, AnswerStyle style) => new()

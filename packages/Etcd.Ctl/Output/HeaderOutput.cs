@@ -4,10 +4,10 @@ using Google.Protobuf;
 
 namespace Etcd.Ctl.Output;
 
-/// <summary>The header that every answer of a member has.</summary>
+/// <summary>Formats the header that every response has.</summary>
 internal static class HeaderOutput
 {
-    /// <summary>Makes the answer of a command whose message has nothing but a header, except in the simple format.</summary>
+    /// <summary>Creates the output of a command whose response has only a header. The caller supplies the simple format.</summary>
     public static Answer Answer(IMessage message, ResponseHeader header, AnswerStyle style, Action<ByteOutput> simple) => new()
     {
         Simple = simple,
@@ -16,10 +16,10 @@ internal static class HeaderOutput
         Protobuf = o => Protobuf(o, message),
     };
 
-    /// <summary>Writes it as a member of an object.</summary>
+    /// <summary>Writes the header as a JSON property.</summary>
     public static void Member(GoJson json, ResponseHeader? header, string name = "header") => json.Object(name, header, Members);
 
-    /// <summary>Writes its members into the object that is open, as the answers for leases have them.</summary>
+    /// <summary>Writes the header's properties into the open JSON object, as in the output of the lease commands.</summary>
     public static void Members(GoJson json, ResponseHeader header)
     {
         json.Number("cluster_id", header.ClusterId);
@@ -40,7 +40,7 @@ internal static class HeaderOutput
         output.WriteLine($"\"RaftTerm\" : {GoText.Number(header.RaftTerm)}");
     }
 
-    /// <summary>Writes a message as it came.</summary>
+    /// <summary>Writes a raw protobuf message.</summary>
     public static void Protobuf(ByteOutput output, IMessage message) => output.Write(message.ToByteArray());
 
     /// <summary>An id of a member or cluster in the fields format.</summary>

@@ -16,11 +16,11 @@ internal static class KeyValueOutput
         WriteBytes(output, pair.Value.Span, style.IsHex);
     }
 
-    /// <summary>A line for each field.</summary>
-    /// <param name="output">Receives them.</param>
-    /// <param name="pair">The key.</param>
-    /// <param name="style">How to answer.</param>
-    /// <param name="prefix">Stands before the names: Prev for what was there before.</param>
+    /// <summary>Writes a line for each field.</summary>
+    /// <param name="output">Receives the lines.</param>
+    /// <param name="pair">The key-value.</param>
+    /// <param name="style">The output options.</param>
+    /// <param name="prefix">The prefix of the field names: Prev for a previous key-value.</param>
     public static void Fields(ByteOutput output, KeyValue pair, AnswerStyle style, string prefix = "")
     {
         output.WriteLine($"\"{prefix}Key\" : {GoText.Quote(pair.Key.Span)}");
@@ -31,7 +31,7 @@ internal static class KeyValueOutput
         output.WriteLine($"\"{prefix}Lease\" : {(style.IsHex ? GoText.Hex16(pair.Lease) : GoText.Number(pair.Lease))}");
     }
 
-    /// <summary>The members of its object.</summary>
+    /// <summary>Writes the key-value's JSON properties.</summary>
     public static void Json(GoJson json, KeyValue pair)
     {
         json.Bytes("key", pair.Key.Span);

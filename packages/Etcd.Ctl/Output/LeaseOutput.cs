@@ -3,14 +3,14 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Output;
 
-/// <summary>What several commands say of a lease.</summary>
+/// <summary>Lease output that several commands share.</summary>
 internal static class LeaseOutput
 {
     /// <summary>The line with its id in the fields format.</summary>
     public static void Field(ByteOutput output, long id, AnswerStyle style) =>
         output.WriteLine($"\"ID\" : {(style.IsHex ? GoText.Hex16(id) : GoText.Number(id))}");
 
-    /// <summary>That a lease was renewed.</summary>
+    /// <summary>The output for a renewal.</summary>
     public static Answer Renewal(LeaseKeepAliveResponse response, AnswerStyle style) => new()
     {
         Simple = o => o.WriteLine($"lease {GoText.Hex16(response.ID)} keepalived with TTL({GoText.Number(response.TTL)})"),

@@ -3,7 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Output;
 
-/// <summary>What put answers, in each format.</summary>
+/// <summary>The output of put, in each format.</summary>
 internal static class PutOutput
 {
     public static Answer Answer(PutResponse response, AnswerStyle style) => new()

@@ -3,7 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Output;
 
-/// <summary>What get answers, in each format.</summary>
+/// <summary>The output of get, in each format.</summary>
 internal static class RangeOutput
 {
     public static Answer Answer(RangeResponse response, AnswerStyle style) => new()

@@ -3,7 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Output;
 
-/// <summary>What txn answers, in each format: the outcome, and the answer of each request that was carried out.</summary>
+/// <summary>The output of txn, in each format: the outcome, and the response to each request that ran.</summary>
 internal static class TxnOutput
 {
     public static Answer Answer(TxnResponse response, AnswerStyle style) => new()

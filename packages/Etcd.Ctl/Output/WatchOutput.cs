@@ -4,7 +4,7 @@ using Etcd.Protocol.Mvccpb;
 
 namespace Etcd.Ctl.Output;
 
-/// <summary>What watch shows of a message, in each format.</summary>
+/// <summary>The output of a watch response, in each format.</summary>
 internal static class WatchOutput
 {
     public static Answer Answer(WatchResponse response, AnswerStyle style) => new()
@@ -39,7 +39,7 @@ internal static class WatchOutput
     /// <summary>The type as etcd calls it.</summary>
     public static string TypeOf(Event change) => change.Type == Event.Types.EventType.Put ? "PUT" : "DELETE";
 
-    // A type of etcd's Go client, whose members are always there.
+    // Matches a type of etcd's Go client, whose fields are never omitted.
     private static void Json(GoJson json, WatchResponse response)
     {
         HeaderOutput.Member(json, response.Header, "Header");

@@ -3,11 +3,11 @@ using Etcd.CommandLine.Commands;
 
 namespace Etcd.Ctl.Users;
 
-/// <summary>Counts the arguments of the commands for users, which refuse in sentences of their own.</summary>
+/// <summary>Checks the argument count of the user and role commands, each of which has its own error text.</summary>
 internal static class ArgumentCount
 {
-    /// <summary>Returns the arguments if there are as many as there must be.</summary>
-    /// <exception cref="CommandFailedException">There are not.</exception>
+    /// <summary>Returns the arguments if their number is right.</summary>
+    /// <exception cref="CommandFailedException">There are too many or too few.</exception>
     public static IReadOnlyList<string> RequireArguments(this Invocation call, int count, string refusal) =>
         call.Arguments.Count == count ? call.Arguments : throw new CommandFailedException(ExitCodes.BadArguments, refusal);
 }

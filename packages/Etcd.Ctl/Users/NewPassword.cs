@@ -5,8 +5,8 @@ namespace Etcd.Ctl.Users;
 /// <summary>Reads the new password of a user.</summary>
 internal static class NewPassword
 {
-    /// <summary>Asks for it twice, or takes the next line of stdin without asking.</summary>
-    /// <exception cref="CommandFailedException">It is empty, or the answers differ.</exception>
+    /// <summary>Prompts for the password twice, or takes the next line of stdin without a prompt.</summary>
+    /// <exception cref="CommandFailedException">The password is empty, or the two entries differ.</exception>
     public static string Read(Terminal terminal, string user, bool isInteractive)
     {
         if (!isInteractive)

@@ -8,7 +8,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Users;
 
-/// <summary><c>user add NAME</c>: the password comes behind the name, from a flag, from stdin, or is asked for.</summary>
+/// <summary><c>user add NAME</c>: the password follows the name, or comes from a flag, stdin or a prompt.</summary>
 internal sealed class UserAddCommand : ClientCommand
 {
     private readonly Flag<bool> _interactive = Flag.Switch("interactive", "prompt for the password; if false, read it from stdin", isOn: true);

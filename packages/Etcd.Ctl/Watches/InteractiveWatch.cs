@@ -5,12 +5,12 @@ using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Watches;
 
-/// <summary>Reads what to watch from stdin, line by line. What the watches yield comes in between, message by message.</summary>
+/// <summary>Reads watch commands from stdin, line by line, and prints the watches' responses in between.</summary>
 internal sealed class InteractiveWatch(ServerConnection server, Terminal terminal, VariableKeys keys)
 {
     private readonly List<KeyWatch> _watches = [];
 
-    /// <summary>Reads until a watch fails, or stdin ends, which is an error in the eyes of etcdctl.</summary>
+    /// <summary>Runs until a watch fails or stdin ends, which etcdctl also treats as an error.</summary>
     /// <exception cref="CommandFailedException">Always.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {

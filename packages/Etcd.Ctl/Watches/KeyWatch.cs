@@ -7,11 +7,11 @@ using Grpc.Core;
 namespace Etcd.Ctl.Watches;
 
 /// <summary>
-/// One watch. When its connection is lost, it goes on at another member behind the last change that it has shown. Reading and asking for the progress may
-/// happen at the same time.
+/// One watch. If its connection is lost, it resumes on another member after the last change that it has shown. Reading and requesting
+/// progress may happen concurrently.
 /// </summary>
 /// <param name="server">The members.</param>
-/// <param name="request">What to watch. Its start moves along with what was read.</param>
+/// <param name="request">What to watch. Its start revision advances as changes are read.</param>
 internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest request)
 {
     private const int RefusedTokensMax = 3;
@@ -21,7 +21,7 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
 
     private readonly Lock _gate = new();
 
-    // Known once the member has accepted the watch; null if it has ended it.
+    // Completes once the member has accepted the watch, or with null if the member has ended it.
     private TaskCompletionSource<IClientStreamWriter<WatchRequest>?> _requests = NewRequests();
     private Task _asking = Task.CompletedTask;
     private int _refusedTokens;
@@ -30,10 +30,10 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
     /// <summary>Why the member has not accepted the watch; null if it has.</summary>
     public string? Refusal { get; private set; }
 
-    /// <summary>Yields what the member sends, but not that it has accepted the watch. Ends behind the answer that the member has cancelled it.</summary>
+    /// <summary>Yields the member's responses, except the one that confirms the watch. Ends after the response that cancels it.</summary>
     public async IAsyncEnumerable<WatchResponse> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
-        // The stream ends with each token. Without progress reports, an idle watch would resume at a compacted revision.
+        // The stream ends whenever its token expires. Without progress notifications, an idle watch would resume at a compacted revision.
         await using Timer? progress = server.Settings.Options.TokenFile is null ? null : new(_ => RequestProgressAsync(cancellation), null, ProgressInterval, ProgressInterval);
         while (true)
         {
@@ -68,7 +68,7 @@ internal sealed class KeyWatch(ServerConnection server, WatchCreateRequest reque
         }
     }
 
-    /// <summary>Asks the member to tell up to which revision it has sent everything, as soon as it has accepted the watch.</summary>
+    /// <summary>Requests a progress notification, as soon as the member has accepted the watch.</summary>
     public Task AskForProgressAsync(CancellationToken cancellation)
     {
         Volatile.Write(ref _isProgressWanted, true);

@@ -9,12 +9,12 @@ using Etcd.Protocol.Mvccpb;
 
 namespace Etcd.Ctl.Watches;
 
-/// <summary>What is to be watched, and what is to happen with the changes.</summary>
+/// <summary>A parsed watch command: what to watch, and what to do with the changes.</summary>
 /// <param name="Range">The keys.</param>
-/// <param name="Revision">The first revision; 0 for what is to come.</param>
-/// <param name="HasPrevious">Whether to show what was there before.</param>
-/// <param name="HasProgress">Whether the member tells that nothing has changed.</param>
-/// <param name="Program">The program to run for each change; empty for none.</param>
+/// <param name="Revision">The first revision; 0 for future changes only.</param>
+/// <param name="HasPrevious">Whether to show the previous key-values.</param>
+/// <param name="HasProgress">Whether to request progress notifications.</param>
+/// <param name="Program">The program to run for each change; empty for no program.</param>
 internal sealed record WatchOrder(KeyRange Range, long Revision, bool HasPrevious, bool HasProgress, IReadOnlyList<string> Program)
 {
     /// <summary>Makes the watch.</summary>

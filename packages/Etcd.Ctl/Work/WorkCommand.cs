@@ -37,7 +37,7 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
         }
         catch (EtcdException e) when (e is { Code: StatusCode.FailedPrecondition, InnerException: null })
         {
-            // The client's own words, which say what to do.
+            // The client's own error message says what to do.
             throw new CommandFailedException(ExitCodes.Error, KeyText.Of(e.Message), e);
         }
     }

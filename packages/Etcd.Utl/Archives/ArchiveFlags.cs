@@ -7,8 +7,8 @@ using Etcd.Server.Io.Os;
 
 namespace Etcd.Utl.Archives;
 
-/// <summary>Where the archive is, and which point of it is wanted.</summary>
-/// <param name="isPointRequired">Whether the newest state is not what is wanted if no point is given.</param>
+/// <summary>The flags that select an archive and a point in it.</summary>
+/// <param name="isPointRequired">Whether a point must be given, instead of defaulting to the newest state.</param>
 internal sealed class ArchiveFlags(bool isPointRequired = false)
 {
     // A duration counts from when the command was typed, however long it waits for the cluster.
@@ -33,10 +33,10 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
 
     /// <summary>Opens the archive of a running cluster.</summary>
     /// <param name="call">The flags.</param>
-    /// <param name="name">The place.</param>
+    /// <param name="name">The archive's location.</param>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="tell">Is told of long waits.</param>
-    /// <param name="cancellation">Ends calls to a store.</param>
+    /// <param name="tell">Receives messages about long waits.</param>
+    /// <param name="cancellation">Cancels calls to the archive's store.</param>
     public ClusterArchive Open(Invocation call, string name, RunningCluster cluster, Action<string> tell, CancellationToken cancellation) =>
         new(Open(call, name, cancellation), PointOf(call), cluster, tell);
 

@@ -8,7 +8,7 @@ using Etcd.Utl.Snapshots;
 
 namespace Etcd.Utl.Archives;
 
-/// <summary><c>archive restore ARCHIVE --to POINT</c>: a data folder or a snapshot with the state that a cluster had.</summary>
+/// <summary><c>archive restore ARCHIVE --to POINT</c>: a data directory or a snapshot with the state that a cluster had.</summary>
 internal sealed class ArchiveRestoreCommand : ConsoleCommand
 {
     private readonly ArchiveFlags _archive = new();
@@ -50,7 +50,7 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
             call.Terminal.Error.WriteLine($"Warning: {damage}; this restore did not need it");
     }
 
-    // Unlike a snapshot, the archive shows how far clients have got, and so whether a bump is too small.
+    // Unlike a snapshot, the archive shows the highest revision that clients may have seen, and so whether a bump is too small.
     private static void WarnOfLowerRevision(Invocation call, long restored, long bump, long highest)
     {
         if (restored + bump < highest)

@@ -4,7 +4,9 @@ using Etcd.Server.Archive.Reading;
 
 namespace Etcd.Utl.Archives;
 
-/// <summary><c>archive verify ARCHIVE</c>: restores all that an archive has, and compares it with what the members had.</summary>
+/// <summary>
+/// <c>archive verify ARCHIVE</c>: restores everything in an archive, and compares it with the state that the members had.
+/// </summary>
 internal sealed class ArchiveVerifyCommand : ConsoleCommand
 {
     private readonly ArchiveFlags _archive = new();

@@ -10,16 +10,16 @@ internal sealed class ArchivedSnapshot(ArchivedState state) : IDisposable
     /// <summary>The timeline that it is from.</summary>
     public string Timeline => state.Point.Timeline.ToString();
 
-    /// <summary>A time at which the cluster is known to have had it.</summary>
+    /// <summary>A time at which the cluster is known to have had this state.</summary>
     public string TimeReached => state.Point.TimeReached;
 
-    /// <summary>Names the damaged objects that were met and not needed.</summary>
+    /// <summary>Warns about corrupt objects that were found but not needed.</summary>
     public void WarnOfDamage(Invocation call) => ArchiveRestoreCommand.WarnOfDamage(call, state.Point);
 
     /// <summary>Saves it as the file for which the state was built.</summary>
     public void Save() => state.Save();
 
-    /// <summary>Reads it. It is made meanwhile. Dispose the result first.</summary>
+    /// <summary>Opens the snapshot, which is generated as it is read. Dispose the stream before this object.</summary>
     public Stream Open() => state.OpenSnapshot();
 
     /// <inheritdoc/>

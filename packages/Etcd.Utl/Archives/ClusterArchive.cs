@@ -4,11 +4,11 @@ using Etcd.Server.Archive.Reading;
 
 namespace Etcd.Utl.Archives;
 
-/// <summary>The archive of a cluster that runs and may be writing to it, for etcdctl.</summary>
+/// <summary>The archive of a running cluster, which may still be writing to it. Used by etcdctl.</summary>
 /// <param name="reader">The archive.</param>
-/// <param name="point">The state that is wanted.</param>
+/// <param name="point">The requested state.</param>
 /// <param name="cluster">The running cluster.</param>
-/// <param name="tell">Is told of long waits.</param>
+/// <param name="tell">Receives messages about long waits.</param>
 internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, RunningCluster cluster, Action<string> tell)
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
@@ -17,11 +17,11 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
     // The leader marks the time at least every 10 s.
     private static readonly TimeSpan BriefPatience = TimeSpan.FromSeconds(15);
 
-    /// <summary>Builds the wanted state, from the running cluster's own lineage if the archive has it.</summary>
-    /// <param name="path">The file that a snapshot of it would get. Beside it there must be room for the state, twice.</param>
-    /// <param name="cancellation">Cancels it.</param>
+    /// <summary>Builds the requested state, from the running cluster's own lineage if the archive has it.</summary>
+    /// <param name="path">The path for its snapshot. That directory needs free space for twice the state.</param>
+    /// <param name="cancellation">Cancels the work.</param>
     /// <exception cref="IOException">The archive does not have the state, or the disk is full.</exception>
-    /// <exception cref="InvalidDataException">The archive is damaged.</exception>
+    /// <exception cref="InvalidDataException">The archive is corrupt.</exception>
     public async Task<ArchivedSnapshot> RestoreAsync(string path, CancellationToken cancellation)
     {
         Lineage? own = await WaitAsync(point.ToString(), HasCaughtUp, BriefPatience, cancellation);
@@ -36,16 +36,16 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
         return await Task.Run(() => new ArchivedSnapshot(reader.Restore(point with { Lineage = lineage }, path, cancellation)), cancellation);
     }
 
-    /// <summary>How far the running cluster has written it; null if it never has.</summary>
+    /// <summary>How far the running cluster has written the archive; null if it has never written to it.</summary>
     public async Task<ArchiveEnd?> FindEndAsync(CancellationToken cancellation) =>
         await Task.Run(FindOwn, cancellation) is { } own ? EndOf(own) : null;
 
-    /// <summary>Waits until it has a revision of the running cluster.</summary>
+    /// <summary>Waits until the archive contains a revision of the running cluster.</summary>
     /// <param name="revision">The revision.</param>
-    /// <param name="after">An end beyond which it must also have grown; null for none.</param>
-    /// <param name="patience">How long to wait while nothing is added.</param>
-    /// <param name="cancellation">Ends the wait.</param>
-    /// <returns>False if the cluster does not write to it, or not any more.</returns>
+    /// <param name="after">An earlier end that the archive must also have grown beyond; null to not require that.</param>
+    /// <param name="patience">How long to wait while the archive does not grow.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>False if the cluster does not write to the archive, or no longer does.</returns>
     public async Task<bool> HasAsync(long revision, ArchiveEnd? after, TimeSpan patience, CancellationToken cancellation)
     {
         return await WaitAsync($"revision {revision}", Has, patience, cancellation) is { } own && Has(own);
@@ -54,7 +54,7 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
     }
 
     /// <summary>Reads all objects that the running cluster's newest state needs.</summary>
-    /// <returns>What is damaged or missing; null if nothing is.</returns>
+    /// <returns>What is corrupt or missing; null if nothing is.</returns>
     public Task<string?> FindDamageAsync(CancellationToken cancellation) => Task.Run(
         () => FindOwn() is { } own ? reader.FindDamageAtEnd(own.Current, cancellation) : "it has nothing of the running cluster", cancellation);
 

@@ -6,8 +6,8 @@ using Etcd.Server.Wal;
 namespace Etcd.Utl.DataFolders;
 
 /// <summary>
-/// The data folder of a stopped member, of this server or of etcd. Until it is disposed, no member can start on it, because the log is locked as a
-/// member locks it.
+/// The data directory of a stopped member, of this server or of etcd. It locks the write-ahead log as a member does, so no member can
+/// start on it until it is disposed.
 /// </summary>
 internal sealed class DataFolder : IDisposable
 {
@@ -23,7 +23,7 @@ internal sealed class DataFolder : IDisposable
         Folders = folders;
         _lock = @lock;
         Database = new EtcdDatabaseFile(files, folders.Snapshots, syncs: true);
-        // This server puts a file of its own in the place of etcd's database before it serves.
+        // This server replaces etcd's database with a file of its own before it serves.
         IsEtcds = Database.IsEtcds;
     }
 
@@ -34,7 +34,7 @@ internal sealed class DataFolder : IDisposable
 
     public MemberFolders Folders { get; }
 
-    /// <summary>etcd's database, or the place for it.</summary>
+    /// <summary>etcd's database file, which may not exist.</summary>
     public EtcdDatabaseFile Database { get; }
 
     /// <summary>Whether etcd was the last to use the folder.</summary>
@@ -42,10 +42,10 @@ internal sealed class DataFolder : IDisposable
 
     /// <summary>Opens a folder.</summary>
     /// <param name="files">The file system.</param>
-    /// <param name="path">The data folder (--data-dir).</param>
-    /// <param name="walDir">The log's folder, if it is not inside the data folder; else empty.</param>
+    /// <param name="path">The data directory (--data-dir).</param>
+    /// <param name="walDir">The log's folder, if it is not inside the data directory; else empty.</param>
     /// <param name="wait">How long to wait if a member uses it.</param>
-    /// <exception cref="IOException">It is not a data folder, or it is in use.</exception>
+    /// <exception cref="IOException">It is not a data directory, or it is in use.</exception>
     public static DataFolder Open(IFileSystem files, string path, string walDir, LockWait wait)
     {
         string member = Path.Combine(Path.GetFullPath(path), "member");

@@ -13,7 +13,7 @@ internal sealed class FolderFlags
     /// <summary>The log's folder (--wal-dir).</summary>
     public Flag<string> WalDir { get; } = Flag.Text("wal-dir", "WAL directory, if outside the data directory");
 
-    /// <summary>The data folder (--data-dir).</summary>
+    /// <summary>The data directory (--data-dir).</summary>
     public Flag<string> DataDir { get; } = Flag.Text("data-dir", "Required. Data directory of a stopped member");
 
     /// <summary>What to do with <see cref="UncommittedWrites"/> (--uncommitted).</summary>
@@ -30,7 +30,7 @@ internal sealed class FolderFlags
         return Open(call, call.Get(DataDir));
     }
 
-    /// <summary>Opens a state: a file with a database, or the data folder of a member.</summary>
+    /// <summary>Opens a state: a file with a database, or the data directory of a member.</summary>
     /// <param name="call">The command.</param>
     /// <param name="path">The file or the folder.</param>
     public IDatabase OpenDatabase(Invocation call, string path)

@@ -45,7 +45,7 @@ internal sealed class MemberState : IDatabase
     /// <summary>The term, the vote, and the last entry known to be committed.</summary>
     public HardState HardState { get; private set; }
 
-    /// <summary>The entries after the state. Whether they are committed is for the other members to say.</summary>
+    /// <summary>The log entries after the state. Only the other members can tell whether they are committed.</summary>
     public IReadOnlyList<Entry> Pending { get; private set; } = [];
 
     /// <summary>Describes the writes after the commit index, whether or not the state includes them; null if there are none.</summary>
@@ -68,12 +68,12 @@ internal sealed class MemberState : IDatabase
     public StateExport Export => _export ??= _state.Export(Mark.Index, Mark.Term).WithWholeLeases();
 
     /// <summary>Reads a member's state.</summary>
-    /// <param name="folder">Its folder.</param>
-    /// <param name="progress">Is told of the entries of the log that are applied.</param>
-    /// <param name="ownsFolder">Whether to close the folder together with the state.</param>
+    /// <param name="folder">Its data directory.</param>
+    /// <param name="progress">Receives the number of log entries applied.</param>
+    /// <param name="ownsFolder">Whether to close the directory together with the state.</param>
     /// <param name="includesUncommitted">Whether to apply the entries after the commit index too.</param>
-    /// <exception cref="IOException">The folder is damaged or incomplete. The message names the place.</exception>
-    /// <exception cref="InvalidDataException">The folder is damaged.</exception>
+    /// <exception cref="IOException">The directory is corrupt or incomplete. The message says where.</exception>
+    /// <exception cref="InvalidDataException">The directory is corrupt.</exception>
     public static MemberState Load(DataFolder folder, Progress progress, bool ownsFolder = false, bool includesUncommitted = false)
     {
         var state = new MemberState { _owned = ownsFolder ? folder : null };
@@ -99,7 +99,7 @@ internal sealed class MemberState : IDatabase
         }
     }
 
-    /// <summary>Makes the state one of another version of the cluster. Call it before anything is exported.</summary>
+    /// <summary>Changes the state's cluster version. Call it before anything is exported.</summary>
     /// <param name="version">The version that the members agree on, such as "3.5.0".</param>
     public void SetVersion(string version) => _cluster.Replace(Members.Members, Members.Removed, version, downgrade: null);
 
@@ -124,7 +124,7 @@ internal sealed class MemberState : IDatabase
         }
         catch (TakeOverException) when (received is not null)
         {
-            // The log goes on behind the snapshot that was to replace the database.
+            // The log continues after the snapshot that was about to replace the database.
         }
 
         if (received is not null && !(found?.Mark.Index >= received.Index))

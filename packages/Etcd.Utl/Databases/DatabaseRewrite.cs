@@ -5,16 +5,16 @@ using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Databases;
 
-/// <summary>Replaces the database in a folder of etcd. Until the new one is complete and durable, the old one stays.</summary>
+/// <summary>Replaces the database in an etcd data directory. The old one stays until the new one is complete and durable.</summary>
 internal static class DatabaseRewrite
 {
-    /// <summary>Writes the database anew, without the space that is free in it.</summary>
-    /// <param name="folder">The folder, which nobody else uses.</param>
-    /// <param name="database">The database that is there. It is closed.</param>
+    /// <summary>Rewrites the database without its free space.</summary>
+    /// <param name="folder">The data directory, which nobody else uses.</param>
+    /// <param name="database">The existing database, which this method closes.</param>
     /// <param name="buckets">The new content.</param>
-    /// <param name="progress">Is told how much is written.</param>
+    /// <param name="progress">Receives the amount written.</param>
     /// <returns>The new size.</returns>
-    /// <exception cref="InvalidDataException">The database is damaged.</exception>
+    /// <exception cref="InvalidDataException">The database is corrupt.</exception>
     /// <exception cref="IOException">The disk failed or is full.</exception>
     public static long Run(DataFolder folder, EtcdDatabase database, IEnumerable<BoltBucket> buckets, Progress progress)
     {
@@ -22,7 +22,7 @@ internal static class DatabaseRewrite
             throw new InvalidDataException($"{folder.Database.FilePath} is corrupt: it does not match its SHA-256");
 
         var writer = new BoltWriter(buckets);
-        // Windows replaces no open file, so the old one is closed once it is read.
+        // Windows cannot replace an open file, so the old one is closed once it is read.
         IEnumerable<ReadOnlyMemory<byte>> Pieces()
         {
             foreach (ReadOnlyMemory<byte> piece in writer.Pieces())

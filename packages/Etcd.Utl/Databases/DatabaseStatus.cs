@@ -9,7 +9,7 @@ using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Databases;
 
-/// <summary>What <c>snapshot status</c> says of a database.</summary>
+/// <summary>The status of a database, as <c>snapshot status</c> shows it.</summary>
 /// <param name="Hash">CRC-32C over the names, keys and values of all buckets, in order.</param>
 /// <param name="Revision">The last revision.</param>
 /// <param name="TotalKey">Number of keys that exist at that revision.</param>
@@ -17,12 +17,12 @@ namespace Etcd.Utl.Databases;
 /// <param name="Version">The version of its schema; empty below 3.6.</param>
 internal readonly record struct DatabaseStatus(uint Hash, long Revision, long TotalKey, long TotalSize, string Version)
 {
-    /// <summary>When the last revision was written, to the second; null if the database does not say so, as that of etcd.</summary>
+    /// <summary>When the last revision was written, to the second; null if the database does not record that, like etcd's.</summary>
     public DateTimeOffset? Time { get; private init; }
 
     /// <summary>Reads and checks a whole database.</summary>
     /// <param name="database">The database.</param>
-    /// <exception cref="InvalidDataException">It is damaged, or not etcd's.</exception>
+    /// <exception cref="InvalidDataException">It is corrupt, or not etcd's.</exception>
     public static DatabaseStatus Of(IDatabase database)
     {
         try
@@ -31,7 +31,7 @@ internal readonly record struct DatabaseStatus(uint Hash, long Revision, long To
         }
         catch (InvalidDataException e)
         {
-            // bbolt's check goes on behind an error; here the first one ends it.
+            // bbolt's check continues after an error; this one stops at the first.
             throw new InvalidDataException("snapshot file integrity check failed. 1 errors found.\n" + e.Message, e);
         }
     }
@@ -39,7 +39,7 @@ internal readonly record struct DatabaseStatus(uint Hash, long Revision, long To
     /// <summary>Checks a snapshot as a restore does, with the hash at its end.</summary>
     /// <param name="path">The file.</param>
     /// <exception cref="IOException">It cannot be read.</exception>
-    /// <exception cref="InvalidDataException">It is damaged, or no snapshot.</exception>
+    /// <exception cref="InvalidDataException">It is corrupt, or no snapshot.</exception>
     public static DatabaseStatus OfSnapshot(string path)
     {
         EtcdDatabase.RequireHash(path);

@@ -49,7 +49,7 @@ internal sealed class EtcdDatabase : IDatabase
         catch (InvalidDataException e)
         {
             file.Dispose();
-            // bbolt's words, and then what is wrong.
+            // bbolt's error text, followed by the details.
             throw new InvalidDataException("invalid database: " + e.Message, e);
         }
         catch
@@ -59,7 +59,7 @@ internal sealed class EtcdDatabase : IDatabase
         }
     }
 
-    /// <summary>Like <see cref="Open"/>, but also checks the SHA-256 of a snapshot. Nothing else detects a damaged value.</summary>
+    /// <summary>Like <see cref="Open"/>, but also checks the SHA-256 of a snapshot. Nothing else detects a corrupt value.</summary>
     public static EtcdDatabase OpenVerified(string path, LockWait wait)
     {
         EtcdDatabase database = Open(path, wait);
@@ -81,7 +81,7 @@ internal sealed class EtcdDatabase : IDatabase
     public void Dispose() => _file.Dispose();
 
     /// <summary>Checks that a file ends with its SHA-256.</summary>
-    /// <exception cref="InvalidDataException">It does not.</exception>
+    /// <exception cref="InvalidDataException">The hash is missing or wrong.</exception>
     public static void RequireHash(string path)
     {
         using IDataFile file = OsFileSystem.Instance.Open(Path.GetFullPath(path), FileOpenMode.Read);

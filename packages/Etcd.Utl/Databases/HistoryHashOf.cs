@@ -8,15 +8,15 @@ using Etcd.Server.Storage.Index;
 namespace Etcd.Utl.Databases;
 
 /// <summary>
-/// The hash that a member started on a database would answer to HashKV. Reads the history twice, first for its keys, then for the hash, so that only
-/// the keys are in memory.
+/// Computes the hash that a member started on a database would return for HashKV. Reads the history twice, first for its keys and
+/// then for the hash, so that only the keys are in memory.
 /// </summary>
 internal static class HistoryHashOf
 {
     /// <summary>Computes the hash.</summary>
     /// <param name="database">The database.</param>
     /// <param name="revision">The last revision to include; zero for the newest.</param>
-    /// <exception cref="InvalidDataException">The database is damaged, or the revision cannot be read.</exception>
+    /// <exception cref="InvalidDataException">The database is corrupt, or the revision cannot be read.</exception>
     public static HistoryHash Compute(IDatabase database, long revision)
     {
         BoltBucket keys = database.Buckets.FirstOrDefault(b => b.Name == StateBuckets.Key)

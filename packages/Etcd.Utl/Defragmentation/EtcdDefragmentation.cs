@@ -4,10 +4,10 @@ using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Defragmentation;
 
-/// <summary>Defragments a folder of etcd.</summary>
+/// <summary>Defragments an etcd data directory.</summary>
 internal static class EtcdDefragmentation
 {
-    /// <summary>Writes the database anew.</summary>
+    /// <summary>Rewrites the database.</summary>
     /// <returns>Its size before and after.</returns>
     public static (long Before, long After) Run(DataFolder folder, Progress progress, LockWait wait)
     {

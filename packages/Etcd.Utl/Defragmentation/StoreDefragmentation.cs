@@ -8,12 +8,12 @@ using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Defragmentation;
 
-/// <summary>Defragments a folder of this server: it does in the stopped member what <c>etcdctl defrag</c> does in a running one.</summary>
+/// <summary>Defragments this server's data directory: it does in the stopped member what <c>etcdctl defrag</c> does in a running one.</summary>
 internal static class StoreDefragmentation
 {
     /// <summary>Finishes a compaction that was under way, and copies the files that have dead data.</summary>
     /// <returns>The size of the store before and after.</returns>
-    /// <exception cref="IOException">The store is damaged, or the disk is full. The store is as it was.</exception>
+    /// <exception cref="IOException">The store is corrupt, or the disk is full. The store is as it was.</exception>
     public static (long Before, long After) Run(DataFolder folder)
     {
         using var store = StoreFolder.Open(folder.Files, folder.Folders.Store);

@@ -12,8 +12,8 @@ using Etcd.Utl.DataFolders;
 namespace Etcd.Utl.Migration;
 
 /// <summary>
-/// Makes a data folder of etcd that has a member's state: the same member of the same cluster, at the same place of the log. So the members of a
-/// cluster can be moved each by itself, and etcd's raft agrees on what was still under way.
+/// Writes an etcd data directory with a member's state: the same member of the same cluster, at the same log position. So members can
+/// be migrated one by one, and etcd's Raft settles the entries that were still in flight.
 /// </summary>
 internal static class EtcdFolder
 {
@@ -24,19 +24,19 @@ internal static class EtcdFolder
     private const string SettleAdvice = "Start the stopped members once more, wait until they are healthy, and stop them cleanly. "
         + "Then migrate each of them again, and delete its earlier output";
 
-    /// <summary>Writes the folder. It has its content only when that is complete; if that fails, nothing of it remains.</summary>
+    /// <summary>Writes the directory. Its content appears only once it is complete, and a failure leaves nothing behind.</summary>
     /// <param name="files">The file system.</param>
-    /// <param name="target">The folder to create. It may exist if it is empty, such as a volume.</param>
-    /// <param name="state">The member's state. It becomes one of the given version.</param>
-    /// <param name="version">The version of etcd that is to open it.</param>
-    /// <param name="progress">Is told how much is written.</param>
-    /// <exception cref="IOException">The folder has content, or the disk failed.</exception>
-    /// <exception cref="InvalidDataException">Some of the data is damaged, or that version of etcd would not start with it.</exception>
+    /// <param name="target">The directory to create. It may exist if it is empty, such as a volume.</param>
+    /// <param name="state">The member's state, whose cluster version this method changes.</param>
+    /// <param name="version">The version of etcd that will open the directory.</param>
+    /// <param name="progress">Receives the amount written.</param>
+    /// <exception cref="IOException">The directory is not empty, or the disk failed.</exception>
+    /// <exception cref="InvalidDataException">Some of the data is corrupt, or that version of etcd would not start with it.</exception>
     public static void Write(IFileSystem files, string target, MemberState state, Version version, Progress progress)
     {
         target = Path.GetFullPath(target);
         bool exists = files.DirectoryExists(target);
-        // An earlier run that was cut off may have left its part.
+        // An interrupted earlier run may have left its partial directory.
         if (files.FileExists(target) || (exists && files.List(target).Any(name => name != Part)))
             throw new IOException($"{target} is not empty");
 
@@ -84,7 +84,7 @@ internal static class EtcdFolder
     }
 
     /// <summary>
-    /// etcd ends if the cluster's version is above its own, and an entry that is not applied yet may set it. It also ends at commands that it lacks.
+    /// Checks that etcd can apply the pending entries. It exits if one sets a cluster version above its own, or holds an unknown command.
     /// </summary>
     private static void RequireUnderstood(MemberState state, Version version)
     {

@@ -8,8 +8,8 @@ using Etcd.Utl.DataFolders;
 namespace Etcd.Utl.Migration;
 
 /// <summary>
-/// <c>migrate --data-dir DIR --target-version X.Y</c>: makes a folder fit for a version of etcd. One of etcd is changed in its place; for one of this
-/// server a new folder is made.
+/// <c>migrate --data-dir DIR --target-version X.Y</c>: converts a data directory for a version of etcd. An etcd directory is changed
+/// in place; this server's directory is converted into a new one.
 /// </summary>
 internal sealed class MigrateCommand : ConsoleCommand
 {

@@ -11,8 +11,8 @@ using Etcd.Utl.DataFolders;
 namespace Etcd.Utl.Migration;
 
 /// <summary>
-/// Changes the version of etcd that a folder of etcd is for. Between 3.5 and 3.7 only the record of the version differs: 3.5 has none, and later
-/// versions refuse a database that is newer than they are.
+/// Changes the storage version of an etcd data directory. Between 3.5 and 3.7 only the version record differs: 3.5 has no such
+/// record, and later versions refuse a database that is newer than they are.
 /// </summary>
 internal static class SchemaMigration
 {
@@ -28,7 +28,7 @@ internal static class SchemaMigration
     /// <param name="target">The new version.</param>
     /// <param name="isForced">Whether to record the version even if etcd might not read the folder then.</param>
     /// <param name="wait">How long to wait if the database is in use.</param>
-    /// <param name="progress">Is told how much is written.</param>
+    /// <param name="progress">Receives the amount written.</param>
     /// <returns>The version that it had.</returns>
     /// <exception cref="InvalidDataException">The version cannot be changed.</exception>
     public static Version Run(DataFolder folder, Version target, bool isForced, LockWait wait, Progress progress)

@@ -5,7 +5,7 @@ using Etcd.Server.Snapshots.OfflineRestore;
 
 namespace Etcd.Utl.Snapshots;
 
-/// <summary>The flags that describe the data folder of a member of a new cluster.</summary>
+/// <summary>The flags that describe the data directory of a member of a new cluster.</summary>
 /// <param name="folder">The help text of --data-dir.</param>
 internal sealed class NewMemberFlags(string folder)
 {

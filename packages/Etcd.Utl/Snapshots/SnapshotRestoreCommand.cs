@@ -6,7 +6,7 @@ using Etcd.Server.Snapshots.OfflineRestore;
 
 namespace Etcd.Utl.Snapshots;
 
-/// <summary><c>snapshot restore FILE --data-dir DIR</c>: a data folder for a member of a new cluster, for etcd and for this server.</summary>
+/// <summary><c>snapshot restore FILE --data-dir DIR</c>: a data directory for a member of a new cluster, for etcd and for this server.</summary>
 internal sealed class SnapshotRestoreCommand : ConsoleCommand
 {
     private readonly NewMemberFlags _member = new("data directory to create; NAME.etcd by default");

@@ -9,7 +9,7 @@ using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Snapshots;
 
-/// <summary><c>snapshot save FILE --data-dir DIR</c>: a snapshot of a member that is stopped, with all that its log has.</summary>
+/// <summary><c>snapshot save FILE --data-dir DIR</c>: saves a snapshot of a stopped member, including the entries in its log.</summary>
 internal sealed class SnapshotSaveCommand : ConsoleCommand
 {
     private readonly FolderFlags _folder = new();
@@ -69,7 +69,7 @@ internal sealed class SnapshotSaveCommand : ConsoleCommand
 
     private void SaveSound(Invocation call, string file)
     {
-        // Wait for the member, and let go: the export checks by itself that it has the folder alone.
+        // Wait until the member has released the directory, then unlock it again: the export takes its own exclusive lock.
         _folder.Open(call).Dispose();
         var options = new ExportOptions
         {

@@ -14,19 +14,19 @@ using Etcd.Utl.DataFolders;
 namespace Etcd.Utl.Verification;
 
 /// <summary>
-/// Reads all of a member's folder and says what is damaged: the log and the store by their checksums, then the state as a start would read it. Writes
-/// nothing.
+/// Reads a member's whole data directory and reports corruption. It verifies the checksums of the log and the store, and then loads
+/// the state as a start would. Writes nothing.
 /// </summary>
-/// <param name="folder">The folder.</param>
+/// <param name="folder">The data directory.</param>
 /// <param name="includesUncommitted">Whether the state includes the entries after the commit index.</param>
 /// <param name="output">Receives a line for each part.</param>
-/// <param name="progress">Is told how much is read.</param>
+/// <param name="progress">Receives the amount read.</param>
 internal sealed class FolderCheck(DataFolder folder, bool includesUncommitted, Action<string> output, Progress progress)
 {
     private int _damages;
 
     /// <summary>Runs the check.</summary>
-    /// <returns>Number of damaged places.</returns>
+    /// <returns>The number of corrupt locations.</returns>
     public int Run()
     {
         CheckLog();

@@ -5,7 +5,7 @@ using Etcd.Utl.DataFolders;
 
 namespace Etcd.Utl.Verification;
 
-/// <summary><c>verify --data-dir DIR</c>: reads all that a stopped member has, and says what is damaged.</summary>
+/// <summary><c>verify --data-dir DIR</c>: reads all data of a stopped member, and reports corruption.</summary>
 internal sealed class VerifyCommand : ConsoleCommand
 {
     private readonly FolderFlags _folder = new();

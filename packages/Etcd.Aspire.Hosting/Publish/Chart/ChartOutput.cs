@@ -32,7 +32,9 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
     /// <summary>The Kubernetes objects that the operator must create first. Each ends a sentence that begins with "create".</summary>
     public List<string> Prerequisites { get; } = [];
 
-    /// <summary>Describes the installation, and takes what it replaces out of the model. Call it before publishers read that.</summary>
+    /// <summary>
+    /// Prepares the chart's files, and removes the resources that the chart replaces. Call it before publishers read the model.
+    /// </summary>
     /// <exception cref="DistributedApplicationException">The chart cannot express the cluster.</exception>
     public static async Task<ChartOutput> PrepareAsync(IDistributedApplicationBuilder builder, EtcdClusterResource cluster, ChartRelease release)
     {

@@ -20,7 +20,9 @@ internal sealed partial record ChartRelease(string Name, string Namespace, strin
     [GeneratedRegex(@"\A[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\z")]
     public static partial Regex DnsLabel { get; }
 
-    /// <summary>What other publishers write. A service's patch replaces it with the chart's, which lists all members.</summary>
+    /// <summary>
+    /// The connection string that other publishers write. A service's patch replaces it with the chart's, which lists all members.
+    /// </summary>
     public string ConnectionString(EtcdClusterResource cluster) =>
         $"Endpoints={Url(cluster)}{(UsesTls(cluster) ? $";CaFile={MountPath}/ca.crt" : "")};TokenFile={MountPath}/token";
 

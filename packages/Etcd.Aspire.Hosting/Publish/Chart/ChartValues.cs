@@ -9,7 +9,7 @@ namespace Aspire.Hosting.Publish.Chart;
 /// <summary>Translates a cluster into the chart's values. Services and teams keep their short declarations, which the chart expands.</summary>
 internal sealed class ChartValues(ChartOutput output)
 {
-    // The chart has no value for "for ever". This is the most that the server accepts.
+    // The chart has no value for "forever". This is the most that the server accepts.
     private const int RetentionDaysMax = 36_500;
 
     private static readonly string[] s_variablesWithFlags = ["ETCD_QUOTA_BACKEND_BYTES", "ETCD_AUTO_COMPACTION_MODE", "ETCD_AUTO_COMPACTION_RETENTION"];
@@ -197,7 +197,7 @@ internal sealed class ChartValues(ChartOutput output)
         ? throw output.Refusal($"The members' {name} looks like a secret, and would be published. Pass it as a parameter in a variable.")
         : value;
 
-    /// <summary>What WithMemberArgs and ConfigureMembers have added.</summary>
+    /// <summary>The flags and variables that WithMemberArgs and ConfigureMembers have added.</summary>
     private async Task<(List<string>, SortedDictionary<string, object>)> MemberSettingsAsync(DistributedApplicationExecutionContext execution)
     {
         List<(List<object> Arguments, Dictionary<string, object> Variables)> all = [];

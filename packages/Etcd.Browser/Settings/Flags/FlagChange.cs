@@ -6,7 +6,7 @@ using Etcd.Configuration.Mapping;
 
 namespace Etcd.Browser.Settings.Flags;
 
-/// <summary>What the changes of a flag's keys mean together.</summary>
+/// <summary>A summary of the combined changes to a feature flag's keys.</summary>
 /// <param name="Name">The flag's name.</param>
 /// <param name="Before">Its summary before; null if it is added or unknown.</param>
 /// <param name="After">Its summary after; null if it is deleted or unknown.</param>

@@ -101,7 +101,8 @@ public sealed class FlagDefinition
         return flag;
     }
 
-    // This schema has no switch beside its filters. While the flag is off they wait in the other schema's place, where the library ignores them.
+    // This schema has no on/off switch besides its filters. While the flag is off, they are kept under the other schema's property, where
+    // the library ignores them.
     private void SetInDotnetSchema(JsonObject flag, JsonArray filters)
     {
         flag.Remove(Enabled);

@@ -15,10 +15,10 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
     private StoredFlag? _stored;
     private string[] _storedFilters = [];
 
-    // Of a flag with a key per setting: the text of each, by name.
+    // For a flag with one key per setting: the text of each key, by name.
     private Dictionary<string, string?> _keys = new(Names);
 
-    // Of a flag in JSON: its key, and that key's text in three parts.
+    // For a flag in JSON: its key, and that key's text in three parts.
     private SettingDraft? _document;
     private (string Before, string Value, string After) _text;
 

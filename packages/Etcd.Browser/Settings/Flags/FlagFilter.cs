@@ -44,7 +44,7 @@ public sealed class FlagFilter(JsonNode node, bool isMicrosoftSchema)
 
     public IReadOnlyList<TargetedGroup> Groups => [.. Nodes.ItemsOf(Get(GroupsPath)).OfType<JsonObject>().Select(static group => new TargetedGroup(group))];
 
-    /// <summary>What the library would throw on or never match; null if nothing.</summary>
+    /// <summary>Why the library would throw on this filter or never match it; null if the filter is valid.</summary>
     public string? Problem => Kind switch
     {
         FilterKind.Percentage when Percentage is not (>= 0 and <= 100) => "The percentage must be from 0 to 100.",

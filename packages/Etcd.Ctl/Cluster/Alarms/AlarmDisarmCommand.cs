@@ -5,7 +5,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Cluster.Alarms;
 
-/// <summary><c>alarm disarm</c>: lowers every alarm, and shows which there were.</summary>
+/// <summary><c>alarm disarm</c>: disarms every alarm, and lists them.</summary>
 internal sealed class AlarmDisarmCommand() : ClientCommand("disarm", "Disarms all alarms")
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
@@ -16,7 +16,7 @@ internal sealed class AlarmDisarmCommand() : ClientCommand("disarm", "Disarms al
         await using var server = ServerConnection.Open(call);
         var request = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get };
         AlarmResponse raised = await server.Maintenance.AlarmAsync(request, cancellationToken: cancellation);
-        // One request for each: etcd's client makes an answer without a header of theirs.
+        // One request per alarm. Like etcd's client, merge the responses into one without a header.
         var disarmed = new AlarmResponse();
         foreach (AlarmMember alarm in raised.Alarms)
         {

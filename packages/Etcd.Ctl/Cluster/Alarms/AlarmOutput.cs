@@ -27,7 +27,7 @@ internal static class AlarmOutput
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 
-    // As Go prints a message: without what is zero.
+    // Like Go's text format for a message, which omits zero fields.
     private static string TextOf(AlarmMember alarm)
     {
         string member = alarm.MemberID == 0 ? "" : $"memberID:{GoText.Number(alarm.MemberID)}";

@@ -8,11 +8,11 @@ using DowngradeAction = Etcd.Protocol.Etcdserverpb.DowngradeRequest.Types.Downgr
 
 namespace Etcd.Ctl.Cluster.Downgrades;
 
-/// <summary>What the commands for downgrades have in common.</summary>
+/// <summary>Code that the downgrade commands share.</summary>
 internal static class DowngradeRequests
 {
-    /// <summary>Reads the only argument: the version to go back to.</summary>
-    /// <exception cref="CommandFailedException">There is none, or more than that.</exception>
+    /// <summary>Reads the only argument: the target version.</summary>
+    /// <exception cref="CommandFailedException">There is not exactly one argument.</exception>
     public static string VersionOf(IReadOnlyList<string> arguments) => arguments switch
     {
         [] => throw new CommandFailedException(ExitCodes.BadArguments, "TARGET_VERSION not provided"),
@@ -21,7 +21,7 @@ internal static class DowngradeRequests
         _ => throw new CommandFailedException(ExitCodes.BadArguments, "too many arguments"),
     };
 
-    /// <summary>Sends a request and shows the answer.</summary>
+    /// <summary>Sends a request and prints the response.</summary>
     public static async Task SendAsync(Invocation call, DowngradeAction action, string version, CancellationToken cancellation)
     {
         await using var server = ServerConnection.Open(call);

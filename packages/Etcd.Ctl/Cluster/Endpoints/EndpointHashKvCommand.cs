@@ -8,7 +8,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Cluster.Endpoints;
 
-/// <summary><c>endpoint hashkv</c>: hashes of what members store, which are equal where their data are.</summary>
+/// <summary><c>endpoint hashkv</c>: shows a hash of each member's data. Members with equal data have equal hashes.</summary>
 internal sealed class EndpointHashKvCommand : ClientCommand
 {
     private static readonly string[] Columns = ["endpoint", "hash", "hash_revision"];

@@ -31,7 +31,7 @@ internal sealed record EndpointHealth(string Endpoint, string Took, string Error
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {
-            // The leader was asked nevertheless.
+            // A denial still shows that the linearizable read reached the leader.
         }
         catch (EtcdException e)
         {

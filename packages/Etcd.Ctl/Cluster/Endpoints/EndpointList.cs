@@ -8,13 +8,13 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Cluster.Endpoints;
 
-/// <summary>Which members a command asks one by one.</summary>
+/// <summary>Selects the endpoints that a per-member command calls.</summary>
 internal static class EndpointList
 {
     /// <summary>The flag that asks for all members.</summary>
     public static Flag<bool> ClusterFlag() => Flag.Switch("cluster", "use the advertised client URLs of all members");
 
-    /// <summary>Those of --endpoints, or all that the cluster's members advertise.</summary>
+    /// <summary>Returns the endpoints of --endpoints or, with --cluster, all that the members advertise.</summary>
     /// <exception cref="CommandFailedException">The members cannot be listed.</exception>
     public static async Task<IReadOnlyList<string>> ReadAsync(ServerConnection server, Invocation call, Flag<bool> cluster, CancellationToken cancellation)
     {
@@ -32,7 +32,7 @@ internal static class EndpointList
         }
     }
 
-    /// <summary>Writes what they answered; null if none did, as Go does.</summary>
+    /// <summary>Writes the endpoints' responses as a JSON list, or null if there are no responses, as Go does.</summary>
     public static void Json<T>(GoJson json, IReadOnlyCollection<T> answers, Action<T> write)
     {
         if (answers.Count == 0)

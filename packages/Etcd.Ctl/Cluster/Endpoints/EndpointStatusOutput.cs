@@ -4,7 +4,7 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Cluster.Endpoints;
 
-/// <summary>What <c>endpoint status</c> answers, in each format.</summary>
+/// <summary>The output of <c>endpoint status</c>, in each format.</summary>
 internal static class EndpointStatusOutput
 {
     private static readonly string[] Columns =

@@ -5,7 +5,7 @@ using Google.Protobuf;
 
 namespace Etcd.Ctl.Cluster.Members;
 
-/// <summary>What the commands for members answer, in each format.</summary>
+/// <summary>The output of the commands for members, in each format.</summary>
 internal static class MemberOutput
 {
     private static readonly string[] Columns = ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"];
@@ -24,12 +24,12 @@ internal static class MemberOutput
         Table = () => new TextTable(Columns, response.Members.Select(CellsOf)),
     };
 
-    /// <summary>A change of the members.</summary>
-    /// <param name="response">The message.</param>
+    /// <summary>The output of a membership change.</summary>
+    /// <param name="response">The response.</param>
     /// <param name="header">Its header.</param>
-    /// <param name="members">Who are members now.</param>
-    /// <param name="style">How to answer.</param>
-    /// <param name="simple">Writes the lines for people.</param>
+    /// <param name="members">The members after the change.</param>
+    /// <param name="style">The output options.</param>
+    /// <param name="simple">Writes the human-readable lines.</param>
     /// <param name="added">The new member.</param>
     public static Answer OfChange(
         IMessage response, ResponseHeader header, IReadOnlyCollection<Member> members, AnswerStyle style, Action<ByteOutput> simple, Member? added = null) => new()
@@ -39,7 +39,7 @@ internal static class MemberOutput
             Protobuf = o => HeaderOutput.Protobuf(o, response),
         };
 
-    /// <summary>An id as sentences have it.</summary>
+    /// <summary>An ID padded to 16 characters, as etcdctl prints it in messages.</summary>
     public static string Padded(ulong id) => GoText.Hex(id).PadLeft(16);
 
     private static string[] CellsOf(Member member) =>
@@ -68,7 +68,7 @@ internal static class MemberOutput
         }
     }
 
-    // With --hex, ids are text, and some members of the objects are always there.
+    // With --hex, IDs are strings, and some properties are written even if they are empty.
     private static Action<GoJson> Json(ResponseHeader header, IReadOnlyCollection<Member> members, bool isHex, Member? added = null) => json => json.Object(null, () =>
     {
         if (isHex)

@@ -6,8 +6,8 @@ namespace Etcd.Ctl.Cluster.Members;
 /// <summary>The value of <c>--peer-urls</c>, checked before it is sent as etcd's client does.</summary>
 internal static class PeerUrls
 {
-    /// <summary>Reads a list.</summary>
-    /// <exception cref="CommandFailedException">There is none, or one of them is no URL of a member.</exception>
+    /// <summary>Parses a list of peer URLs.</summary>
+    /// <exception cref="CommandFailedException">The list is empty, or contains an invalid peer URL.</exception>
     public static IReadOnlyList<string> Parse(string list)
     {
         if (list.Length == 0)

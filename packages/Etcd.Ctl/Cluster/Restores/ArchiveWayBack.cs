@@ -4,9 +4,11 @@ using Etcd.Utl.Archives;
 
 namespace Etcd.Ctl.Cluster.Restores;
 
-/// <summary>The cluster's own archive, which has everything that was written. Only the end may be missing, so it waits for that.</summary>
+/// <summary>
+/// Uses the cluster's own archive as the pre-restore backup. It has every write except perhaps the latest, so this waits for those.
+/// </summary>
 /// <param name="archive">The archive.</param>
-/// <param name="arguments">The arguments that name it, up to the revision.</param>
+/// <param name="arguments">The restore arguments that name the archive, without the final revision.</param>
 internal sealed class ArchiveWayBack(ClusterArchive archive, string arguments) : IWayBack
 {
     private const string Advice = "--backup FILE saves the current state to a file instead, and --no-backup does not keep it";

@@ -14,11 +14,11 @@ internal static class ClusterLineage
     // A follower looks at the archive at least every 15 s.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    /// <summary>Asks, and waits for a member that has only just started.</summary>
+    /// <summary>Gets the lineage, waiting for a member that has only just started.</summary>
     /// <param name="history">The cluster.</param>
-    /// <param name="isRequired">Whether to fail if a member with an archive does not know it.</param>
-    /// <param name="cancellation">Ends the wait.</param>
-    /// <returns>As <see cref="Utl.Archives.RunningCluster.Lineage"/>.</returns>
+    /// <param name="isRequired">Whether to fail if a member with an archive does not know its lineage.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>See <see cref="Utl.Archives.RunningCluster.Lineage"/>.</returns>
     public static async Task<string?> AskAsync(History.HistoryClient history, bool isRequired, CancellationToken cancellation)
     {
         try

@@ -10,7 +10,7 @@ using Google.Protobuf;
 
 namespace Etcd.Ctl.Cluster.Restores;
 
-/// <summary>A snapshot in a new file.</summary>
+/// <summary>Saves the pre-restore backup as a snapshot in a new file.</summary>
 internal sealed class FileWayBack : IWayBack
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
@@ -19,9 +19,9 @@ internal sealed class FileWayBack : IWayBack
     private readonly string _path;
     private long _revision;
 
-    /// <summary>Creates it.</summary>
+    /// <summary>Chooses the file, without writing it yet.</summary>
     /// <param name="server">The cluster.</param>
-    /// <param name="path">The file; empty for one in the working folder, named after the time.</param>
+    /// <param name="path">The file; empty for a file in the working directory, named after the time.</param>
     public FileWayBack(ServerConnection server, string path)
     {
         _server = server;
@@ -42,13 +42,13 @@ internal sealed class FileWayBack : IWayBack
     /// <inheritdoc/>
     public Task CheckAsync(long revision, CancellationToken cancellation)
     {
-        // Unlike Exists, this throws if the path may not be looked at.
+        // Unlike Exists, this throws if access to the path is denied.
         if ((int)new FileInfo(_path).Attributes != -1)
             throw new IOException($"open {_path}: file exists");
         if (!Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(_path))))
             throw new IOException($"open {_path}: no such file or directory");
 
-        // Whether it may be written shows only when it is.
+        // The only way to know that the file can be written is to create it.
         Create().Dispose();
         System.IO.File.Delete(PartPath);
         return Task.CompletedTask;
@@ -62,7 +62,7 @@ internal sealed class FileWayBack : IWayBack
         {
             try
             {
-                // After this, the member has all that was written before.
+                // After this linearizable read, the member has all earlier writes.
                 var request = new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true };
                 _revision = (await new KV.KVClient(_server.At(endpoint)).RangeAsync(request, cancellationToken: cancellation)).Header.Revision;
                 await SaveAsync(_server.Settings.AddressOf(endpoint), cancellation);
@@ -71,7 +71,7 @@ internal sealed class FileWayBack : IWayBack
             }
             catch (EtcdException e)
             {
-                // Another member may be there.
+                // Another member may be available.
                 failure = e;
             }
         }
@@ -87,7 +87,7 @@ internal sealed class FileWayBack : IWayBack
 
         try
         {
-            // It may have some of them, and only the file itself tells.
+            // The snapshot may include some of the later writes. Only the file itself shows which.
             using var database = EtcdDatabase.Open(_path, LockWait.Default);
             long last = DatabaseStatus.Of(database).Revision;
             return last < replacedRevision
@@ -106,7 +106,7 @@ internal sealed class FileWayBack : IWayBack
     /// <inheritdoc/>
     public string ArgumentsAfter(long replacedRevision) => ShellWord.Of(Path.GetFullPath(_path));
 
-    // A script may go back within the same second.
+    // A script may undo a restore within the same second.
     private static string UnusedName()
     {
         string stem = "before-restore-" + DateTime.UtcNow.ToString("yyyyMMdd'T'HHmmss'Z'", CultureInfo.InvariantCulture);

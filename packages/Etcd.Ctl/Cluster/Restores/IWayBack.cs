@@ -1,39 +1,41 @@
 namespace Etcd.Ctl.Cluster.Restores;
 
-/// <summary>Where the state is kept that a restore replaces.</summary>
+/// <summary>A backup of the state that a restore replaces, so that the restore can be undone.</summary>
 internal interface IWayBack
 {
-    /// <summary>Where it is kept; null before it is.</summary>
+    /// <summary>Where the backup is; null until it has been made.</summary>
     string? Kept { get; }
 
-    /// <summary>The file that has it; null if none is made.</summary>
+    /// <summary>The backup's file; null if this kind of backup writes no file.</summary>
     string? File { get; }
 
-    /// <summary>What will be done, for people.</summary>
+    /// <summary>A description of the planned backup, for the user.</summary>
     string Plan { get; }
 
-    /// <summary>Finds out before all other work whether it can be kept there.</summary>
-    /// <param name="revision">The present revision.</param>
-    /// <param name="cancellation">Cancels it.</param>
-    /// <exception cref="CommandLine.CommandFailedException">It cannot.</exception>
+    /// <summary>Checks that the backup can be made, before any other work.</summary>
+    /// <param name="revision">The current revision.</param>
+    /// <param name="cancellation">Cancels the check.</param>
+    /// <exception cref="CommandLine.CommandFailedException">The backup's destination is unusable.</exception>
     Task CheckAsync(long revision, CancellationToken cancellation);
 
-    /// <summary>Keeps the state, right before it is replaced.</summary>
-    /// <param name="revision">The present revision.</param>
-    /// <param name="cancellation">Cancels it.</param>
-    /// <returns>What was done, for people.</returns>
-    /// <exception cref="CommandLine.CommandFailedException">It could not be kept.</exception>
+    /// <summary>Makes the backup, right before the state is replaced.</summary>
+    /// <param name="revision">The current revision.</param>
+    /// <param name="cancellation">Cancels the backup.</param>
+    /// <returns>A description of what was done, for the user.</returns>
+    /// <exception cref="CommandLine.CommandFailedException">The backup failed.</exception>
     Task<string> KeepAsync(long revision, CancellationToken cancellation);
 
-    /// <summary>Says which writes were replaced that are not kept, because they came after that; null if there are none.</summary>
+    /// <summary>Describes the replaced writes that came too late for the backup; null if no write was lost.</summary>
     /// <param name="replacedRevision">The last revision of the replaced state.</param>
     string? LostAfter(long replacedRevision);
 
-    /// <summary>Says which writes the way back may lack if the switch got no response, so that the replaced revision is unknown.</summary>
-    /// <param name="keptRevision">The revision that was given to <see cref="KeepAsync"/>.</param>
+    /// <summary>
+    /// Describes the writes that the backup may lack if the switch got no response, so that the replaced revision is unknown.
+    /// </summary>
+    /// <param name="keptRevision">The revision that was passed to <see cref="KeepAsync"/>.</param>
     string MayLackAfter(long keptRevision);
 
-    /// <summary>The flags and arguments of <c>etcdctl restore</c> that bring the state back.</summary>
-    /// <param name="replacedRevision">Its last revision.</param>
+    /// <summary>The flags and arguments of <c>etcdctl restore</c> that undo the restore.</summary>
+    /// <param name="replacedRevision">The last revision of the replaced state.</param>
     string ArgumentsAfter(long replacedRevision);
 }

@@ -14,8 +14,8 @@ using Grpc.Core;
 namespace Etcd.Ctl.Cluster.Restores;
 
 /// <summary>
-/// <c>restore FILE</c> and <c>restore --archive LOCATION --to TIME</c>: gives the running cluster the keys of a snapshot, or those that it had. etcd's own
-/// etcdctl has no such command.
+/// <c>restore FILE</c> and <c>restore --archive LOCATION --to TIME</c>: replaces the running cluster's keys with those of a snapshot,
+/// or of an earlier time. etcd's own etcdctl has no such command.
 /// </summary>
 internal sealed class RestoreCommand : ClientCommand
 {
@@ -64,7 +64,7 @@ internal sealed class RestoreCommand : ClientCommand
 
         await using var server = ServerConnection.Open(call);
         var steps = new Steps(call, server.Style.Format == "simple");
-        // So that the prepared snapshot is discarded, and no scratch files are left.
+        // Handle Ctrl+C, so that the prepared snapshot is discarded and no scratch files are left.
         using var interruption = new Interruption(cancellation);
         try
         {
@@ -82,7 +82,7 @@ internal sealed class RestoreCommand : ClientCommand
 
     private void Check(Invocation call)
     {
-        // Not only when there is something to answer: then the keys are replaced already.
+        // Check the format now: by the time there is output, the keys are already replaced.
         string format = call.Get(GlobalFlags.Of(call).WriteOut);
         if (format is "fields" or "protobuf")
             throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
@@ -106,7 +106,7 @@ internal sealed class RestoreCommand : ClientCommand
 
     private async Task RunAsync(ServerConnection server, Invocation call, Steps steps, CancellationToken cancellation)
     {
-        // An answer of the cluster, so that nothing long is begun in vain.
+        // Make sure that the cluster responds before starting long work.
         ResponseHeader present = await PresentAsync(server.Keys, cancellation);
         ClusterArchive? archive = call.Has(_place) ? await OpenAsync(server, call, present, steps, cancellation) : null;
         IWayBack? back = call.Get(_noBackup) ? null
@@ -177,7 +177,7 @@ internal sealed class RestoreCommand : ClientCommand
         }
         catch (Exception e) when (e is OperationCanceledException or EtcdException { OutcomeUnknown: true })
         {
-            // From here on it is certain to stay as it is.
+            // Once the prepared snapshot is discarded, the cluster is certain to stay as it is.
             await prepared.DisposeAsync();
             call.Terminal.Error.WriteLine("Warning: if you use schedules, check their pauses and last runs with \"schedule list\"");
             long known = prepared.Header.Revision;
@@ -191,7 +191,7 @@ internal sealed class RestoreCommand : ClientCommand
         }
     }
 
-    /// <summary>The command that brings back the replaced state; null if that was not kept.</summary>
+    /// <summary>The command that undoes the restore; null if there is no backup.</summary>
     private string? GoBack(Invocation call, IWayBack? back, long replacedRevision) =>
         back is null ? null : $"{ProgramLine.Of(call)} restore {back.ArgumentsAfter(replacedRevision)}{(call.Get(_exact) ? " --exact" : "")}";
 
@@ -201,7 +201,9 @@ internal sealed class RestoreCommand : ClientCommand
     private string GoBackTo(Invocation call) =>
         $"--archive {ShellWord.Of(call.Get(_place))}{(call.Has(_archive.Endpoint) ? $" --s3-endpoint {ShellWord.Of(call.Get(_archive.Endpoint))}" : "")} --to ";
 
-    /// <summary>A member's words say what to do, and so do those of the archive. Other failures are told as by every command.</summary>
+    /// <summary>
+    /// Passes on errors of the member and the archive, which say what to do. Other failures are reported as for every command.
+    /// </summary>
     private static CommandFailedException? Explain(Exception failure) => failure switch
     {
         EtcdException { ErrorId: null, InnerException: RpcException { Status: { DebugException: null, Detail: { Length: > 0 } detail }, StatusCode: not StatusCode.DeadlineExceeded } } =>

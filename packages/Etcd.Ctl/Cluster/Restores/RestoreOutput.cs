@@ -7,14 +7,14 @@ using Etcd.Utl.Databases;
 
 namespace Etcd.Ctl.Cluster.Restores;
 
-/// <summary>What restore answers, in each format.</summary>
+/// <summary>The output of restore, in each format.</summary>
 internal static class RestoreOutput
 {
-    /// <summary>What a restore would do.</summary>
-    /// <param name="presentRevision">The present revision.</param>
+    /// <summary>The output of a dry run.</summary>
+    /// <param name="presentRevision">The current revision.</param>
     /// <param name="target">The state to restore.</param>
-    /// <param name="source">Where in an archive it is from; null for a file.</param>
-    /// <param name="back">Where the present state would be kept; null for nowhere.</param>
+    /// <param name="source">Its point in an archive; null for a file.</param>
+    /// <param name="back">The backup that would be made; null for no backup.</param>
     /// <param name="isExact">Whether leases and their keys would be replaced too.</param>
     public static Answer Plan(long presentRevision, DatabaseStatus target, ArchivedSnapshot? source, IWayBack? back, bool isExact) => new()
     {
@@ -46,12 +46,12 @@ internal static class RestoreOutput
             ]),
     };
 
-    /// <summary>What a restore has done.</summary>
+    /// <summary>The output of a completed restore.</summary>
     /// <param name="target">The state that was restored.</param>
-    /// <param name="source">Where in an archive it is from; null for a file.</param>
+    /// <param name="source">Its point in an archive; null for a file.</param>
     /// <param name="result">The result.</param>
-    /// <param name="back">Where the state before is kept; null for nowhere.</param>
-    /// <param name="goBack">The command that brings it back; null if there is none.</param>
+    /// <param name="back">The backup of the previous state; null if there is no backup.</param>
+    /// <param name="goBack">The command that undoes the restore; null if there is no backup.</param>
     public static Answer Done(EtcdPreparedRestore target, ArchivedSnapshot? source, EtcdRestoreResult result, IWayBack? back, string? goBack) => new()
     {
         Simple = output =>

@@ -3,7 +3,7 @@ using Etcd.Utl.Databases;
 
 namespace Etcd.Ctl.Cluster.Restores;
 
-/// <summary>The snapshot to restore. Disposing closes it, and deletes what was made for this.</summary>
+/// <summary>The snapshot to restore. Disposing closes it, and deletes its temporary files.</summary>
 internal sealed class RestoreTarget : IDisposable
 {
     private readonly string _path;
@@ -23,7 +23,7 @@ internal sealed class RestoreTarget : IDisposable
     /// <exception cref="IOException">There is no such file.</exception>
     public static RestoreTarget OfFile(string path)
     {
-        // Unlike Exists, this throws if the path may not be looked at.
+        // Unlike Exists, this throws if access to the path is denied.
         _ = new FileInfo(path.Length > 0 ? path : ".").Attributes;
         if (!File.Exists(path) || FileKind.IsSpecial(path))
             throw new IOException($"open {path}: {(Path.Exists(path) ? "not a regular file" : "no such file or directory")}");
@@ -31,12 +31,12 @@ internal sealed class RestoreTarget : IDisposable
         return new RestoreTarget(path, new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.Read));
     }
 
-    /// <summary>Builds the state that is wanted of an archive. Its snapshot is made while it is read.</summary>
+    /// <summary>Builds the requested state from an archive. Its snapshot is generated while it is read.</summary>
     /// <param name="archive">The archive.</param>
-    /// <param name="folder">Where to build it; empty for the system's temporary folder.</param>
-    /// <param name="cancellation">Cancels it.</param>
+    /// <param name="folder">Where to build the state; empty for the system's temporary directory.</param>
+    /// <param name="cancellation">Cancels the work.</param>
     /// <exception cref="IOException">The archive does not have the state, or the disk is full.</exception>
-    /// <exception cref="InvalidDataException">The archive is damaged.</exception>
+    /// <exception cref="InvalidDataException">The archive is corrupt.</exception>
     public static async Task<RestoreTarget> OfArchiveAsync(ClusterArchive archive, string folder, CancellationToken cancellation)
     {
         var scratch = new ScratchDirectory(folder);
@@ -56,7 +56,7 @@ internal sealed class RestoreTarget : IDisposable
     }
 
     /// <summary>Checks the snapshot as the members would, and says what is in it.</summary>
-    /// <exception cref="InvalidDataException">It is damaged.</exception>
+    /// <exception cref="InvalidDataException">It is corrupt.</exception>
     public DatabaseStatus Describe()
     {
         _snapshot?.Save();

@@ -3,7 +3,7 @@ using Etcd.CommandLine.Output;
 
 namespace Etcd.Ctl.Cluster.Restores;
 
-/// <summary>Tells each step as soon as it is done: on stdout, or on stderr if the answer there is for programs.</summary>
+/// <summary>Prints each step as soon as it is done: on stdout, or on stderr if stdout carries machine-readable output.</summary>
 internal sealed class Steps(Invocation call, bool isForPeople)
 {
     private readonly ByteOutput _output = isForPeople ? call.Terminal.Output : call.Terminal.Error;

@@ -6,13 +6,13 @@ using Etcd.Utl;
 namespace Etcd.Ctl.Cluster.Snapshots;
 
 /// <summary>
-/// A command that etcdctl had until 3.5, and etcdutl has since. Tutorials still show it, so it is carried out, and names the other program.
+/// A command that moved from etcdctl to etcdutl after etcd 3.5. Tutorials still show it, so it runs here too, and points to etcdutl.
 /// </summary>
 internal sealed class EtcdutlCommand : ConsoleCommand
 {
     private readonly ConsoleCommand _command;
 
-    /// <summary>Makes one of a command for files.</summary>
+    /// <summary>Wraps a command that works on files.</summary>
     public EtcdutlCommand(ConsoleCommand command)
         : base(command.Usage, $"{command.Description} (as etcdutl does)")
     {

@@ -13,7 +13,7 @@ using Google.Protobuf;
 namespace Etcd.Ctl.Cluster.Snapshots;
 
 /// <summary>
-/// <c>snapshot save FILE</c>: writes what a member stores into a file, which has its name only once it is whole and on the disk.
+/// <c>snapshot save FILE</c>: saves a member's state to a file, which gets its final name only once it is complete and on disk.
 /// </summary>
 internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "Saves a snapshot of a member to a file")
 {
@@ -22,7 +22,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     private const int PartDigits = 8;
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    // A file is not locked yet in the moment in which it is created.
+    // Only older partial files are deleted, because a file is not locked yet at the moment of its creation.
     private static readonly TimeSpan LeftAge = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
@@ -97,11 +97,12 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     {
         ByteOutput log = call.Terminal.Error;
         string part = path + PartExtension;
-        // Only a plain file may be replaced: a device or a pipe that stands there is of use to somebody.
+        // Only a regular file may be replaced: somebody may need a device or a pipe at that path.
         if (Directory.Exists(path) || FileKind.IsSpecial(path))
             throw CannotRename(part, path, Directory.Exists(path) ? "file exists" : "not a regular file");
 
-        // Each command writes a file of its own: etcd's, or another one if that is there. If several save to one name, the last one that is done stays.
+        // Each command writes its own temporary file: under etcd's name, or a random one if that exists. If several commands save to one
+        // name, the last to finish wins.
         await using FileStream file = Create(ref part, () => $"{path}.{RandomNumberGenerator.GetHexString(PartDigits, lowercase: true)}{PartExtension}");
         bool isSaved = false;
         try
@@ -161,7 +162,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
 
     private static FileStream Create(ref string path, Func<string> other)
     {
-        // It is locked while it is written, which tells it from what a killed command has left. Windows renames an open file only if it is shared for that.
+        // The lock on the file distinguishes it from the leftovers of a killed command. Windows renames an open file only with FileShare.Delete.
         FileShare share = OperatingSystem.IsWindows() ? FileShare.Delete : FileShare.None;
         // Unbuffered, so that closing the file does not repeat a write that has failed.
         var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = share, BufferSize = 0 };
@@ -176,7 +177,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
             }
             catch (IOException) when (Directory.Exists(Path.GetDirectoryName(Path.GetFullPath(path))))
             {
-                // It is there, or was until now.
+                // The file exists, or did until a moment ago.
                 path = other();
                 return new FileStream(path, options);
             }
@@ -187,7 +188,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
         }
     }
 
-    /// <summary>Deletes what commands have left that were killed while they saved to the same name.</summary>
+    /// <summary>Deletes the partial files of commands that were killed while saving to the same name.</summary>
     private static void DeleteLeftParts(string path)
     {
         string name = Path.GetFileName(path);
@@ -202,14 +203,14 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
             {
                 using (new FileStream(part, FileMode.Open, FileAccess.Write, FileShare.None))
                 {
-                    // Nobody writes it.
+                    // The file could be opened, so no command is writing it.
                 }
 
                 File.Delete(part);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                // The snapshot is saved. What is left of others can stay.
+                // The snapshot is saved. Leftovers of other commands can stay.
             }
         }
     }

@@ -6,7 +6,9 @@ using Etcd.Utl.DataFolders;
 
 namespace Etcd.Ctl.Cluster.Snapshots;
 
-/// <summary><c>snapshot status FILE</c>. That of etcdutl also takes folders, for which it needs much of the server.</summary>
+/// <summary>
+/// <c>snapshot status FILE</c>. Unlike etcdutl's command, it does not accept data directories, which would need much of the server.
+/// </summary>
 internal sealed class SnapshotStatusCommand() : ConsoleCommand("status <filename>", "Verifies a snapshot and shows its status")
 {
     public override Task RunAsync(Invocation call, CancellationToken cancellation)

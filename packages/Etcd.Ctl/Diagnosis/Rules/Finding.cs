@@ -1,9 +1,9 @@
 namespace Etcd.Ctl.Diagnosis.Rules;
 
-/// <summary>Something that is wrong, and what to do about it.</summary>
+/// <summary>A problem that the diagnosis found, and how to fix it.</summary>
 /// <param name="Code">A stable name for scripts.</param>
 /// <param name="IsError">Whether calls fail or one more failure stops the cluster. Otherwise it is a warning.</param>
-/// <param name="Summary">What is wrong. It never has values or secrets.</param>
+/// <param name="Summary">Describes the problem. It never contains values or secrets.</param>
 /// <param name="Steps">What to do, in order.</param>
 internal sealed record Finding(string Code, bool IsError, string Summary, IReadOnlyList<Step> Steps)
 {

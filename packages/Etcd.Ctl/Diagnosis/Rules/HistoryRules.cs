@@ -3,7 +3,10 @@ using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Diagnosis.Rules;
 
-/// <summary>Processes that take no part in the cluster, or run with another history. Advice that loses data comes after both sides.</summary>
+/// <summary>
+/// Rules for processes that do not participate in the cluster, or run with a diverged history. Advice that loses data comes only
+/// after both sides are described.
+/// </summary>
 internal static class HistoryRules
 {
     private const string Choose = "docs/recover.md#two-histories";

@@ -4,7 +4,9 @@ using Etcd.Protocol.Usagepb;
 
 namespace Etcd.Ctl.Diagnosis.Rules;
 
-/// <summary>What a security review would find. A member that cannot be checked is a finding too, so that it never passes unseen.</summary>
+/// <summary>
+/// The rules of the security review. A member that cannot be checked is a finding too, so that it never passes unnoticed.
+/// </summary>
 internal static class SecurityRules
 {
     private const int ClientsShownMax = 50;

@@ -3,7 +3,7 @@ using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Diagnosis.Rules;
 
-/// <summary>Upgrades and renewals that are left to do.</summary>
+/// <summary>Rules for pending maintenance: unfinished upgrades and certificate renewals.</summary>
 internal static class UpkeepRules
 {
     private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(14);
@@ -19,7 +19,7 @@ internal static class UpkeepRules
 
         IEnumerable<string> groups = members.GroupBy(static o => $"{o.Program} {o.Version}".Trim(), o => facts.NameOf(o.Id))
             .Select(static group => $"{group.Key} on {string.Join(", ", group)}");
-        // The version alone does not tell, because this server may claim such a one.
+        // The version alone is not enough, because this server may claim such a version too.
         string[] lenient =
         [
             .. members.Where(static o => o.Program == "etcd" && Version.TryParse(o.Version, out Version? version) && version < SamePermissionsSince)

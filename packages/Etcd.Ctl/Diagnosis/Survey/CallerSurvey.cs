@@ -5,7 +5,9 @@ using Grpc.Core;
 
 namespace Etcd.Ctl.Diagnosis.Survey;
 
-/// <summary>What a user or an address does, summed over members. Rates are per second, of about the last ten.</summary>
+/// <summary>
+/// The load of a user or an address, summed over members. Rates are per second, averaged over about the last ten seconds.
+/// </summary>
 internal sealed record CallerLoad(
     string Name, bool IsUser, double Calls, double WrittenBytes, double Delayed, double Refused, double Reported, long Watches, long Leases, long Connections);
 
@@ -17,7 +19,7 @@ internal sealed record CallerLoad(
 /// <param name="Failure">Why a member is missing; null if none is, or if it only lacks the service.</param>
 internal sealed record CallerSurvey(IReadOnlyList<CallerLoad> Callers, int Members, bool IsSaturated, bool IsReserveInUse, string? Failure)
 {
-    // A call costs a member about as much as this many bytes, and holding a thing for a while a hundredth of that.
+    // A call costs a member about as much as this many bytes. Holding a resource for a while costs a hundredth of that.
     private const int CallBytes = 4096;
 
     /// <summary>Asks each member through its own invoker. A member that is given twice counts once.</summary>

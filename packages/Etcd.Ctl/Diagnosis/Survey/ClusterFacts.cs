@@ -5,11 +5,11 @@ using Etcd.Protocol.Usagepb;
 namespace Etcd.Ctl.Diagnosis.Survey;
 
 /// <summary>One endpoint during a survey.</summary>
-/// <param name="First">What it said at the beginning.</param>
+/// <param name="First">Its observation at the start of the survey.</param>
 /// <param name="IsGiven">Whether the user named it; otherwise a member advertises it.</param>
 internal sealed record EndpointFacts(Observation First, bool IsGiven)
 {
-    /// <summary>What it said at the end.</summary>
+    /// <summary>The endpoint's observation at the end of the survey.</summary>
     public Observation Last { get; set; } = First;
 
     /// <summary>Why a log entry that was proposed through it was not committed.</summary>
@@ -36,7 +36,7 @@ internal sealed record EndpointFacts(Observation First, bool IsGiven)
 /// <param name="Compacted">The revision of its last compaction; zero for none, null if unknown.</param>
 internal sealed record HistoryBounds(ulong Member, long Revision, long? Compacted);
 
-/// <summary>All that a survey has found out. The rules draw their conclusions from this alone.</summary>
+/// <summary>Everything that a survey has found. The rules draw their conclusions from this alone.</summary>
 internal sealed class ClusterFacts
 {
     public required IReadOnlyList<EndpointFacts> Endpoints { get; init; }
@@ -85,8 +85,8 @@ internal sealed class ClusterFacts
         .Where(static same => same.DistinctBy(static o => o.Metrics!.Value("process_start_time_seconds")).Skip(1).Any());
 
     /// <summary>
-    /// Pairs of members that have a leader, but were not connected at the beginning and are not now. One side's word is not enough: a connection
-    /// that only the other side can open carries messages both ways.
+    /// Pairs of members that have a leader, but were not connected to each other at the start of the survey and are not now. Both must
+    /// report it: a connection that only one side can open carries messages both ways.
     /// </summary>
     public IEnumerable<(EndpointFacts One, EndpointFacts Other)> BrokenLinks
     {
@@ -103,7 +103,9 @@ internal sealed class ClusterFacts
         }
     }
 
-    /// <summary>The members that no member that responds is connected to. Without a member list, only this server's metrics name them.</summary>
+    /// <summary>
+    /// The members to which no responding member is connected. Without a member list, only this server's metrics name them.
+    /// </summary>
     public IEnumerable<ulong> Missing => Members.Select(static m => m.ID)
         .Concat(Running.SelectMany(static e => e.Last.Metrics?["etcd_cluster_member_connected"] ?? []).Select(static s => Observation.IdOf(s["member_id"])))
         .Except(Running.SelectMany(static e => e.Last.Connected.Append(e.Last.Id)));
@@ -120,7 +122,7 @@ internal sealed class ClusterFacts
 
     public bool Lags(Observation member) => member.HasLeader && member.Applied < Committed;
 
-    /// <summary>Whether a member counts toward the quorum. If it cannot be reached from here, its peers' word counts.</summary>
+    /// <summary>Whether a member counts toward the quorum. If it cannot be reached from here, its peers' reports decide.</summary>
     public bool IsUp(Member member) => Find(member) is { Last.Responds: true } found
         ? found is { Last: { IsRunning: true, HasLeader: true, Stall: null }, CommitFailure: null } && !Lags(found.Last) && !Outsiders.Contains(found)
         : LacksPeersWord || Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));

@@ -58,7 +58,9 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         return facts;
     }
 
-    /// <summary>Reads only what members keep ready. It proposes nothing, reads no keys, and asks nothing that the user would be denied.</summary>
+    /// <summary>
+    /// Reads only what members can return cheaply. It proposes nothing, reads no keys, and requests nothing that would be denied.
+    /// </summary>
     public async Task<ClusterFacts> RunBrieflyAsync(bool isRoot, EtcdException? denial, CancellationToken cancellation)
     {
         ClusterFacts facts = await DiscoverAsync(cancellation, denial);
@@ -112,7 +114,7 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
             o.Members!.Members.Count > 1,
             o.Applied));
 
-    // An election, a short lag or stall, and a new leader's first look at the archive are no findings.
+    // An election, a short lag or stall, and a new leader's first look at the archive are transient, and must not become findings.
     private async Task<bool> SettleAsync(ClusterFacts facts, Stopwatch elapsed, CancellationToken cancellation, TimeSpan? interval = null)
     {
         for (bool isFirst = true; IsUnsettled(); isFirst = false)

@@ -14,7 +14,7 @@ internal static class MetricsReader
 
     /// <param name="endpoint">An endpoint as the client takes it.</param>
     /// <param name="options">The certificate files and the timeout.</param>
-    /// <param name="cancellation">Ends the request.</param>
+    /// <param name="cancellation">Cancels the request.</param>
     /// <returns>The page or why there is none, and when the certificate that the server presented expires.</returns>
     public static async Task<(MetricsPage? Page, string? Failure, DateTimeOffset? Expiry)> ReadAsync(
         string endpoint, EtcdClientOptions options, CancellationToken cancellation)

@@ -5,7 +5,9 @@ using Etcd.Protocol.Etcdserverpb;
 
 namespace Etcd.Ctl.Diagnosis.Survey;
 
-/// <summary>What one endpoint said at one time. Signing in needs a quorum, so each fact comes from the status or else from the metrics.</summary>
+/// <summary>
+/// One reading of one endpoint. Signing in needs a quorum, so each fact comes from the status or, failing that, from the metrics.
+/// </summary>
 internal sealed record Observation(string Endpoint)
 {
     public StatusResponse? Status { get; init; }

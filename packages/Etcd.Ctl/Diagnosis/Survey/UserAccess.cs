@@ -6,7 +6,7 @@ using Google.Protobuf;
 
 namespace Etcd.Ctl.Diagnosis.Survey;
 
-/// <summary>How far a user's roles reach. It is read with etcd's own calls, so it is known for every version.</summary>
+/// <summary>How much access a user's roles grant. It is read with etcd's own calls, so it is available for every version.</summary>
 internal sealed record UserAccess(string Name, bool IsRoot, bool WritesAllKeys)
 {
     private const string RootRole = "root";

@@ -63,7 +63,7 @@ internal sealed class RollbackCommand : ClientCommand
         if (!call.Has(_to))
             throw Refuse("rollback needs --to with a revision, a duration or a time");
 
-        // Not only after the keys are written.
+        // Check the format now, before any key is written.
         if (call.Get(GlobalFlags.Of(call).WriteOut) is var format && !RollbackOutput.Formats.Contains(format))
             throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
 
@@ -203,7 +203,7 @@ internal sealed class RollbackCommand : ClientCommand
             BeforeFirstWrite = result =>
             {
                 begun = result;
-                // A process that is killed cannot say it later.
+                // Print this up front, because a killed process cannot print it later.
                 progress.Tell($"rolling back; in case this is interrupted:\n{FinishOrUndo(call, result)}");
             },
         };
@@ -251,7 +251,7 @@ internal sealed class RollbackCommand : ClientCommand
         return $"{ProgramLine.Of(call)} {string.Join(' ', words.Select(ShellWord.Of))}";
     }
 
-    // The client's own words, which say what to do. A member's are told as by every command.
+    // The client's own errors say what to do. A member's errors are reported as for every command.
     private static bool IsOwn(EtcdException failure) =>
         failure.InnerException is not RpcException && failure is EtcdCompactedException or { ErrorId: EtcdErrorId.NoSpace }
             or { Code: StatusCode.Unimplemented or StatusCode.FailedPrecondition };

@@ -5,7 +5,7 @@ using Etcd.Ctl.Config;
 
 namespace Etcd.Ctl.Keys.Rollback;
 
-/// <summary>What rollback answers, in each format.</summary>
+/// <summary>The output of rollback, in each format.</summary>
 internal static class RollbackOutput
 {
     private const int ShownBytesMax = 64;

@@ -27,7 +27,7 @@ internal sealed class PermissionRange
         if (isPrefix && isFromKey)
             throw Refuse("--from-key and --prefix flags are mutually exclusive");
 
-        // No key is empty, so the empty one stands for the first that there can be. etcdctl asks for no end key then.
+        // No key is empty, so an empty key stands for the smallest possible one. etcdctl then requires no end key.
         if (keys[0].Length == 0)
             return isPrefix || isFromKey ? KeyRange.From("") : KeyRange.One("\0");
 

@@ -1,12 +1,12 @@
 namespace Etcd.Ctl.Utility.Checks;
 
-/// <summary>The sizes of the checks, with the figures and names of etcd's etcdctl (check.go).</summary>
-/// <param name="WritesPerSecond">What the check of the performance writes, for a minute.</param>
+/// <summary>The workload sizes of the checks, with the numbers and names of etcd's etcdctl (check.go).</summary>
+/// <param name="WritesPerSecond">The write rate of <c>check perf</c>, which runs for a minute.</param>
 /// <param name="Clients">How many connections write.</param>
-/// <param name="Keys">What the check of the memory writes.</param>
+/// <param name="Keys">The number of keys that <c>check datascale</c> writes.</param>
 internal sealed record CheckLoad(int WritesPerSecond, int Clients, int Keys)
 {
-    /// <summary>What a --load means; null if nothing.</summary>
+    /// <summary>The workload for a value of --load; null if the value is unknown.</summary>
     public static CheckLoad? Find(string name) => name switch
     {
         "s" or "small" => new(150, 50, 10_000),

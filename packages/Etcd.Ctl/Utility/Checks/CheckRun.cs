@@ -7,7 +7,7 @@ using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Utility.Checks;
 
-/// <summary>What the checks have in common: their flags, their connections, and that they leave nothing behind.</summary>
+/// <summary>The parts that the checks share: flags, connections and cleanup.</summary>
 internal sealed class CheckRun : IAsyncDisposable
 {
     // A member that is under load may take its time.
@@ -28,7 +28,7 @@ internal sealed class CheckRun : IAsyncDisposable
 
     public CheckLoad Load { get; }
 
-    /// <summary>What all keys of the check begin with.</summary>
+    /// <summary>The prefix of all keys of the check.</summary>
     public EtcdKey Prefix { get; }
 
     public ConnectionSettings Settings { get; }
@@ -36,11 +36,11 @@ internal sealed class CheckRun : IAsyncDisposable
     /// <summary>The connections; the first also prepares and cleans up.</summary>
     public IReadOnlyList<EtcdClient> Clients { get; }
 
-    /// <summary>Connects, and makes sure that the prefix is free.</summary>
+    /// <summary>Connects, and makes sure that the prefix has no keys.</summary>
     /// <param name="call">The command.</param>
     /// <param name="flags">Its flags.</param>
-    /// <param name="quote">Stands around the command in the refusal: etcd's two checks differ in it.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <param name="quote">The quote around the command in the error message, which differs between etcd's two checks.</param>
+    /// <param name="cancellation">Cancels the start.</param>
     /// <exception cref="CommandFailedException">There is no such load, or the prefix has keys.</exception>
     public static async Task<CheckRun> StartAsync(Invocation call, Flags flags, string quote, CancellationToken cancellation)
     {
@@ -91,8 +91,8 @@ internal sealed class CheckRun : IAsyncDisposable
         _output.Flush();
     }
 
-    /// <summary>Tells which writes failed.</summary>
-    /// <returns>Whether there are any.</returns>
+    /// <summary>Prints the write errors.</summary>
+    /// <returns>Whether there were any.</returns>
     public bool TellErrors(WriteStatistics statistics)
     {
         if (statistics.Errors.Count == 0)

@@ -3,7 +3,7 @@ using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Utility.Checks;
 
-/// <summary>The memory of the first endpoint's process, which its metrics tell.</summary>
+/// <summary>Reads the memory usage of the first endpoint's process from its metrics.</summary>
 /// <param name="settings">The endpoint, and the certificates of the connection.</param>
 internal sealed class MemoryMetric(ConnectionSettings settings)
 {

@@ -7,18 +7,18 @@ namespace Etcd.Ctl.Utility.Checks;
 
 /// <summary>Writes keys with random names below a prefix, from many connections at once.</summary>
 /// <param name="clients">The connections.</param>
-/// <param name="prefix">What the keys begin with.</param>
+/// <param name="prefix">The prefix of the keys.</param>
 /// <param name="keyBytes">The length of the rest of a key.</param>
 /// <param name="valueBytes">The length of a value.</param>
 internal sealed class WriteLoad(IReadOnlyList<IEtcdClient> clients, EtcdKey prefix, int keyBytes, int valueBytes)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(1);
 
-    /// <summary>Writes so many keys per second until the time is over or it is cancelled. Writes under way are finished.</summary>
+    /// <summary>Writes at the given rate until the time is over or it is cancelled. Writes in flight are completed.</summary>
     public Task<WriteStatistics> RunAsync(int writesPerSecond, TimeSpan time, CancellationToken cancellation) =>
         RunAsync(orders => PaceAsync(orders, writesPerSecond, time, cancellation), static () => { });
 
-    /// <summary>Writes so many keys as fast as the members take them.</summary>
+    /// <summary>Writes the given number of keys as fast as the members accept them.</summary>
     public Task<WriteStatistics> RunAsync(int count, Action onWritten) =>
         RunAsync(
             async orders =>
@@ -38,7 +38,7 @@ internal sealed class WriteLoad(IReadOnlyList<IEtcdClient> clients, EtcdKey pref
             {
                 if (!orders.TryWrite(0))
                 {
-                    // All connections are busy. What they could not take in time is not made up for.
+                    // All connections are busy. Writes that could not be sent on time are skipped.
                     given = due;
                     break;
                 }

@@ -3,7 +3,7 @@ using System.Diagnostics;
 
 namespace Etcd.Ctl.Utility.Checks;
 
-/// <summary>How long writes took, and how many failed of what. Safe for concurrent use until <see cref="Finish"/>.</summary>
+/// <summary>The latencies of writes, and their errors by message. Safe for concurrent use until <see cref="Finish"/>.</summary>
 internal sealed class WriteStatistics
 {
     private readonly ConcurrentBag<double> _seconds = [];
@@ -26,7 +26,7 @@ internal sealed class WriteStatistics
 
     public void Failed(string error) => _errors.AddOrUpdate(error, 1, (_, count) => count + 1);
 
-    /// <summary>Ends the measurement and computes its figures.</summary>
+    /// <summary>Ends the measurement and computes the statistics.</summary>
     public void Finish()
     {
         double total = Stopwatch.GetElapsedTime(_started).TotalSeconds;

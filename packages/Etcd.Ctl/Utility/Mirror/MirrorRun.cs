@@ -3,13 +3,13 @@ using Etcd.Client;
 namespace Etcd.Ctl.Utility.Mirror;
 
 /// <summary>
-/// Copies the keys of a prefix to another cluster, and then every change. Keys that only the destination has stay. Unlike the client's
-/// <see cref="EtcdMirror"/> it can begin at a revision, writes nothing but the copies, and ends when a write fails.
+/// Copies the keys of a prefix to another cluster, and then every change. Keys that only the destination has are kept. Unlike the
+/// client's <see cref="EtcdMirror"/>, it can begin at a revision, writes nothing but the copies, and ends when a write fails.
 /// </summary>
-/// <param name="source">Where the keys come from.</param>
-/// <param name="destination">Where they go.</param>
-/// <param name="prefix">What the keys begin with.</param>
-/// <param name="destinationPrefix">What the copies begin with instead.</param>
+/// <param name="source">The source cluster.</param>
+/// <param name="destination">The destination cluster.</param>
+/// <param name="prefix">The prefix of the source keys.</param>
+/// <param name="destinationPrefix">The prefix that replaces it in the destination.</param>
 /// <param name="operationsMax">How many keys a transaction may write; 0 to split a revision only by size.</param>
 internal sealed class MirrorRun(IEtcdClient source, IEtcdClient destination, EtcdKey prefix, EtcdKey destinationPrefix, int operationsMax)
 {
@@ -26,7 +26,7 @@ internal sealed class MirrorRun(IEtcdClient source, IEtcdClient destination, Etc
 
     /// <summary>Runs until it is cancelled or something fails.</summary>
     /// <param name="revision">The first revision whose changes are copied; 0 or 1 to copy all keys first.</param>
-    /// <param name="cancellation">Ends it.</param>
+    /// <param name="cancellation">Cancels the operation.</param>
     /// <exception cref="EtcdException">The source cannot be read, or the destination not be written.</exception>
     public async Task RunAsync(long revision, CancellationToken cancellation)
     {

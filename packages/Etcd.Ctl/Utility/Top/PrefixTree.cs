@@ -2,19 +2,17 @@ using Etcd.Client;
 
 namespace Etcd.Ctl.Utility.Top;
 
-/// <summary>
-/// Sums up what keys weigh, by their prefixes. A prefix ends after a separator, and a whole key is one too.
-/// </summary>
-/// <param name="separator">What keys are divided by.</param>
-/// <param name="lines">A prefix is told if it has at least the whole divided by this.</param>
+/// <summary>Sums the weights of keys by prefix. A prefix ends after a separator, and a whole key also counts as a prefix.</summary>
+/// <param name="separator">The byte that divides keys into segments.</param>
+/// <param name="lines">A prefix is listed if its weight is at least the total divided by this.</param>
 internal sealed class PrefixTree(byte separator, int lines)
 {
     private readonly Node _root = new(default);
 
-    /// <summary>What all keys weigh together.</summary>
+    /// <summary>The total weight of all keys.</summary>
     public Weight Total => _root.Weight;
 
-    /// <summary>Adds what a key weighs.</summary>
+    /// <summary>Adds a key's weight.</summary>
     public void Add(EtcdKey key, Weight weight)
     {
         Node node = _root;
@@ -29,8 +27,8 @@ internal sealed class PrefixTree(byte separator, int lines)
     }
 
     /// <summary>
-    /// The prefixes that have their share of the whole, heaviest first. Each counts without those below it that are told themselves, so that all
-    /// together are the whole. The rest stands below the empty prefix.
+    /// The prefixes that are heavy enough to be listed, heaviest first. Each excludes the listed prefixes below it, so that the weights
+    /// add up to the total. The remainder is listed under the empty prefix.
     /// </summary>
     public IReadOnlyList<PrefixWeight> Heaviest()
     {
@@ -41,8 +39,8 @@ internal sealed class PrefixTree(byte separator, int lines)
     }
 
     /// <summary>
-    /// Forgets prefixes that are too light to be told, now that all keys up to this one were added in order. It is the whole that grows from here on,
-    /// not they.
+    /// Drops prefixes that are too light to be listed, given that all keys up to this one were added in order. From here on only the
+    /// total grows, not those prefixes.
     /// </summary>
     public void ForgetLight(EtcdKey last)
     {
@@ -98,7 +96,7 @@ internal sealed class PrefixTree(byte separator, int lines)
             if (_children.TryGetValue(part, out Node? child))
                 return child;
 
-            // A copy, which does not keep the whole answer in memory.
+            // Copy it, so that it does not keep the whole response in memory.
             EtcdKey copy = part.ToArray();
             return _children[copy] = new Node(copy);
         }
@@ -114,10 +112,10 @@ internal sealed class PrefixTree(byte separator, int lines)
     }
 }
 
-/// <summary>What keys weigh.</summary>
-/// <param name="Count">How many keys, or writes.</param>
-/// <param name="Bytes">Their keys and values.</param>
-/// <param name="Amount">What they are compared by: one of the two.</param>
+/// <summary>The weight of a set of keys or writes.</summary>
+/// <param name="Count">The number of keys or writes.</param>
+/// <param name="Bytes">The size of their keys and values.</param>
+/// <param name="Amount">The measure that weights are compared by: the count or the bytes.</param>
 internal readonly record struct Weight(long Count, long Bytes, long Amount)
 {
     public static Weight ByBytes(long bytes) => new(1, bytes, bytes);
@@ -129,5 +127,5 @@ internal readonly record struct Weight(long Count, long Bytes, long Amount)
     public static Weight operator -(Weight a, Weight b) => new(a.Count - b.Count, a.Bytes - b.Bytes, a.Amount - b.Amount);
 }
 
-/// <summary>A prefix, with what it weighs without those below it that are told themselves.</summary>
+/// <summary>A prefix and its weight, excluding the listed prefixes below it.</summary>
 internal readonly record struct PrefixWeight(EtcdKey Prefix, Weight Weight);

@@ -2,12 +2,12 @@ using Etcd.Client;
 
 namespace Etcd.Ctl.Utility.Top;
 
-/// <summary>The writes that a watch has told last. Safe for concurrent use.</summary>
+/// <summary>The most recent writes that a watch has reported. Safe for concurrent use.</summary>
 /// <param name="clock">Measures their age.</param>
-/// <param name="window">How old they may be.</param>
+/// <param name="window">Their maximum age.</param>
 internal sealed class RecentWrites(TimeProvider clock, TimeSpan window)
 {
-    // Of a busy store's, the last seconds say enough.
+    // On a busy store, the writes of the last few seconds are enough.
     private const int CountMax = 200_000;
 
     private readonly Queue<(long At, EtcdKey Key, long Bytes)> _writes = new();
@@ -83,7 +83,7 @@ internal sealed class RecentWrites(TimeProvider clock, TimeSpan window)
         }
     }
 
-    // A watch without events says only when it is asked that it has reached the end. A member that still has events to send does not answer.
+    // A watch without events reports that it has caught up only on a progress request. A member with events left to send ignores it.
     private static async Task AskForProgressAsync(IEtcdClient client, CancellationToken cancellation)
     {
         while (true)

@@ -3,8 +3,8 @@ using Etcd.Client;
 namespace Etcd.Ctl.Utility.Top;
 
 /// <summary>
-/// What the keys of a range weigh at one revision. It reads all keys page by page, but only some values: those where another prefix begins, and others
-/// at even distances. Of the other keys it assumes that they are like those around them.
+/// Estimates the size of the keys in a range at one revision. It reads all keys page by page, but samples the values: where a new
+/// prefix begins, and at even intervals. Other values are assumed to be like their neighbors.
 /// </summary>
 internal sealed class StoreSurvey
 {
@@ -13,7 +13,7 @@ internal sealed class StoreSurvey
 
     private const int TriesMax = 3;
 
-    // Above this factor, one of two values is an exception, of which the keys around it say nothing.
+    // If two values differ by more than this factor, one is an outlier that says nothing about its neighbors.
     private const int SimilarFactorMax = 4;
 
     private StoreSurvey(PrefixTree tree, long revision, bool isExact)
@@ -76,7 +76,7 @@ internal sealed class StoreSurvey
         return new StoreSurvey(tree, revision, isExact);
     }
 
-    /// <summary>The places whose values are read, in order; the first and the last are always among them.</summary>
+    /// <summary>The indexes of the values to sample, in order; always including the first and the last.</summary>
     private static SortedSet<int> Sample(IReadOnlyList<EtcdKeyValue> items, byte separator)
     {
         var places = new SortedSet<int>();
@@ -86,7 +86,7 @@ internal sealed class StoreSurvey
             return places;
         }
 
-        // Half of them at even distances, the others where another prefix begins: first where the keys before and behind have least in common.
+        // Half of the samples are evenly spaced. The others are at prefix boundaries, first where adjacent keys have least in common.
         for (int i = 0; i < SamplesMax / 2; i++)
             places.Add(i * (items.Count - 1) / ((SamplesMax / 2) - 1));
         places.UnionWith(Enumerable.Range(1, items.Count - 1)

@@ -4,7 +4,7 @@ using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Utility.Top;
 
-/// <summary>What <c>etcdctl top --once</c> answers in JSON. Prefixes are in base64, as keys are in all of etcdctl's answers.</summary>
+/// <summary>The JSON output of <c>etcdctl top --once</c>. Prefixes are in base64, like keys in all of etcdctl's JSON.</summary>
 internal static class TopJson
 {
     public static void Write(GoJson json, StoreSurvey survey, PrefixTree writes, CallerSurvey callers) => json.Object(null, () =>

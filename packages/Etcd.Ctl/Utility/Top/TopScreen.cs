@@ -3,7 +3,8 @@ using Etcd.CommandLine.Output;
 namespace Etcd.Ctl.Utility.Top;
 
 /// <summary>
-/// A screen that is drawn again and again. It leaves what was on the terminal as it was. Where stdout is no terminal, each picture follows the last one.
+/// A full-screen view that is redrawn repeatedly, and restores the terminal's content afterwards. If stdout is not a terminal, the
+/// frames are printed one after another.
 /// </summary>
 internal sealed class TopScreen : IDisposable
 {
@@ -25,7 +26,7 @@ internal sealed class TopScreen : IDisposable
             _output.Write(OtherScreen);
     }
 
-    /// <summary>Draws lines, as many as there is room for.</summary>
+    /// <summary>Draws as many lines as fit.</summary>
     public void Show(IReadOnlyCollection<string> lines)
     {
         if (_isTerminal)
@@ -42,8 +43,8 @@ internal sealed class TopScreen : IDisposable
         _output.Flush();
     }
 
-    /// <summary>Waits until the next picture is due.</summary>
-    /// <returns>False if the user has ended it.</returns>
+    /// <summary>Waits until the next frame is due.</summary>
+    /// <returns>False if the user has quit.</returns>
     public async Task<bool> WaitAsync(TimeSpan time, CancellationToken cancellation)
     {
         long started = TimeProvider.System.GetTimestamp();

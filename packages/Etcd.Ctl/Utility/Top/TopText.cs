@@ -6,10 +6,10 @@ using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Utility.Top;
 
-/// <summary>What <c>etcdctl top</c> shows, as lines.</summary>
+/// <summary>The text output of <c>etcdctl top</c>.</summary>
 internal static class TopText
 {
-    /// <summary>The name of what has no line of its own.</summary>
+    /// <summary>The label for all keys that have no line of their own.</summary>
     private const string Rest = "(all others)";
 
     private const int CallersMax = 10;
@@ -30,8 +30,8 @@ internal static class TopText
 
     /// <summary>The prefixes that are written most.</summary>
     /// <param name="writes">The writes.</param>
-    /// <param name="title">Which they are.</param>
-    /// <param name="time">The time that they took; null to tell their number instead of how many there are a second.</param>
+    /// <param name="title">The heading.</param>
+    /// <param name="time">The period of the writes; null to show their count instead of their rate.</param>
     public static IEnumerable<string> OfWrites(PrefixTree writes, string title, TimeSpan? time)
     {
         yield return $"{Number(writes.Total.Count)} writes, {GoText.Size((ulong)writes.Total.Bytes)}, {title}";
