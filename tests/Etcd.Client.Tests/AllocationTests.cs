@@ -25,6 +25,7 @@ public sealed class AllocationTests(OurMember member) : ClientSuite, IClassFixtu
     protected override string Url => member.Url;
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_put_allocates_little_more_than_the_raw_call()
     {
         byte[] key = new byte[16];

@@ -47,6 +47,7 @@ public sealed class CutConnectionTests : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Only_an_invalid_value_causes_a_JsonException_and_never_a_response_cut_at_any_byte()
     {
         var type = (JsonTypeInfo<string>)JsonSerializerOptions.Default.GetTypeInfo(typeof(string));

@@ -51,6 +51,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     [Theory]
     [InlineData(true, null)]
     [InlineData(false, "alice")]
+    [Trait("Category", "CI")]
     public async Task A_lock_and_a_watch_last_through_a_renewal_a_key_rotation_and_an_outage(bool usesFile, string? user)
     {
         _user = user;
@@ -93,6 +94,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_watch_outlasts_the_enabling_of_authentication_and_moves_without_a_progress_report()
     {
         await using EtcdClient client = Connect(usesFile: true);
@@ -109,6 +111,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_token_that_only_some_members_can_verify_works_but_replaces_no_valid_one()
     {
         await _root.Auth.EnableAsync(null, Cancel);
@@ -146,6 +149,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_watch_waits_for_a_slow_provider_after_its_token_was_refused()
     {
         await _root.Auth.EnableAsync(null, Cancel);
@@ -163,6 +167,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task After_the_token_has_expired_the_lock_is_lost_before_another_acquires_it()
     {
         await _root.Auth.EnableAsync(null, Cancel);

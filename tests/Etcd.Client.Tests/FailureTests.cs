@@ -297,6 +297,7 @@ public sealed class ConnectionFailureTests : FailureTests
     [InlineData("silence")]
     [InlineData("no HTTP/2")]
     [InlineData("HTTP 503")]
+    [Trait("Category", "CI")]
     public Task What_fails_is_an_exception_of_the_client(string trouble) => CheckAsync(trouble);
 }
 

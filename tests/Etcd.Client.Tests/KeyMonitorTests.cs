@@ -84,6 +84,7 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
     /// <summary>The later holder was a waiter in the backup, so the restore does not change its key.</summary>
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "CI")]
     public async Task A_holder_is_told_when_an_exact_restore_revives_its_predecessor(string kind)
     {
         if (kind == "semaphore")
@@ -102,6 +103,7 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(WaysBack))]
+    [Trait("Category", "CI")]
     public async Task Going_back_with_leases_kept_disturbs_no_holder_or_waiter(string kind, string way)
     {
         EtcdSession session = await NewSessionAsync();
@@ -128,6 +130,7 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(WaysBack))]
+    [Trait("Category", "CI")]
     public async Task Going_back_exactly_tells_the_evicted_holder(string kind, string way)
     {
         EtcdSession session = await NewSessionAsync();

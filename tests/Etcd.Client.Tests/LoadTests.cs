@@ -28,6 +28,7 @@ public sealed class LoadTests(OurMember member) : ClientSuite, IClassFixture<Our
 
     /// <summary>Each writer has one write under way when the endpoint dies.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_endpoint_that_dies_neither_fails_nor_repeats_a_write()
     {
         const int Writers = 32;

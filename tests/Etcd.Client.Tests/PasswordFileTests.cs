@@ -99,6 +99,7 @@ public sealed class PasswordFileTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_call_fails_with_the_cause_and_without_the_content()
     {
         File.WriteAllText(PasswordPath, new string('s', 5000));

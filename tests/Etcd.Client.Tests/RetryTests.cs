@@ -288,6 +288,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
 
     /// <summary>Method: the only endpoint that was configured goes away, after the members were asked for theirs once.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Endpoints_are_taken_from_the_members_again_and_again_where_that_is_asked_for()
     {
         InProcessMember advertising = Keep(await InProcessMember.StartAsync());

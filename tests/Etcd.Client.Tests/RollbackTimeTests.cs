@@ -131,6 +131,7 @@ public sealed class RollbackTimeTests : IAsyncLifetime
     [InlineData("89f29ba", "k/")]
     [InlineData("etcd-cut-3.7.1", "")]
     [InlineData("etcd-restored-then-used", "")]
+    [Trait("Category", "CI")]
     public async Task An_old_folder_is_rolled_back_to_revisions_and_knows_times_from_its_first_start_on(string folder, string prefix)
     {
         DirectoryInfo data = Directory.CreateTempSubdirectory("etcd-left-");

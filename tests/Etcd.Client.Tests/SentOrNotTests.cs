@@ -31,6 +31,7 @@ public sealed class SentOrNotTests(OurMember member) : ClientSuite, IClassFixtur
 
     [Theory]
     [MemberData(nameof(BeforeSending))]
+    [Trait("Category", "CI")]
     public async Task A_write_that_cannot_have_left_goes_to_the_next_endpoint(string trouble)
     {
         string bad = await StartAsync(trouble);

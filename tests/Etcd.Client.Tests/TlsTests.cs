@@ -35,6 +35,7 @@ public sealed class TlsTests : ClientSuite
     [InlineData("another authority", "not trusted")]
     [InlineData("the system's authorities", "not trusted")]
     [InlineData("another name", "not for 'elsewhere'")]
+    [Trait("Category", "CI")]
     public async Task A_server_that_is_not_trusted_is_named_at_once(string trouble, string expected)
     {
         using var other = new TestAuthority();

@@ -60,6 +60,7 @@ public sealed class WhatCallsCarryTests : ClientSuite, IAsyncLifetime
     [InlineData("cancelled")]
     [InlineData("timed out")]
     [InlineData("client disposed of")]
+    [Trait("Category", "CI")]
     public async Task A_call_that_nobody_waits_for_ends_at_the_member_too(string how)
     {
         _listener.Holds = true;

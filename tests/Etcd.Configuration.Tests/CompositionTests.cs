@@ -141,6 +141,7 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_configuration_that_was_built_to_read_a_value_neither_reports_nor_saves()
     {
         await PutTogetherAsync(("Shop/Limit", "5"), ("Shop/Name", "old"));

@@ -51,6 +51,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     [InlineData(false, true)]
     [InlineData(true, false)]
     [InlineData(true, true)]
+    [Trait("Category", "CI")]
     public async Task Tracking_does_not_displace_an_open_generic_validator(bool validates, bool usesHostBuilder)
     {
         await PutAsync("Shop/Limit", "1");
@@ -84,6 +85,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Monitors_put_a_change_in_effect_with_one_report()
     {
         await PutTogetherAsync(("Shop/Limit", "1"), ("Shop/Hosts/0", "a"), ("Shop/Hosts/1", "b"));
@@ -238,6 +240,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     [Theory]
     [InlineData("FeatureManagement:Beta")]
     [InlineData("feature_management:feature_flags:Beta:enabled")]
+    [Trait("Category", "CI")]
     public async Task A_flag_is_in_effect_once_it_is_evaluated(string name)
     {
         await PutAsync(name.Replace(':', '/'), "false");
@@ -254,6 +257,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     [InlineData("FeatureManagement__Beta=false")]
     [InlineData("FeatureManagement__Beta__enabled=false FeatureManagement__Beta__conditions__client_filters__0__name=AlwaysOn")]
     [InlineData("feature_management__feature_flags__Beta__enabled=false feature_management__feature_flags__Beta__conditions__requirement_type=All")]
+    [Trait("Category", "CI")]
     public async Task Switching_a_flag_off_tries_its_filters_too(string file)
     {
         await PutTogetherAsync(("FeatureManagement/Beta/EnabledFor/0/Name", "AlwaysOn"), ("FeatureManagement/Beta/EnabledFor/0/Parameters/Value", "1"));
@@ -281,6 +285,7 @@ public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Beyond_the_bounds_effects_are_unknown()
     {
         WebApplication app = await StartAsync();

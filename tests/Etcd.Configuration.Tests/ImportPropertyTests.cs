@@ -66,6 +66,7 @@ public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, ICla
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public async Task Over_any_other_file_each_list_and_flag_equals_the_file()
     {
         Random random = Seeded.NewRandom();

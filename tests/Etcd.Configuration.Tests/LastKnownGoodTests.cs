@@ -117,6 +117,7 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
     [InlineData("[]")]
     [InlineData("""{"format":2,"selection":"","revision":1,"savedAt":"2026-01-01T00:00:00Z","settings":{"Color":"blue"}}""")]
     [InlineData("""{"format":1,"selection":"other keys","revision":1,"savedAt":"2026-01-01T00:00:00Z","settings":{"Color":"blue"}}""")]
+    [Trait("Category", "CI")]
     public async Task A_file_that_is_damaged_or_of_other_keys_is_not_used(string content)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(File)!);

@@ -101,6 +101,7 @@ public sealed class LoadingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Loads_on_all_threads_of_the_pool_do_not_starve_each_other()
     {
         await PutAsync("Paint/Color", "blue");

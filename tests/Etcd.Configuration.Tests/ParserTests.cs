@@ -15,6 +15,7 @@ public sealed class ParserTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
     [InlineData("throws", nameof(IOException))]
     [InlineData("throws asynchronously", nameof(IOException))]
     [InlineData("hangs", nameof(TimeoutException))]
+    [Trait("Category", "CI")]
     public async Task A_failed_parser_is_retried(string failure, string reported)
     {
         IEnumerable<KeyValuePair<string, string?>> Decrypt(EtcdKeyValue item) =>

@@ -63,6 +63,7 @@ public sealed class RevocationTests : ConfigurationSuite, IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_provider_reports_a_replaced_password_and_catches_up_when_its_file_changes()
     {
         using var folder = new TempFolder();

@@ -34,6 +34,7 @@ public sealed class TruthTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_blocked_listener_is_named_and_does_not_hold_up_the_shutdown()
     {
         var clock = new FakeTimeProvider();

@@ -110,6 +110,7 @@ public sealed class ArithmeticTests
     /// </summary>
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void The_log_in_memory_is_a_list() => Seeded.EachRandom(30, random =>
     {
         ulong forgotten = (ulong)random.Next(0, 3000);
@@ -223,6 +224,7 @@ public sealed class ArithmeticTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Reports_prove_what_is_still_there() => Seeded.EachRandom(2000, random =>
     {
         // The model is the disk: what each write leaves there, and what the log in memory holds now.

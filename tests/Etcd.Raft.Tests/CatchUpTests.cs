@@ -8,6 +8,7 @@ namespace Etcd.Raft.Tests;
 public sealed class CatchUpTests
 {
     [Fact]
+    [Trait("Category", "CI")]
     public void A_follower_that_is_further_behind_than_its_queue_holds_catches_up_without_a_dropped_append()
     {
         MemberId follower = Group.Id(3);

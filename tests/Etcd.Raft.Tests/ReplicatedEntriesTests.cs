@@ -22,6 +22,7 @@ public sealed class ReplicatedEntriesTests
     [Theory]
     [InlineData(1UL)]
     [InlineData(2UL)]
+    [Trait("Category", "CI")]
     public void A_follower_that_was_away_needs_no_snapshot_whoever_leads_then(ulong leader)
     {
         Write();

@@ -31,6 +31,7 @@ public sealed class EtcdMemberTests : IDisposable
     public void Dispose() => _root.Delete(recursive: true);
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Folders_may_be_given_with_a_separator_behind_them()
     {
         ServerOptions options = Options with { DataDir = Path.Combine(_root.FullName, "d") + "/", WalDir = Path.Combine(_root.FullName, "w") + "/" };
@@ -53,6 +54,7 @@ public sealed class EtcdMemberTests : IDisposable
 
     /// <summary>Another process may take the folder as soon as it is given back.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_stores_folder_is_held_until_nothing_is_written_there_any_more()
     {
         IFileSystem files = DispatchProxy.Create<IFileSystem, SlowNote>();
@@ -108,6 +110,7 @@ public sealed class EtcdMemberTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_take_over_is_told_before_it_begins()
     {
         var log = new FakeLogger();

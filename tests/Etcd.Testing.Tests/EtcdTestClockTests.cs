@@ -25,6 +25,7 @@ public sealed class EtcdTestClockTests
     [Theory]
     [InlineData(1, 1)]
     [InlineData(3, 3)]
+    [Trait("Category", "CI")]
     public async Task Each_occurrence_runs_once_at_its_time(int members, int instances)
     {
         await using EtcdTestCluster etcd = await EtcdTestCluster.StartAsync(Options, members, Cancel);
@@ -72,6 +73,7 @@ public sealed class EtcdTestClockTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Leadership_partitions_and_a_status_report_last()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(Options, Cancel);
@@ -102,6 +104,7 @@ public sealed class EtcdTestClockTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Settings_arrive_after_an_outage_while_the_clock_stands_still()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(Options, Cancel);
@@ -152,6 +155,7 @@ public sealed class EtcdTestClockTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Any_number_of_leases_expire_exactly_at_their_TTL()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(Options, Cancel);

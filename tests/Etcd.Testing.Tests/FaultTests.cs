@@ -35,6 +35,7 @@ public sealed class FaultTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_partitioned_leader_serves_stale_data_and_forwards_nothing_until_healed()
     {
         await using EtcdTestCluster etcd = await EtcdTestCluster.StartAsync(cancellationToken: Cancel);
@@ -99,6 +100,7 @@ public sealed class FaultTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Faults_end_with_a_restart_and_do_not_block_disposal()
     {
         await using EtcdTestCluster etcd = await EtcdTestCluster.StartAsync(new() { UseTls = true }, cancellationToken: Cancel);

@@ -68,6 +68,7 @@ public sealed class MockingTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_session_ends_by_loss_or_disposal_and_refuses_to_lock()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Token);

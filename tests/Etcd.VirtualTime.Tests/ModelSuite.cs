@@ -15,9 +15,11 @@ public sealed record ModelRun(long Trace, IReadOnlyDictionary<string, int> Count
 public abstract class ModelSuite(Func<int, Task<ModelRun>> run, int quickSeeds, Dictionary<string, int> least)
 {
     [Fact]
+    [Trait("Category", "CI")]
     public Task A_few_seeds_keep_the_invariants() => RunAsync(quickSeeds, checksReach: Seeded.First == 1);
 
     [Fact]
+    [Trait("Category", "CI")]
     public Task A_seed_replays_every_message() => Seeded.EachAsync(1, async seed => Assert.Equal((await run(seed)).Trace, (await run(seed)).Trace));
 
     [Fact]

@@ -24,6 +24,7 @@ public sealed class ClusterClientsTests
     [Theory]
     [InlineData("changed", "etcd-0 rejects the password.")]
     [InlineData(null, "etcd-0 requires a password.")]
+    [Trait("Category", "CI")]
     public async Task A_password_other_than_the_stored_one_is_named_as_the_cause(string? password, string cause)
     {
         await using EtcdTestServer server = await EtcdTestServer.StartAsync(new() { RootPassword = "stored" }, Cancel);

@@ -66,6 +66,7 @@ public sealed partial class PublishTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_browser_gets_no_password_and_members_get_its_people()
     {
         JsonNode all = JsonNode.Parse(await PublishAsync(static b => b.AddEtcd("etcd").PublishWithBrowser(BrowserUrl, SignOn, "browser:1")

@@ -96,6 +96,7 @@ public sealed partial class PublishTests
 
     [Theory]
     [MemberData(nameof(Inexpressible))]
+    [Trait("Category", "CI")]
     public async Task What_the_chart_cannot_express_is_refused_before_a_file_is_written(string error)
     {
         Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishChartAsync(etcd => s_inexpressible[error](etcd, AddShop(etcd))));
@@ -132,6 +133,7 @@ public sealed partial class PublishTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_secret_is_published_only_if_it_is_sealed()
     {
         using var key = System.Security.Cryptography.RSA.Create(3072);

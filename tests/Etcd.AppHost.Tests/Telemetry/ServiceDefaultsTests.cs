@@ -120,6 +120,7 @@ public sealed partial class ServiceDefaultsTests
     [InlineData("http://orders/")]
     [InlineData("https+http://orders/")]
     [InlineData("http://_front.orders/")]
+    [Trait("Category", "CI")]
     public async Task Another_service_is_found_by_its_name(string address)
     {
         await using WebApplication orders = await StartAsync([], app => app.MapGet("/count", () => "42"));

@@ -21,6 +21,7 @@ public abstract class BehaviourTests(Runner runner)
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Category", "CI")]
     public async Task Answers_are_as_written_down(string name)
     {
         Case it = AllCases.List.Single(c => c.Name == name);

@@ -32,6 +32,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
     [InlineData("feature_management.json", $$"""{"feature_flags":[{{Listed}}]}""")]
     [InlineData("Beta", Dotnet)]
     [InlineData("Beta", Listed)]
+    [Trait("Category", "CI")]
     public async Task Each_editor_has_its_effect_and_keeps_unknown_filters_and_properties(string? key, string json)
     {
         _mountedAs = key == "Beta" ? "FeatureManagement" : null;

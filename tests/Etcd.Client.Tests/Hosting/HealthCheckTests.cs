@@ -15,6 +15,7 @@ public sealed class HealthCheckTests(OurMember member) : ClientSuite, IClassFixt
     [Theory]
     [InlineData("")]
     [InlineData("Username=app;Password=secret")]
+    [Trait("Category", "CI")]
     public async Task A_silent_cluster_gets_the_chosen_status_under_the_chosen_tag(string credentials)
     {
         FaultProxy proxy = NewProxy();

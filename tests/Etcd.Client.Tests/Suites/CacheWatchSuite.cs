@@ -89,6 +89,7 @@ public abstract class CacheWatchSuite : CoordinationSuite
     [Theory]
     [InlineData(10, long.MaxValue)]
     [InlineData(1000, 1000)]
+    [Trait("Category", "CI")]
     public async Task The_past_goes_as_far_back_as_the_history(int revisions, long bytes)
     {
         var kept = new EtcdCacheOptions { HistoryRevisions = revisions, HistoryBytes = bytes };

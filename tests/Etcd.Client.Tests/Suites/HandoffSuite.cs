@@ -52,6 +52,7 @@ public abstract class HandoffSuite : CoordinationSuite
     [InlineData(1)]
     [InlineData(3)]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public async Task Places_go_in_order_while_connections_break_and_waiters_give_up(int places)
     {
         FaultProxy proxy = NewProxy();

@@ -151,6 +151,7 @@ public abstract class HostedElectionSuite : ClientSuite
 
     /// <summary>However many attempts fail. Nothing here is an error, and a normal end is not even a warning.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_outage_is_one_message_per_change_of_state()
     {
         FaultProxy proxy = NewProxy();

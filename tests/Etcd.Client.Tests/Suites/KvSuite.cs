@@ -104,6 +104,7 @@ public abstract partial class KvSuite : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_listing_goes_on_over_lost_connections_without_a_key_twice()
     {
         FaultProxy proxy = NewProxy();

@@ -183,6 +183,7 @@ public abstract class LockSuite : CoordinationSuite
 
     /// <summary>Nothing answers, and no call ends by itself: the try ends all the same, and what comes of its request is taken away.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_try_that_nobody_answers_ends_and_leaves_no_key()
     {
         // The time of the try must not be over before its request was sent.
@@ -204,6 +205,7 @@ public abstract class LockSuite : CoordinationSuite
 
     /// <summary>A key with the session's lease that comes after the removal is what the late request would have made.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_key_that_is_made_after_its_caller_gave_up_is_removed()
     {
         var time = new FakeTimeProvider();

@@ -151,6 +151,7 @@ public abstract class NamedLockSuite : CoordinationSuite
 
     /// <summary>The lease is still alive on the server, as after a restart of the cluster. The next lock does not wait for its end.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task After_an_outage_that_outlasts_the_session_the_next_lock_has_a_new_one()
     {
         var time = new FakeTimeProvider();

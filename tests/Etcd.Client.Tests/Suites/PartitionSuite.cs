@@ -190,6 +190,7 @@ public abstract class PartitionSuite : WorkSuite
     [InlineData("throws")]
     [InlineData("cancels")]
     [InlineData("returns")]
+    [Trait("Category", "CI")]
     public async Task A_failing_service_of_the_only_instance_is_logged_and_restarted(string how)
     {
         int attempts = 0;

@@ -46,6 +46,7 @@ public abstract class RollbackSuite : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_rollback_may_be_longer_than_a_transaction()
     {
         EtcdClient client = NewClient();
@@ -66,6 +67,7 @@ public abstract class RollbackSuite : ClientSuite
 
     /// <summary>Many small values in a row make pages long, so the next page has many large ones.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Large_values_between_small_ones_suit_a_client_that_takes_short_answers()
     {
         EtcdClient client = NewClient(configure: static options => options.MaxReceiveMessageSize = 1_500_000);
@@ -81,6 +83,7 @@ public abstract class RollbackSuite : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task What_others_write_meanwhile_is_kept_and_reported()
     {
         EtcdClient client = NewClient();
@@ -173,6 +176,7 @@ public abstract class RollbackSuite : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Keys_whose_lease_ends_during_the_rollback_stay_away()
     {
         EtcdClient client = NewClient();

@@ -106,6 +106,7 @@ public abstract class WatchSuite : ClientSuite
 
     /// <summary>Nothing says that the connection is dead: only its silence on a ping.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_watch_finds_out_that_its_connection_is_dead()
     {
         FaultProxy proxy = NewProxy();
@@ -142,6 +143,7 @@ public abstract class WatchSuite : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_slow_reader_holds_up_nobody_and_misses_nothing()
     {
         const int Events = 3000;
@@ -199,6 +201,7 @@ public abstract class WatchSuite : ClientSuite
     /// <summary>A model is fed by the watch while another client writes; in the end it equals the store.</summary>
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public async Task A_snapshot_and_its_changes_make_the_store()
     {
         const int Changes = 2000;

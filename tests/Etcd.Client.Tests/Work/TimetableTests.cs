@@ -14,6 +14,7 @@ public sealed class TimetableTests
     [InlineData(1, 30)]
     [InlineData(2, 30)]
     [InlineData(23, 30)]
+    [Trait("Category", "CI")]
     public void A_daily_job_occurs_once_each_day_in_every_zone(int hour, int minute) => Assert.All(TimeZoneInfo.GetSystemTimeZones(), zone =>
     {
         var timetable = Timetable.OfCron($"{minute} {hour} * * *", zone);
@@ -28,6 +29,7 @@ public sealed class TimetableTests
     });
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Periodic_jobs_move_forward_through_every_change_in_every_zone() => Assert.All(TimeZoneInfo.GetSystemTimeZones(), static zone =>
     {
         (Timetable hourly, Timetable quarterly) = (Timetable.OfCron("0 * * * *", zone), Timetable.OfCron("*/15 * * * *", zone));

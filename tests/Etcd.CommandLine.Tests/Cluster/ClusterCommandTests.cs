@@ -28,6 +28,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     [InlineData("too many arguments", "downgrade", "enable", "3.6", "3.5")]
     [InlineData("too many arguments, did you mean --peer-urls=http://localhost:1", "member", "add", "x", "http://localhost:1")]
     [InlineData("member peer urls not provided", "member", "add", "x")]
+    [Trait("Category", "CI")]
     public async Task Wrong_arguments_are_named(string cause, params string[] arguments) =>
         Assert.Equal(new CommandResult(128, "", $"Error: {cause}\n"), await _member.RunAsync(arguments));
 
@@ -41,6 +42,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
         Assert.Equal(new CommandResult(1, "", $"Error: {cause}\n"), await _member.RunAsync(["member", "add", "x", $"--peer-urls={urls}"]));
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Commands_that_save_to_one_file_at_once_do_not_harm_each_other()
     {
         await _member.AskAsync("put", "k", new string('v', 100_000));

@@ -81,6 +81,7 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     [InlineData("simple", "hunter")]
     [InlineData("table", "hunter")]
     [InlineData("json", "aHVudGVy")]
+    [Trait("Category", "CI")]
     public async Task The_preview_of_a_rollback_masks_secrets_also_in_the_history(string format, string secret)
     {
         await RunAsync(0, Import, "Db__Password=hunter\nT__0__RequestHeader=X-Api-Key\nT__0__Set=hunter");
@@ -169,6 +170,7 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Wait_fails_for_an_instance_that_lacks_its_environment_layer()
     {
         const string Rest = """ "service":"Shop","revision":99,"layers":["c/common/","c/Test/","c/Shop/" """;
@@ -195,6 +197,7 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Mistakes_write_nothing()
     {
         string[] badArguments =

@@ -119,6 +119,7 @@ public sealed class TeamTests : IAsyncLifetime
     [Theory]
     [InlineData(true, 1)]
     [InlineData(false, 2)]
+    [Trait("Category", "CI")]
     public async Task A_store_repeats_no_denied_call_and_asks_only_for_the_reports_that_it_is_given(bool isTold, int denials)
     {
         var store = new EtcdSettingsStore(Connect("owner"), "config/Orders/") { ReportingServices = isTold ? ["Orders"] : null };
@@ -174,6 +175,7 @@ public sealed class TeamTests : IAsyncLifetime
     [Theory]
     [InlineData("config/Orders/")]
     [InlineData("config/Orders/Db/")]
+    [Trait("Category", "CI")]
     public async Task A_service_that_may_read_anothers_layer_still_rejects_its_candidates(string layer)
     {
         foreach (string prefix in (string[])["config/Orders/", "config@rollout/Orders/"])

@@ -36,6 +36,7 @@ public sealed class EndpointTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Without_a_dial_timeout_a_silent_endpoint_is_still_passed_over()
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);

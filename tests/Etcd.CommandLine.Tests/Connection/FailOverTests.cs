@@ -22,6 +22,7 @@ public sealed class FailOverTests
 
     [Theory]
     [MemberData(nameof(Cases))]
+    [Trait("Category", "CI")]
     public async Task A_refused_command_moves_to_the_next_endpoint(string command, EtcdErrorId refusal)
     {
         await using RefusingMembers members = await RefusingMembers.StartAsync(refusal, Responses[command]);
@@ -45,6 +46,7 @@ public sealed class FailOverTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_keep_alive_leaves_a_silent_member()
     {
         await using AskedMember member = await AskedMember.StartAsync();

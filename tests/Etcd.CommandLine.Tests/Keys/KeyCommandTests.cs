@@ -112,6 +112,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_is_not_there_is_named_when_the_time_is_over()
     {
         string gone = $"127.0.0.1:{FreePorts.Take()}";

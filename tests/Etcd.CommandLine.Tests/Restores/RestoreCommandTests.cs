@@ -267,6 +267,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     [InlineData(1, "open FOLDER/old.db: file exists", "old.db", "--backup", "old.db")]
     [InlineData(1, "open FOLDER/none/x.db: no such file or directory", "old.db", "--backup", "none/x.db")]
     [InlineData(1, "open FOLDER/none: no such file or directory", "--archive", "none", "--to", "2")]
+    [Trait("Category", "CI")]
     public async Task A_mistake_is_named_and_changes_nothing(int exitCode, string cause, params string[] words)
     {
         string[] inFolder = [.. words.Select(word => word.EndsWith(".db", StringComparison.Ordinal) || word is "archive" or "none" ? _temp.File(word) : word)];

@@ -6,6 +6,7 @@ namespace Etcd.CommandLine.Tests.Watches;
 public sealed class SignInAgainTests
 {
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Streaming_commands_continue_after_a_restart()
     {
         await using InProcessMember member = await InProcessMember.StartAsync();

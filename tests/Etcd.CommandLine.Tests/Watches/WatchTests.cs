@@ -39,6 +39,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_lease_is_renewed_over_another_connection()
     {
         string lease = (await Ctl.RunAsync("--endpoints", _member.Url, "lease", "grant", "2")).Stdout.Split(' ')[1];

@@ -274,6 +274,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
     [InlineData("schedule cancel a --occurrence=", 128, "--occurrence must be a time such as 2030-01-01T03:00:00Z")]
     [InlineData("partition list typo", 1, "no instance runs the partitions typo")]
     [InlineData("schedule trigger", 128, "expected: trigger <name>")]
+    [Trait("Category", "CI")]
     public async Task A_wrong_name_fails_and_writes_nothing(string line, int exitCode, string error)
     {
         Assert.Equal(new CommandResult(exitCode, "", $"Error: {error}\n"), await _member.RunAsync(line.Split(' ')));

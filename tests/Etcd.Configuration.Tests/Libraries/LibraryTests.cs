@@ -26,6 +26,7 @@ public sealed class LibraryTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
     protected override string Url => etcd.Url;
 
     [Fact]
+    [Trait("Category", "CI")]
     public Task Reports_agree_with_a_fresh_instance() => RunAsync(
         from library in s_cases.Index()
         from change in library.Item.Changes.Index()

@@ -11,6 +11,7 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
     private EtcdSettingsStore Store => new(Client, Prefix);
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_hanging_check_holds_up_no_candidate_change_or_other_check()
     {
         var release = new TaskCompletionSource();
@@ -34,6 +35,7 @@ public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_name_that_makes_MapName_hang_in_a_check_delays_a_change_by_one_turn()
     {
         TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously), release = new();

@@ -11,6 +11,7 @@ public sealed class ObjectionTests(OurEtcd etcd) : ApplicationSuite(etcd)
     private EtcdSettingsStore Store => new(Client, Prefix);
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_route_that_YARP_refuses_aborts_each_attempt_unless_it_is_stored_or_expected()
     {
         await PutTogetherAsync(

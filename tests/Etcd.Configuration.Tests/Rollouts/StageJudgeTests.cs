@@ -19,6 +19,7 @@ public sealed class StageJudgeTests
 
     [Theory]
     [InlineData(200)]
+    [Trait("Category", "CI")]
     public void Fewer_than_one_in_a_hundred_healthy_changes_are_rolled_back(int runs)
     {
         string[] aborts = [.. Enumerable.Range(0, runs).Select(static seed => Run(seed, "", 0)).OfType<string>()];
@@ -45,6 +46,7 @@ public sealed class StageJudgeTests
     [InlineData("4xx", 1.0, 100)]
     [InlineData("4xx", 0.5, 95)]
     [InlineData("latency", 1.0, 100)]
+    [Trait("Category", "CI")]
     public void A_change_that_harms_requests_is_rolled_back(string harm, double share, int leastOf100) =>
         Assert.InRange(Enumerable.Range(0, 100).Count(seed => Run(seed, harm, share) is not null), leastOf100, 100);
 

@@ -207,6 +207,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task More_keys_than_a_page_has_are_settings()
     {
         const int Count = 2500;

@@ -305,6 +305,7 @@ public abstract class ReloadSuite : ConfigurationSuite
     [Theory]
     [InlineData("one/", "two/")]
     [InlineData("", "two/")]
+    [Trait("Category", "CI")]
     public async Task No_mixture_of_two_revisions_is_ever_seen(string first, string second)
     {
         const int Transactions = 300;

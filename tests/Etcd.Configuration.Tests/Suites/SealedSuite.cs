@@ -60,6 +60,7 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_stored_bad_value_neither_hides_another_nor_blocks_a_repair()
     {
         await PutTogetherAsync(("low/Z", Corrupt("Z")), ("high/Z", "clear"));
@@ -154,6 +155,7 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_plan_that_was_just_checked_is_not_tried_again()
     {
         using var vault = new Vault();
@@ -225,6 +227,7 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Keys_rotate_through_their_file_even_beside_a_failed_vault_and_a_revert_needs_the_retired_one()
     {
         using var folder = new TempFolder();
@@ -250,6 +253,7 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_half_written_or_removed_key_file_is_reported_until_it_is_repaired()
     {
         using var folder = new TempFolder();
@@ -272,6 +276,7 @@ public abstract class SealedSuite : ConfigurationSuite
     [InlineData(false, false, 3)]
     [InlineData(true, false, 4)]
     [InlineData(true, true, 3)]
+    [Trait("Category", "CI")]
     public async Task The_last_known_good_file_stays_sealed_and_follows_a_reseal(bool hasParser, bool savesParsed, int format)
     {
         using var folder = new TempFolder();

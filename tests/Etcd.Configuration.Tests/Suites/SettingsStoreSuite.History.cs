@@ -91,6 +91,7 @@ public abstract partial class SettingsStoreSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Large_and_binary_values_do_not_block_an_edit_and_expire_by_size()
     {
         await Task.WhenAll(Enumerable.Range(0, 25).Select(i => PutAsync($"S/{i}", new string('x', 90_000))));

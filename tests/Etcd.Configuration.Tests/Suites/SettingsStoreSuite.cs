@@ -27,6 +27,7 @@ public abstract partial class SettingsStoreSuite : ConfigurationSuite
     [Theory]
     [InlineData(500)]
     [InlineData(2000)]
+    [Trait("Category", "CI")]
     public async Task An_import_that_does_not_fit_is_refused_whole(int valueBytes)
     {
         Assert.Contains("as one document", await RefusalAsync(ImportAsync(Many(1000, new string('x', valueBytes)))));

@@ -7,6 +7,7 @@ namespace Etcd.Interop.Tests.Client;
 /// <summary>
 /// Goal: locks cope with a blocked thread pool. Method: a worker process blocks more threads than the pool would add in several minutes.
 /// </summary>
+[Trait("Category", "CI")]
 public sealed class StarvationTests
 {
     [Fact]

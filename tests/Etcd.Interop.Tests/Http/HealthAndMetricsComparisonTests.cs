@@ -103,6 +103,7 @@ public sealed partial class HealthAndMetricsComparisonTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Metrics_have_an_address_of_their_own()
     {
         string url = $"http://127.0.0.1:{FreePorts.Take()}";

@@ -25,6 +25,7 @@ public sealed class FlagTests
 
     [Theory]
     [MemberData(nameof(WrongCommandLines))]
+    [Trait("Category", "CI")]
     public async Task A_wrong_command_line_is_refused_with_the_reason(string[] arguments, string reason, int exitCode)
     {
         CommandResult result = await RunInEmptyFolderAsync(arguments, []);
@@ -46,6 +47,7 @@ public sealed class FlagTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_bad_environment_variable_is_refused_by_name()
     {
         CommandResult result = await RunInEmptyFolderAsync([], new() { ["ETCD_HEARTBEAT_INTERVAL"] = "x" });
@@ -78,6 +80,7 @@ public sealed class FlagTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Without_flags_it_is_member_default_on_the_well_known_ports()
     {
         Assert.SkipUnless(

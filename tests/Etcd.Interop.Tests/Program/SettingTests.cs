@@ -16,6 +16,7 @@ public sealed class SettingTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_log_has_the_words_that_scripts_for_etcd_wait_for()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(
@@ -35,6 +36,7 @@ public sealed class SettingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task HTTP_may_have_ports_of_its_own()
     {
         string http = $"http://127.0.0.1:{FreePorts.Take()}";
@@ -62,6 +64,7 @@ public sealed class SettingTests : IDisposable
 
     /// <summary>Both members listen on one port; which of them answers is the system's choice.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_port_may_be_shared_with_other_processes()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no such ports.");
@@ -76,6 +79,7 @@ public sealed class SettingTests : IDisposable
 
     /// <summary>A volume of its own for the log has a lost+found, and the server runs as somebody who may not delete it.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_log_may_be_on_a_volume_of_its_own()
     {
         string wal = _folder.File("wal");
@@ -89,6 +93,7 @@ public sealed class SettingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Peers_and_clients_may_use_a_socket_without_a_host()
     {
         string socket = _folder.File("p");
@@ -108,6 +113,7 @@ public sealed class SettingTests : IDisposable
     [Theory]
     [InlineData("the log output /no/such/folder/x.log cannot be opened", "--log-outputs=/no/such/folder/x.log")]
     [InlineData("the path is too long for a socket", "--listen-peer-urls=unix:///LONG")]
+    [Trait("Category", "CI")]
     public async Task What_cannot_be_opened_is_named(string reason, string flag)
     {
         CommandResult result = await RunAsync(flag.Replace("LONG", new string('x', 200), StringComparison.Ordinal));
@@ -117,6 +123,7 @@ public sealed class SettingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_log_tells_once_what_has_no_effect_and_first_what_counts()
     {
         string log = _folder.File("etcd.log");
@@ -134,6 +141,7 @@ public sealed class SettingTests : IDisposable
 
     /// <summary>As in grpc-go, which etcd serves with: the third ping that comes too soon is one too many.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Who_pings_too_often_is_told_so_and_disconnected()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, ["--grpc-keepalive-min-time=1m"], Token);
@@ -169,6 +177,7 @@ public sealed class SettingTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Variables_are_published_as_Go_programs_do_it()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);

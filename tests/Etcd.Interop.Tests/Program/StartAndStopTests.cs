@@ -26,6 +26,7 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Every_line_of_the_log_is_a_JSON_object_and_none_is_an_error()
     {
         await using ServerProcess server = await StartAsync("--log-level", "debug");
@@ -49,6 +50,7 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Each_start_says_that_it_is_ready_and_ids_and_data_last()
     {
         await using ServerProcess server = await StartAsync();
@@ -72,6 +74,7 @@ public sealed partial class StartAndStopTests
 
     /// <summary>Nothing is wrong with its data, and it must not say so.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task One_that_is_older_than_its_cluster_does_not_start_and_says_why()
     {
         await using ServerProcess server = await StartAsync();
@@ -87,6 +90,7 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_stop_ends_open_streams_and_the_process_in_time()
     {
         // The limit is what the users of such a process wait. It is taken from its own log, and the best of some stops counts, so that the
@@ -122,6 +126,7 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_stopped_process_that_goes_on_serves_again()
     {
         await using ServerProcess server = await StartAsync();
@@ -137,6 +142,7 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_second_process_on_the_same_folder_is_refused()
     {
         await using ServerProcess server = await StartAsync();
@@ -158,6 +164,7 @@ public sealed partial class StartAndStopTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "CI")]
     public async Task A_port_in_use_is_named(bool client)
     {
         await using ServerProcess first = await StartAsync();

@@ -6,6 +6,7 @@ using Grpc.Net.Client;
 namespace Etcd.Interop.Tests.Program;
 
 /// <summary>Goal: etcd's unit for systemd, which is of Type=notify, works with this program. Method: a socket in the place of systemd's.</summary>
+[Trait("Category", "CI")]
 public sealed class SystemdTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

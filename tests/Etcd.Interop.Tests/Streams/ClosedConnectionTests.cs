@@ -15,6 +15,7 @@ public sealed class ClosedConnectionTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Category", "CI")]
     public Task A_client_that_closes_its_side_hears_the_end() => CloseAsync(ServerProgram.Ours);
 
     [Fact]

@@ -31,6 +31,7 @@ public sealed class WireTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Random_bytes_are_refused_by_both_or_by_none() => Seeded.EachRandom(1, random =>
     {
         int accepted = 0;
@@ -43,6 +44,7 @@ public sealed class WireTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Every_cut_and_every_changed_byte_gets_the_same_verdict() => Seeded.Each(1, seed =>
     {
         var random = new RandomMessages(seed);

@@ -54,6 +54,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     [InlineData("reading JSON")]
     [InlineData("reading a stream")]
     [InlineData("reading a snapshot")]
+    [Trait("Category", "CI")]
     public async Task A_client_that_stops_is_evicted_for_one_that_needs_its_memory(string stops)
     {
         using (var stalled = new HttpClient(new SocketsHttpHandler { InitialHttp2StreamWindowSize = ushort.MaxValue }) { BaseAddress = _host.Http.BaseAddress })
@@ -91,6 +92,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     [Theory]
     [InlineData("reading")]
     [InlineData("reading JSON")]
+    [Trait("Category", "CI")]
     public async Task A_reader_that_keeps_the_minimum_rate_finishes_while_memory_is_short(string reads)
     {
         var clock = new FakeTimeProvider();
@@ -222,6 +224,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Streams_that_never_send_give_way()
     {
         using var channel = GrpcChannel.ForAddress(_host.Http.BaseAddress!);
@@ -245,6 +248,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_remembered_response_of_a_repeated_write_waits_for_room()
     {
         var once = new Protocol.Oncepb.KV.KVClient(_host.Channel);
@@ -278,6 +282,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Roles_stop_growing_at_their_share_and_keys_are_still_written()
     {
         var auth = new Protocol.Etcdserverpb.Auth.AuthClient(_host.Channel);
@@ -295,6 +300,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Locks_and_elections_work_at_the_watcher_limit()
     {
         using AsyncDuplexStreamingCall<WatchRequest, WatchResponse> watches = new Protocol.Etcdserverpb.Watch.WatchClient(_host.Channel).Watch(Call);

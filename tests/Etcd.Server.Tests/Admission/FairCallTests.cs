@@ -223,6 +223,7 @@ public sealed class FairCallTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task One_user_cannot_take_all_connections_even_from_the_same_address()
     {
         await StartAsync("--memory-limit-bytes=134217728");

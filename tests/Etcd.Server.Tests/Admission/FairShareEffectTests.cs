@@ -12,6 +12,7 @@ public sealed class FairShareEffectTests
 
     [Theory]
     [MemberData(nameof(Sweep))]
+    [Trait("Category", "CI")]
     public void Writers_lose_over_a_quarter_only_if_the_light_callers_latency_halves(int syncMilliseconds, int valueBytes, int writers)
     {
         WriteModel.Seen without = Run(isOneCaller: true, lightIsFirst: false);
@@ -37,6 +38,7 @@ public sealed class FairShareEffectTests
     [InlineData(100, 0.1, 0.01, 0.88)]
     [InlineData(100, 1, 0, 0.92)]
     [InlineData(100, 3, 0, 0.92)]
+    [Trait("Category", "CI")]
     public void Trials_on_a_slow_disk_cost_the_writers_little_and_refuse_nothing(
         int syncMilliseconds, double lightSeconds, double stallChance, double keptMin)
     {
@@ -53,6 +55,7 @@ public sealed class FairShareEffectTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_flood_through_one_member_or_all_stays_held_back(int seed)
     {
         (WriteModel.Seen without, WriteModel.Seen with) = Compare(isOneCaller =>
@@ -80,6 +83,7 @@ public sealed class FairShareEffectTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void Writers_are_released_within_seconds_when_the_disk_becomes_the_cause(int seed)
     {
         var model = new WriteModel(seed, syncMilliseconds: 1);
@@ -93,6 +97,7 @@ public sealed class FairShareEffectTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_failed_trial_is_repeated_when_the_flood_becomes_the_cause(int seed)
     {
         var model = new WriteModel(seed, syncMilliseconds: 100, members: seed % 2 == 0 ? 3 : 1);

@@ -17,6 +17,7 @@ public sealed class StateSizeTests
     [InlineData(0, false)]
     [InlineData(Groups / 2, false)]
     [InlineData(Groups / 2, true)]
+    [Trait("Category", "CI")]
     public void The_reserve_covers_the_keys_that_earlier_deletes_left(int deleted, bool isCompactedAndRefilled)
     {
         Fill(Groups);

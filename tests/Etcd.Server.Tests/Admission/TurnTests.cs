@@ -40,6 +40,7 @@ public sealed class TurnTests
     [Theory]
     [InlineData(2)]
     [InlineData(200)]
+    [Trait("Category", "CI")]
     public void A_flood_is_held_back_until_a_light_caller_is_fast_again(int unloadedMilliseconds)
     {
         // Each further 100 calls take as long as the idle member does.
@@ -76,6 +77,7 @@ public sealed class TurnTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void A_member_that_is_slow_whatever_the_load_lets_the_heavy_caller_go()
     {
         for (int i = 0; i < 200; i++)
@@ -93,6 +95,7 @@ public sealed class TurnTests
     [InlineData("light", 1, 100, 0, false)]
     [InlineData("equal", 1000, 0, 200, false)]
     [InlineData("heavy", 1, 0, 200, false)]
+    [Trait("Category", "CI")]
     public void A_flood_is_held_back_for_a_light_user_of_another_member(
         string remote, int writes, int diskMilliseconds, int floodMilliseconds, bool isHeldBack)
     {
@@ -190,6 +193,7 @@ public sealed class TurnTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Only_creates_of_watches_wait_and_an_ended_stream_leaves_the_queue()
     {
         Saturate();

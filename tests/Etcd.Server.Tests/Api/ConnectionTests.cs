@@ -138,6 +138,7 @@ public sealed class ConnectionTests
     [InlineData("www.example.com", "f1e3c2e5f23a6ba0ab90f4ff")]
     [InlineData("etcd_members:2379", null)]
     [InlineData("who are you?", null)]
+    [Trait("Category", "CI")]
     public async Task Whatever_authority_a_client_names_it_is_served(string authority, string? packed)
     {
         await using ApiHost host = await ApiHost.StartAsync();

@@ -58,6 +58,7 @@ public sealed class DeadlineResponseTests
     [InlineData(Range, 6000)]
     [InlineData(Range, 10_000)] // Too long for memory, so sent in pieces.
     [InlineData("/etcdserverpb.KV/RangeStream", 6000)]
+    [Trait("Category", "CI")]
     public async Task A_client_gets_the_beginning_of_its_response_and_no_error_is_logged(string method, int count)
     {
         var log = new FakeLogCollector();

@@ -14,6 +14,7 @@ public sealed class FailureToleranceTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Voters_that_are_gone_count_until_they_are_removed()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(5);

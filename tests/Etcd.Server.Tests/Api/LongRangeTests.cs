@@ -43,6 +43,7 @@ public sealed class LongRangeTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_gateway_has_it_too()
     {
         await using ApiHost host = await StartAsync();

@@ -324,6 +324,7 @@ public sealed partial class MetricsTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Leases_move_their_metrics()
     {
         await using ApiHost host = await ApiHost.StartAsync();

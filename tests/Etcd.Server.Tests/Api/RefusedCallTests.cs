@@ -58,6 +58,7 @@ public sealed class RefusedCallTests
 
     [Theory]
     [MemberData(nameof(Timeouts))]
+    [Trait("Category", "CI")]
     public async Task A_timeout_is_read_as_etcd_reads_it(string timeout, int status, string text)
     {
         await using ApiHost host = await StartAsync();

@@ -24,6 +24,7 @@ public sealed class WatchCallTests
 
     /// <summary>A long response, which is sent in pieces, and many short ones, between two of which the time is over.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_deadline_ends_a_call_between_whole_responses()
     {
         await using ApiHost host = await ApiHost.StartAsync();

@@ -20,6 +20,7 @@ public sealed class WatchEndTests
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(false, false)]
+    [Trait("Category", "CI")]
     public async Task A_stream_ends_though_its_client_does_not_read(bool isReset, bool isWindowLarge)
     {
         await using ApiHost host = await ApiHost.StartAsync();

@@ -33,6 +33,7 @@ public sealed class ArchiveRedactionTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void A_timeline_is_continued_after_sign_ins_have_pushed_the_last_write_out_of_the_WAL()
     {
         TestCluster cluster = _archive.Start();
@@ -73,6 +74,7 @@ public sealed class ArchiveRedactionTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Plaintext_passwords_from_etcd_are_restored_as_the_hashes_that_the_members_have()
     {
         TestCluster cluster = _archive.Start();

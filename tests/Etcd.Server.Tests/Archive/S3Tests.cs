@@ -96,6 +96,7 @@ public sealed class S3Tests
     [InlineData("expired")]
     [InlineData("busy")]
     [InlineData("broken")]
+    [Trait("Category", "CI")]
     public async Task Writes_go_on_while_the_store_refuses_them_and_are_archived_later(string fault)
     {
         await using FakeS3 store = await FakeS3.StartAsync();
@@ -121,6 +122,7 @@ public sealed class S3Tests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_store_that_does_not_answer_holds_up_nobody()
     {
         await using FakeS3 store = await FakeS3.StartAsync();

@@ -70,6 +70,7 @@ public sealed class AccessTests
     [Theory]
     [InlineData("simple", false)]
     [InlineData("jwt", true)]
+    [Trait("Category", "CI")]
     public async Task The_client_ports_enforce_the_table(string tokens, bool hasHttpPort)
     {
         using var folder = new TempFolder();
@@ -129,6 +130,7 @@ public sealed class AccessTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_metrics_port_and_a_waiting_member_serve_only_monitoring()
     {
         await using AuthHost host = await StartAsync();
@@ -157,6 +159,7 @@ public sealed class AccessTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_protected_peer_port_refuses_every_user()
     {
         using var authority = new TestAuthority();

@@ -36,6 +36,7 @@ public sealed class AuthCallTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Simultaneous_first_logins_of_one_user_are_all_served()
     {
         await using AuthHost host = await AuthHost.StartAsync(static options => options with { BcryptCost = 10 });
@@ -147,6 +148,7 @@ public sealed class AuthCallTests
 
     /// <summary>The end of a lease is no user's request, and takes keys of whatever user.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Leases_end_by_themselves_whoevers_keys_they_have()
     {
         await using AuthHost host = await AuthHost.StartAsync();
@@ -236,6 +238,7 @@ public sealed class AuthCallTests
     /// answered has the right, however the two come together.
     /// </summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_right_that_is_taken_away_cannot_be_raced()
     {
         await using AuthHost host = await AuthHost.StartAsync();

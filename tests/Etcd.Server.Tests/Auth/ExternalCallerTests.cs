@@ -51,6 +51,7 @@ public sealed class ExternalCallerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_audit_log_has_the_rules_of_the_start_and_of_each_change()
     {
         using var folder = new TempFolder();
@@ -69,6 +70,7 @@ public sealed class ExternalCallerTests : IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "CI")]
     public async Task Streams_outlast_other_changes_and_end_with_their_token_or_rule(bool expires)
     {
         await using AuthHost host = await StartAsync(_issuer.Configure, _clock);
@@ -129,6 +131,7 @@ public sealed class ExternalCallerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_without_keys_is_ready_and_sends_the_issuers_clients_elsewhere()
     {
         _issuer.Fault = FakeIssuer.Silent;

@@ -54,6 +54,7 @@ public sealed class FailedSignInTests
     [InlineData("b", "alice", 1)]
     [InlineData("a", "bob", 1)]
     [InlineData("a", "alice", 2)]
+    [Trait("Category", "CI")]
     public async Task A_flood_that_fills_the_queue_displaces_no_other_caller(string address, string user, int port)
     {
         var clock = new FakeTimeProvider();

@@ -39,6 +39,7 @@ public sealed class IssuerTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_wrong_token_is_refused_with_its_cause_in_the_log()
     {
         using RSA weak = RSA.Create(1024), rsa = RSA.Create(2048);

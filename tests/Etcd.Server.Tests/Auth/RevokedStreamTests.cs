@@ -92,6 +92,7 @@ public sealed class RevokedStreamTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_watch_that_races_with_a_revocation_or_lags_gets_no_later_write()
     {
         await using AuthHost host = await StartAsync();

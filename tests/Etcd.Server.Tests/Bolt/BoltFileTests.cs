@@ -175,6 +175,7 @@ public class BoltFileTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Damage_ends_in_a_named_error_or_in_other_values() => Seeded.EachRandom(60, random =>
     {
         var entries = new Entries();

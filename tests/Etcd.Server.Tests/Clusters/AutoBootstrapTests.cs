@@ -57,6 +57,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Two_lost_members_of_three_wait_until_the_survivor_is_forced()
     {
         await StartAsync("m1", "m2", "m3");
@@ -76,6 +77,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_removed_member_returns_only_after_the_deployment_has_dropped_it()
     {
         _listed = 2;
@@ -102,6 +104,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_cluster_without_the_flag_admits_no_new_member()
     {
         (_listed, _isAuto) = (1, false);

@@ -9,6 +9,7 @@ public sealed class ClockChangeTests
     private readonly SetClock _clock = new();
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_healthy_cluster_takes_a_member_after_the_date_was_set_back()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(2, static options => options with { StrictReconfigCheck = true }, _clock);

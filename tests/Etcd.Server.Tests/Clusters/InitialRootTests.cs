@@ -31,6 +31,7 @@ public sealed class InitialRootTests
     [InlineData(2, "stored")]
     [InlineData(3, "stored")]
     [InlineData(4, "stored")]
+    [Trait("Category", "CI")]
     public async Task The_remaining_steps_are_done_and_a_stored_password_is_kept(int done, string password)
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(1);

@@ -67,6 +67,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_with_the_old_declaration_undoes_nothing_and_neither_does_its_update()
     {
         await DeployAsync("a:read:own/,b:read:b/", "1", members: 3);
@@ -119,6 +120,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     [InlineData("1=1 delete= legacy= 1= 2=2")]
     [InlineData("1=1 legacy=1 2=1 2+1=12")]
     [InlineData("1=1 legacy=1 2+1=12 2=2")]
+    [Trait("Category", "CI")]
     public async Task Passwords_follow_deployments_and_revocations(string history)
     {
         foreach (string[] step in history.Split(' ').Select(static step => step.Split('=')))

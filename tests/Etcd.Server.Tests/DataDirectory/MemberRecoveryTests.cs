@@ -101,6 +101,7 @@ public sealed class MemberRecoveryTests
     [InlineData(CrashKind.Torn, 1)]
     [InlineData(CrashKind.Torn, 2)]
     [InlineData(CrashKind.Torn, 7)]
+    [Trait("Category", "CI")]
     public void A_crash_during_the_birth_is_born_again(CrashKind kind, int members)
     {
         MemberBootstrap bootstrap = Bootstrap(1, [.. Enumerable.Range(1, members).Select(static n => (ulong)n)]);

@@ -7,6 +7,7 @@ namespace Etcd.Server.Tests.Diagnostics;
 /// Goal: a member serves, stops and crashes as usual while nobody reads its stderr. Method: a real process that logs to a pipe and to a
 /// file, and gets requests until the pipe's queue overflows.
 /// </summary>
+[Trait("Category", "CI")]
 public sealed class UnreadStderrTests : IDisposable
 {
     private readonly TempFolder _folder = new();

@@ -46,6 +46,7 @@ public sealed class WorkerThreadTests
 
     /// <summary>A wake-up that came between the last look and the sleep would leave work lying until the next one.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public void No_wake_up_is_lost()
     {
         const int Rounds = 20_000;

@@ -30,6 +30,7 @@ public sealed class RepairAlarmTests
     [InlineData(Case.AllAreDamaged)]
     [InlineData(Case.OneIsBusy)]
     [InlineData(Case.ThisDiskIsFull)]
+    [Trait("Category", "CI")]
     public async Task An_alarm_is_raised_only_if_nobody_can_help(Case what)
     {
         var cluster = new TestCluster(3);

@@ -11,6 +11,7 @@ public sealed class RepairCrashTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "CI")]
     public void A_crash_at_any_operation_of_a_repair_leaves_the_damaged_state_or_the_new_one(CrashKind kind)
     {
         bool crashed = true;

@@ -41,6 +41,7 @@ public sealed class StateTransferTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_comes_no_nearer_goes_on_without_it()
     {
         TestMember member = Follower();

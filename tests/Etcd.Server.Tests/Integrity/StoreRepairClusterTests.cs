@@ -35,6 +35,7 @@ public sealed class StoreRepairClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_leaders_cold_file_is_mended_when_it_has_handed_over()
     {
         await using InProcessCluster cluster = await StartAsync(3);
@@ -52,6 +53,7 @@ public sealed class StoreRepairClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_finds_a_damaged_index_at_its_start_is_mended_before_it_serves()
     {
         await using InProcessCluster cluster = await StartAsync(3);
@@ -92,6 +94,7 @@ public sealed class StoreRepairClusterTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task An_alarm_that_others_have_raised_goes_with_the_repair(bool isCompacted)
     {
         await using InProcessCluster cluster = await StartAsync(3);
@@ -114,6 +117,7 @@ public sealed class StoreRepairClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_ended_between_its_repair_and_its_alarms_end_lowers_it_when_it_is_back()
     {
         await using InProcessCluster cluster = await StartAsync(3);
@@ -130,6 +134,7 @@ public sealed class StoreRepairClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_alarm_about_a_member_that_was_not_repaired_stays()
     {
         await using InProcessCluster cluster = await StartAsync(3);
@@ -144,6 +149,7 @@ public sealed class StoreRepairClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task What_an_earlier_life_has_found_is_mended_although_nothing_is_scrubbed()
     {
         await using InProcessCluster cluster = await StartAsync(3, scrubs: false);
@@ -173,6 +179,7 @@ public sealed class StoreRepairClusterTests
 
     /// <summary>A client that saves a damaged member's state gets etcd's error, and nothing that was not written.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_snapshot_of_a_damaged_member_is_data_loss_and_no_other_bytes()
     {
         await using InProcessCluster cluster = await StartAsync(1, scrubs: false);

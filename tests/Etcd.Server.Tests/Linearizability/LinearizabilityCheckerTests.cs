@@ -126,6 +126,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void A_long_history_with_many_unanswered_calls_is_checked_without_an_explosion()
     {
         (List<KvOperation> history, List<KvEvent> events) = RandomHistory.Make(7, operations: 10_000, clients: 20, unanswered: 0.01);

@@ -73,6 +73,7 @@ public sealed class RestoreClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_ends_after_the_preparation_has_the_new_state_when_it_is_back()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
@@ -151,6 +152,7 @@ public sealed class RestoreClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_joins_ends_the_preparation_and_gets_a_snapshot()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(1);

@@ -82,6 +82,7 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_snapshot_that_does_not_fit_into_a_members_quota_is_refused()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3, static options => options with
@@ -105,6 +106,7 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_is_down_is_named()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
@@ -125,6 +127,7 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_of_an_older_version_is_named_and_ends_what_was_prepared()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
@@ -146,6 +149,7 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Keeping_leases_is_refused_until_every_member_supports_it()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(2);

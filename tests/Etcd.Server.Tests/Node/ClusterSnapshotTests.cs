@@ -102,6 +102,7 @@ public sealed class ClusterSnapshotTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
+    [Trait("Category", "CI")]
     public void A_crash_at_any_operation_of_an_install_redoes_or_forgets_it(CrashKind kind)
     {
         bool crashed = true;

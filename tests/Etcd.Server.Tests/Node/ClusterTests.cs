@@ -171,6 +171,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void A_read_whose_answer_is_lost_is_asked_again()
     {
         var cluster = new TestCluster(3);
@@ -487,6 +488,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void A_failed_proposal_is_counted_once()
     {
         var cluster = new TestCluster(3);

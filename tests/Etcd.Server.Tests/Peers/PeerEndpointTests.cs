@@ -111,6 +111,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     [InlineData("/raft")]
     [InlineData("/raft/snapshot")]
     [InlineData("/leases")]
+    [Trait("Category", "CI")]
     public async Task A_body_that_does_not_go_on_is_given_up(string path)
     {
         await using var rig = new LoopbackRig { StreamTimeout = TimeSpan.FromMilliseconds(300), Services = _services };
@@ -339,6 +340,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Signs_of_life_keep_streams_open_and_are_counted()
     {
         // Longer than a member may be without a processor: then they would be given up by right.

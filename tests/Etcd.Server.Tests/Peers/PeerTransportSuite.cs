@@ -85,6 +85,7 @@ public abstract class PeerTransportSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_slow_member_does_not_hold_the_others_back()
     {
         await using IPeerRig rig = NewRig();

@@ -17,6 +17,7 @@ public sealed class SilentPeerTests
     [InlineData(Head + "\r\n")]
     [InlineData(Head + "Transfer-Encoding: chunked\r\n\r\n")]
     [InlineData(Head + "Transfer-Encoding: chunked\r\n\r\n20\r\n\0")]
+    [Trait("Category", "CI")]
     public async Task A_silent_stream_is_closed_and_opened_again(string answer)
     {
         using var deadline = new CancellationTokenSource(Patience);

@@ -58,6 +58,7 @@ public class HistoryHashTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Hash_equals_the_models_at_every_readable_revision() => Seeded.EachRandom(60, random =>
     {
         var store = new MvccStore();
@@ -87,6 +88,7 @@ public class HistoryHashTests
     /// </summary>
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Hash_does_not_depend_on_how_far_a_compaction_is() => Seeded.EachRandom(100, random =>
     {
         var store = new MvccStore();

@@ -84,6 +84,7 @@ public class IndexFootprintTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Every_key_is_read_back_and_the_costs_are_printed()
     {
         byte[][] keys = ShuffledKeys();

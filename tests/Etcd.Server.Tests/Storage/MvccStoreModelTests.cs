@@ -28,11 +28,13 @@ public class MvccStoreModelTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Keys_with_long_shared_prefixes_behave_as_the_model() =>
         Seeded.EachRandom(2, random => Run(random, keys: 400, steps: 2000, prefix: "/registry/pods/default/a-rather-long-prefix/"));
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void A_key_with_thousands_of_versions_is_found_at_each_and_compacts() => Seeded.Each(1, seed =>
     {
         var store = new MvccStore();

@@ -186,6 +186,7 @@ public class MvccStoreTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Deleted_keys_leave_the_index_and_their_memory_is_used_again()
     {
         var store = new MvccStore();

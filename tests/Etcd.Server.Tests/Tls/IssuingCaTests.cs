@@ -37,6 +37,7 @@ public sealed class IssuingCaTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void An_RSA_CA_with_a_key_file_and_an_intermediate_CA_issue()
     {
         using var key = RSA.Create(2048);
@@ -76,6 +77,7 @@ public sealed class IssuingCaTests : IDisposable
     [InlineData("up to the root")]
     [InlineData("--peer-trusted-ca-file")]
     [InlineData("must not be in --trusted-ca-file")]
+    [Trait("Category", "CI")]
     public void An_unusable_CA_fails_a_start_but_only_alerts_on_a_running_member(string cause)
     {
         Issued forClients = CertificateShapes.Ca(null);

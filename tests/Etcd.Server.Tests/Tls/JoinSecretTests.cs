@@ -22,6 +22,7 @@ public sealed class JoinSecretTests
     [InlineData($"{Old}\n{New}", $"{New}\n{Old}", true)]
     [InlineData(Old, $"{New}\n{Old}", false)]
     [InlineData($"{New}\n{Old}", Old, false)]
+    [Trait("Category", "CI")]
     public async Task Each_side_must_know_the_first_secret_of_the_other(string server, string? client, bool connects)
     {
         CancellationToken cancel = TestContext.Current.CancellationToken;

@@ -36,6 +36,7 @@ public sealed class TrustTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "CI")]
     public async Task A_dialed_peer_is_verified(string name)
     {
         CertificateShape shape = CertificateShapes.All[name];
@@ -44,6 +45,7 @@ public sealed class TrustTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Shapes))]
+    [Trait("Category", "CI")]
     public async Task A_token_issuer_is_verified(string name)
     {
         CertificateShape shape = CertificateShapes.All[name];

@@ -58,6 +58,7 @@ public sealed class CrashTests : WalTest
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void A_full_disk_ends_the_log_and_loses_nothing_that_was_synced() => Seeded.Each(Seeds, seed =>
     {
         int failures = 0;

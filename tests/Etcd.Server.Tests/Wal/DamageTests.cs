@@ -20,6 +20,7 @@ public sealed class DamageTests : WalTest
     /// was ever on the disk.
     /// </summary>
     [Fact]
+    [Trait("Category", "CI")]
     public void Cut_at_any_byte_the_whole_records_before_the_cut_are_kept()
     {
         GoodLog good = new();
@@ -81,6 +82,7 @@ public sealed class DamageTests : WalTest
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Every_flipped_bit_is_refused_or_changes_nothing()
     {
         GoodLog good = new();

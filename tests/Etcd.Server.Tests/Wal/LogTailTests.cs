@@ -14,6 +14,7 @@ public sealed class LogTailTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void The_committed_entries_come_in_order_however_the_log_is_written() => Seeded.EachRandom(20, random =>
     {
         var disk = new SimDisk();

@@ -18,6 +18,7 @@ public sealed class WatchFramesTests
 
     [Theory]
     [MemberData(nameof(Events))]
+    [Trait("Category", "CI")]
     public void Responses_written_together_are_those_written_alone(int events, int valueBytes)
     {
         long[] ids = [1, 2, 127, 128, 20_000, 1L << 40, long.MaxValue, .. Enumerable.Range(1000, 200).Select(i => (long)i)];

@@ -9,6 +9,7 @@ public sealed class BystanderTests
 {
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void A_few_seeds_harm_no_bystander() => Seeded.Each(8, Run);
 
     [Fact]

@@ -5,6 +5,7 @@ using Etcd.TestKit;
 namespace Etcd.Simulation.Tests;
 
 /// <summary>Goal: what seldom comes up in a run that is drawn is tested, too. Method: runs that have much of it.</summary>
+[Trait("Category", "CI")]
 public sealed class ChosenLoadTests
 {
     /// <summary>
@@ -16,7 +17,6 @@ public sealed class ChosenLoadTests
 
     [Fact]
     [Trait("Category", "Random")]
-    [Trait("Category", "CI")]
     public void Disks_may_be_lost_in_many_runs()
     {
         int lost = 0;
@@ -30,7 +30,6 @@ public sealed class ChosenLoadTests
 
     [Fact]
     [Trait("Category", "Random")]
-    [Trait("Category", "CI")]
     public void Restores_are_atomic_in_many_runs()
     {
         int restores = 0;

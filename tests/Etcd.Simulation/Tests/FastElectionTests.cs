@@ -43,6 +43,7 @@ public sealed class FastElectionTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public void Reads_and_lease_calls_resume_right_after_the_election(bool hangs)
     {
         Scenario scenario = Start(3);

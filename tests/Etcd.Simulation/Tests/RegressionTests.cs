@@ -52,6 +52,7 @@ public sealed class RegressionTests
     /// <summary>etcd #18055: a follower receives two snapshots in a row.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void Two_snapshots_in_a_row_are_installed(ulong seed)
     {
         // Only the byte limit makes a leader drop the entries that follow a snapshot.
@@ -133,6 +134,7 @@ public sealed class RegressionTests
 
     /// <summary>etcd #14370: a single member acknowledges only synced writes; the power fails at each disk operation in turn.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public void A_single_member_acknowledges_only_what_is_durable()
     {
         for (int operation = 1; operation < 40; operation++)
@@ -209,6 +211,7 @@ public sealed class RegressionTests
     /// <summary>A member whose disk hangs, and which the other two elect, must not lead before its term is on that disk.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_candidate_with_a_stalled_disk_does_not_lead(ulong seed)
     {
         var run = new Scenario(seed);
@@ -279,6 +282,7 @@ public sealed class RegressionTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_member_that_has_lost_its_disk_does_not_outvote_the_one_that_remembers(ulong seed)
     {
         var run = new Scenario(seed, new SwarmOptions { DiskLossRate = 1, Rejoins = true });
@@ -305,6 +309,7 @@ public sealed class RegressionTests
     /// <summary>The members of a new cluster come one after the other, and crash anywhere on the way. All must begin, and none may be taken for a lost one.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_first_start_gets_over_crashes(ulong seed)
     {
         var run = new Scenario(seed, new SwarmOptions { Members = 2 + (int)(seed % 4), DiskLossRate = 1, Rejoins = true });
@@ -355,6 +360,7 @@ public sealed class RegressionTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_member_that_only_one_remembers_is_replaced(ulong seed)
     {
         var run = new Scenario(seed, new SwarmOptions { DiskLossRate = 1, Rejoins = true });
@@ -377,6 +383,7 @@ public sealed class RegressionTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_disk_that_is_lost_before_the_others_know_of_a_promotion_needs_an_operator(ulong seed)
     {
         var run = new Scenario(seed, new SwarmOptions { DiskLossRate = 1, Rejoins = true, NetMsMin = 5 });

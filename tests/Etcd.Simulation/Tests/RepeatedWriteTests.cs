@@ -40,6 +40,7 @@ public sealed class RepeatedWriteTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void A_write_that_exceeds_one_members_quota_has_the_same_result_on_all()
     {
         PathCounts<FailoverPath> sum = default;
@@ -71,6 +72,7 @@ public sealed class RepeatedWriteTests
     [Theory]
     [InlineData("forward-bound", 0, "at most once")]
     [InlineData("overlook-inherited", 5, "exactly once")]
+    [Trait("Category", "CI")]
     public void A_duplicate_is_noticed(string mutation, int retryingClients, string rule)
     {
         SimulationFailure failure = Assert.Throws<SimulationFailure>(() =>

@@ -22,6 +22,7 @@ public sealed class SeedTests
 
     [Theory]
     [MemberData(nameof(Regressions))]
+    [Trait("Category", "CI")]
     public void Seeds_that_found_something_find_nothing_any_more(ulong seed, string what)
     {
         TestContext.Current.TestOutputHelper?.WriteLine(what);
@@ -32,6 +33,7 @@ public sealed class SeedTests
     [InlineData(3)]
     [InlineData(6)]
     [InlineData(77)]
+    [Trait("Category", "CI")]
     public void A_seed_gives_the_same_run_again(ulong seed)
     {
         var first = new StringWriter();

@@ -24,6 +24,7 @@ public sealed class VolumeTests : IDisposable
     public void Dispose() => _cluster.Hosts.ForEach(static host => host.HoldDown());
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Seeds_reach_every_fault_and_the_usual_outcomes()
     {
         HashSet<VolumePath> missing =
@@ -49,12 +50,14 @@ public sealed class VolumeTests : IDisposable
     [InlineData("overlook-rollback", "proof")]
     [InlineData("start-copy", "copy")]
     [InlineData("unreadable-as-empty", "unreadable")]
+    [Trait("Category", "CI")]
     public void A_mutation_breaks_its_rule(string mutation, string rule) => Assert.NotNull(SimulatorCommands.Find(mutation, rule));
 
     [Theory]
     [InlineData(636, "BehindArchive")] // A new member has begun a lineage that the others have not seen.
     [InlineData(451, "BehindArchive")] // The archive's last entry has no time of its own.
     [InlineData(700773, "RecoveredFromMember")] // Two recoveries from one past have the same terms, and neither has been rolled back.
+    [Trait("Category", "CI")]
     public void A_rare_sequence_ends_in_a_healthy_cluster(ulong seed, string path) =>
         Assert.NotEqual(0, new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes.Of(Enum.Parse<VolumePath>(path)));
 

@@ -76,6 +76,7 @@ public sealed class PlaceholderTests(ServiceUser etcd) : IClassFixture<ServiceUs
 
     [Theory]
     [MemberData(nameof(Lookups))]
+    [Trait("Category", "CI")]
     public async Task A_lookup_finds_a_name_that_contains_the_placeholder_literally(string lookup)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
@@ -98,6 +99,7 @@ public sealed class PlaceholderTests(ServiceUser etcd) : IClassFixture<ServiceUs
 
     [Theory]
     [MemberData(nameof(Calls))]
+    [Trait("Category", "CI")]
     public async Task A_key_with_the_placeholder_is_warned_of_once(string call)
     {
         await using ServiceProvider services = new ServiceCollection().AddFakeLogging().AddEtcdClient(etcd.Server.ConnectionString).BuildServiceProvider();

@@ -55,6 +55,7 @@ public sealed class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceU
 
     [Theory]
     [MemberData(nameof(Samples))]
+    [Trait("Category", "CI")]
     public Task A_sample_runs_with_the_recommended_grants(string id) => RunAsync(Compiled.Value[id]);
 
     [Theory]
@@ -62,6 +63,7 @@ public sealed class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceU
     [InlineData("""builder.Services.AddEtcdLeaderElection("elections/report");""")]
     [InlineData("""builder.Services.AddEtcdServiceRegistration("stock");""")]
     [InlineData("""builder.Configuration.AddEtcd("http://localhost:2379", "config/", optional: true);""")]
+    [Trait("Category", "CI")]
     public async Task A_sample_that_needs_more_fails(string code)
     {
         Type sample = ReadmeSamples.Compile([new("README.md", 1, code)]).Values.Single();

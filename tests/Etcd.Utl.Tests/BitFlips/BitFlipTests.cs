@@ -39,6 +39,7 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     [Theory]
     [MemberData(nameof(QuickOrigins))]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public Task A_flipped_bit_in_any_file_is_harmless_repaired_or_reported(Origin origin) => SweepAsync(origin, samples: 1, smallBytes: 0);
 
     [Theory]
@@ -61,6 +62,7 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     [InlineData(Origin.Restored, "db", Scene.Marker, 0)]
     [InlineData(Origin.ReceivedSnapshot, ".snap.db", Scene.Marker, 0)]
     [InlineData(Origin.Recovered, ".snap.db", Scene.Marker, 0)]
+    [Trait("Category", "CI")]
     public async Task A_flipped_bit_that_leaves_a_file_well_formed_is_noticed(Origin origin, string suffix, string text, int distance)
     {
         await using Scene scene = await Scene.BuildAsync(origin);

@@ -18,6 +18,7 @@ public sealed class MemberStateTests
     [InlineData("etcd-restored-then-used", 46, 3321364420, 23)]
     [InlineData("etcd-cut-3.7.1", 265, 2713075548, 21)]
     [InlineData("etcd-cut-3.6.14", 265, 301326857, 21)]
+    [Trait("Category", "CI")]
     public void A_state_has_everything_that_the_log_has(string name, long revision, uint hash, long keys)
     {
         using var left = new LeftFolder(name);

@@ -83,6 +83,7 @@ public sealed class UncommittedTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_migration_keeps_them_in_the_log()
     {
         CrashAfter(Put);

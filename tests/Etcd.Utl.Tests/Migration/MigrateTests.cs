@@ -30,6 +30,7 @@ public sealed class MigrateTests
     [InlineData(128, "target version \"3.4\" not supported. Minimal \"3.5\"", "3.4")]
     [InlineData(1, "cannot create migration plan: version \"3.8.0\" is not supported", "3.8")]
     [InlineData(1, "cannot create migration plan: changing major storage version is not supported", "4.0")]
+    [Trait("Category", "CI")]
     public async Task A_wrong_version_is_refused(int exitCode, string reason, string target)
     {
         using var folder = new LeftFolder("etcd-cut-3.7.1");

@@ -67,6 +67,7 @@ public sealed class SaveTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task Of_two_that_save_to_one_file_one_saves_it_whole(bool isDamaged)
     {
         using var one = new LeftFolder(LeftFolder.OfThisServer);
@@ -98,6 +99,7 @@ public sealed class SaveTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_snapshot_with_a_damaged_key_does_not_pass_as_sound()
     {
         using var folder = new LeftFolder(LeftFolder.OfThisServer);

@@ -73,6 +73,7 @@ public sealed class LoadBalancingTests : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_thousand_clients_spread_their_reads_and_watches_over_equally_near_members()
     {
         SetLatencies(0, 25, 0);

@@ -114,6 +114,7 @@ public sealed class SharedLeaseTests : HostSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_instance_that_finishes_a_job_withdraws_from_all_else_even_if_that_fails_at_first()
     {
         bool fails = false;

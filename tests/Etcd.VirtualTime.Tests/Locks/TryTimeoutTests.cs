@@ -94,6 +94,7 @@ public sealed class TryTimeoutTests : ClientSuite
     [InlineData("Mutex")]
     [InlineData("Write")]
     [InlineData("Semaphore")]
+    [Trait("Category", "CI")]
     public async Task A_try_does_not_count_a_key_that_its_own_process_is_still_removing(string kindName)
     {
         LockModel.Kind kind = Enum.Parse<LockModel.Kind>(kindName);

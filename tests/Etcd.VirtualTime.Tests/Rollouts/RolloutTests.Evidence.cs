@@ -31,6 +31,7 @@ public sealed partial class RolloutTests
     [InlineData(200, 401, "Calls to POST /checkout of orders i0: the last ")]
     [InlineData(500, 500, null)]
     [InlineData(500, 200, null)]
+    [Trait("Category", "CI")]
     public async Task A_route_with_little_traffic_is_judged_by_its_own_past(int before, int with, string? reason)
     {
         await PutAsync("Color", "red");
@@ -89,6 +90,7 @@ public sealed partial class RolloutTests
     [InlineData(404, 200, 0)]
     [InlineData(500, 302, 0)]
     [InlineData(500, 200, 8)]
+    [Trait("Category", "CI")]
     public async Task A_fix_for_a_service_that_fails_gets_through(int status, int normal, int healthySeconds)
     {
         long start = Time.GetTimestamp();
@@ -100,6 +102,7 @@ public sealed partial class RolloutTests
     [Theory]
     [InlineData("4xx", EtcdRolloutPhase.Committed)]
     [InlineData("latency", EtcdRolloutPhase.Aborted)]
+    [Trait("Category", "CI")]
     public async Task A_kill_switch_passes_only_if_its_effect_is_expected(string effect, EtcdRolloutPhase end)
     {
         WebApplication[] apps = await StartFleetAsync(2, static color => color == "blue" ? 404 : 200);
@@ -147,6 +150,7 @@ public sealed partial class RolloutTests
     [InlineData("/status", "curl/8", null)]
     [InlineData("/status", "kube-probe/1.34", "Inconclusive: The canaries of orders have had 0 calls, and 50 are required.")]
     [InlineData("/ops/ping", "curl/8", "Inconclusive: The canaries of orders have had 0 calls, and 50 are required.")]
+    [Trait("Category", "CI")]
     public async Task Probes_do_not_count_towards_a_minimum_of_calls(string path, string agent, string? reason) =>
         Assert.Equal(reason, (await RollOutUnderTrafficAsync(await StartFleetAsync(1), Short with { CallsMin = 50 }, path, agent)).AbortReason);
 
@@ -170,6 +174,7 @@ public sealed partial class RolloutTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_instance_that_overrides_the_key_is_no_canary()
     {
         await PutAsync("Color", "red");

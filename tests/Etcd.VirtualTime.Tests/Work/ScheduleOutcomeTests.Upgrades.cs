@@ -10,6 +10,7 @@ public sealed partial class ScheduleOutcomeTests
 {
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public async Task Repairs_that_race_with_an_old_instance_lose_no_result_and_repeat_only_interrupted_runs()
     {
         await ReachAsync(0);

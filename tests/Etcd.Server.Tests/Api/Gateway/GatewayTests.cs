@@ -135,6 +135,7 @@ public sealed class GatewayTests : IAsyncLifetime
     [InlineData("/v3/election/leader", """{"name":"ZQ=="}""", HttpStatusCode.InternalServerError, 2, "election: no leader")]
     [InlineData("/v3/no/such", "{}", HttpStatusCode.NotFound, 5, "Not Found")]
     [InlineData("/v3/", "{}", HttpStatusCode.NotFound, 5, "Not Found")]
+    [Trait("Category", "CI")]
     public async Task Errors_have_code_message_and_status(string path, string body, HttpStatusCode status, int code, string message)
     {
         (HttpStatusCode got, string text) = await PostAsync(path, body);

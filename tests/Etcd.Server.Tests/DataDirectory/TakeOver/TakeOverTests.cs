@@ -71,6 +71,7 @@ public sealed class TakeOverTests
     [InlineData(CrashKind.NothingUnsynced)]
     [InlineData(CrashKind.EverythingUnsynced)]
     [InlineData(CrashKind.Torn)]
+    [Trait("Category", "CI")]
     public void A_crash_at_any_moment_begins_it_again(CrashKind kind)
     {
         bool isWhole = false;

@@ -87,6 +87,7 @@ public sealed class KestrelDefaultsTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_idle_connection_is_pinged_and_dropped_if_it_does_not_answer()
     {
         await using ListenerHost host = await StartAsync(new ConnectionSettings { KeepAliveInterval = TimeSpan.FromMilliseconds(1), KeepAliveTimeout = TimeSpan.FromMilliseconds(1) });
@@ -130,6 +131,7 @@ public sealed class KestrelDefaultsTests
     /// So a connection that is left alone for three of them must get nothing.
     /// </summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_idle_connection_stays_open()
     {
         await using ListenerHost host = await StartAsync();

@@ -146,6 +146,7 @@ public sealed class SocketThreadCallsTests : IDisposable
     }
 
     [Fact(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
+    [Trait("Category", "CI")]
     public async Task In_a_cluster_short_calls_need_no_pool_either_and_a_range_is_read_there()
     {
         // A busy machine must not end a call with an election.

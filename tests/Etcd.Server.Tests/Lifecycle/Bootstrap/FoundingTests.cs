@@ -102,6 +102,7 @@ public sealed class FoundingTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_short_election_timeout_leaves_an_unlisted_member_time_to_dial()
     {
         using var folder = new TempFolder();

@@ -77,6 +77,7 @@ public sealed class OwnAttributesTests
 
     /// <summary>A running member does it by itself: its own word is lost, and it speaks again when another one is upgraded.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_speaks_again_when_an_older_one_is_upgraded()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(Members);

@@ -23,6 +23,7 @@ public sealed class ImportMergeTests
     [Trait("Category", "Random")]
     [InlineData(15, 10)]
     [InlineData(1, 60_000)]
+    [Trait("Category", "CI")]
     public void Carried_keys_are_unchanged_wherever_the_state_is_stored(int seeds, int valueBytes) =>
         Seeded.Each(seeds, seed => Assert.Single(Enum.GetValues<Place>().Select(place => Merge(seed, valueBytes, place)).Distinct()));
 

@@ -54,6 +54,7 @@ public sealed class LargeStoreTests : IDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(20)]
+    [Trait("Category", "CI")]
     public void A_damaged_or_missing_trailer_is_bypassed(int offset)
     {
         ExtentPlace first = _rig.Taken.Current!.Extents[0].Place;

@@ -50,6 +50,7 @@ public sealed class PinnedRecordsTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Queries))]
+    [Trait("Category", "CI")]
     public void The_pieces_are_the_answer(string target, int limit, bool descends)
     {
         RangeResult whole = Read(long.MaxValue, Query());

@@ -12,6 +12,7 @@ namespace Etcd.Server.Tests.Storage.Disk;
 /// copied and restarted in between. Method: random transactions, compactions, checkpoints, defragmentation and restarts; after a restart the index
 /// is one that was built from the files at once, and what follows changes it as any other.
 /// </summary>
+[Trait("Category", "CI")]
 public sealed class StoreCountTests
 {
     [Fact]

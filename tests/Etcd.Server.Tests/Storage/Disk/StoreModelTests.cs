@@ -20,6 +20,7 @@ public sealed class StoreModelTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Many_keys_and_large_values() => Seeded.EachRandom(1, random => Run(random, keys: 200, valueBytesMax: 30_000, batches: 120));
 
     [Fact]
