@@ -1,6 +1,6 @@
 namespace Etcd.Server.Admission;
 
-/// <summary>The limit that a client has hit. docs/sizing.md lists them by their labels, which are these names in snake case.</summary>
+/// <summary>The limit that a client has hit. docs/reference/limits.md lists them by their labels, which are these names in snake case.</summary>
 internal enum Refusal
 {
     /// <summary>Too many client connections.</summary>

@@ -25,13 +25,13 @@ auth:
     audience: ""
     # The cluster's public issuer URL, if members cannot get the signing keys from the API server.
     issuer: ""
-  # OpenID Connect providers, with issuer, audience, rules, and optionally nameClaim and keysUrl (docs/tokens.md).
+  # OpenID Connect providers, with issuer, audience, rules, and optionally nameClaim and keysUrl (docs/auth.md#external-tokens).
   #   - {issuer: "https://login.example.com", audience: etcd, nameClaim: email, rules: [{claims: {groups: orders}, user: orders-team}]}
   issuers: []
   # A ConfigMap with the CAs of these providers in the key "ca.crt". If empty, the system's roots.
   issuerCaConfigMap: ""
 
-# Each user gets the Secret NAME-user-USER, with a connection string. docs/kubernetes.md lists the fields.
+# Each user gets the Secret NAME-user-USER, with a connection string. docs/reference/chart.md lists the fields.
 # Once this is set, even to {}, the members delete managed users that it does not list.
 # users:
 #   orders: {service: Orders, serviceAccount: orders, namespace: shop, locks: ["[service]/"], readWrite: [orders/]}
@@ -118,7 +118,7 @@ quotaReservePercent: 10
 # Disarms the NOSPACE alarm once there is room.
 quotaAutoDisarm: true
 
-# Limits by user, on each member; "*" is every caller except root (docs/fair-shares.md).
+# Limits by user, on each member; "*" is every caller except root (docs/sizing.md#fair-shares).
 #   orders: {writeBytes: 100MiB/1h, requests: 500/1s, watches: 1000, leases: 100, mode: report}
 userLimits: {}
 

@@ -23,8 +23,8 @@ public sealed class ReferenceTests
 
             | Type | Guide |
             |---|---|
-            | `EtcdScheduleOptions` | [Schedules](../work.md#schedules), and the [shared options](../work.md#for-both) |
-            | `EtcdPartitionOptions` | [Partitions](../work.md#partitions), and the [shared options](../work.md#for-both) |
+            | `EtcdScheduleOptions` | [Schedules](../work.md#schedules), and the [shared options](../work.md#shared-options-and-behavior) |
+            | `EtcdPartitionOptions` | [Partitions](../work.md#partitions), and the [shared options](../work.md#shared-options-and-behavior) |
             | `EtcdLeaderElectionOptions` | [Leader election](../../Etcd.Client.Hosting/README.md#leader-election) |
             | `EtcdRolloutOptions` | [Rollouts](../rollouts.md#sdk) |
 

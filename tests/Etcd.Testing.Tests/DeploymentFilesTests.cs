@@ -16,6 +16,7 @@ public sealed class DeploymentFilesTests
     [InlineData("deploy/compose.yaml", "etcd-dotnet:")]
     [InlineData("deploy/Dockerfile", "etcd-dotnet:")]
     [InlineData("docs/deploy.md", "etcd-dotnet:")]
+    [InlineData("docs/kubernetes.md", "etcd-dotnet:")]
     [InlineData("deploy/compose.yaml", "etcd-dotnet-browser:")]
     [InlineData("deploy/browser.Dockerfile", "etcd-dotnet-browser:")]
     [InlineData("docs/deploy.md", "etcd-dotnet-browser:")]

@@ -10,7 +10,7 @@ using Grpc.Core;
 
 namespace Etcd.Server.Api.Calls;
 
-/// <summary>Charges writes and leases to their callers (docs/fair-shares.md).</summary>
+/// <summary>Charges writes and leases to their callers (docs/sizing.md#fair-shares).</summary>
 internal static class FairCalls
 {
     /// <summary>Applies the user's limit and the reserve to a command that is about to be proposed.</summary>

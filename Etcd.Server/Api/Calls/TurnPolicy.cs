@@ -11,7 +11,7 @@ namespace Etcd.Server.Api.Calls;
 /// <summary>Classifies a request for fair sharing: returns its kind of work and its length.</summary>
 internal delegate (TurnKind Kind, int Bytes) TurnRule(object request);
 
-/// <summary>Classifies the calls of each method for fair sharing (docs/fair-shares.md). An unlisted method counts as a write.</summary>
+/// <summary>Classifies the calls of each method for fair sharing (docs/sizing.md#fair-shares). An unlisted method counts as a write.</summary>
 internal static class TurnPolicy
 {
     private const int SmallDeleteBytes = 1024;

@@ -6,7 +6,7 @@ using System.Text.Json.Serialization;
 
 namespace Etcd.Server.Api.Issuers;
 
-/// <summary>The contents of --auth-issuers, as in docs/tokens.md. It is read strictly: a misspelled field could widen a rule.</summary>
+/// <summary>The contents of --auth-issuers, as in docs/auth.md#external-tokens. It is read strictly: a misspelled field could widen a rule.</summary>
 internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 {
     private const string Base64 = "base64:";

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Etcd.AppHost.Tests.Services;
 
-/// <summary>The code of docs/services.md, word for word. <see cref="ServicesPageTests"/> compares them and runs it.</summary>
+/// <summary>The code of docs/auth.md#a-user-for-each-service, word for word. <see cref="ServicesPageTests"/> compares them and runs it.</summary>
 internal static class ServicesPageExamples
 {
     public static void AppHost(IDistributedApplicationBuilder builder)

@@ -11,17 +11,17 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.AppHost.Tests.Services;
 
-/// <summary>Goal: the examples of docs/services.md work. Method: they run against real members that enforce their users' permissions.</summary>
+/// <summary>Goal: the examples of docs/auth.md#a-user-for-each-service work. Method: they run against real members that enforce their users' permissions.</summary>
 public sealed partial class ServicesPageTests : IDisposable
 {
-    private const string Page = "docs/services.md";
+    private const string Page = "docs/auth.md";
 
     private readonly CancellationTokenSource _limit = new(2 * Patience);
     private readonly string _directory = Directory.CreateTempSubdirectory("services-").FullName;
 
     private CancellationToken Cancel => _limit.Token;
 
-    [GeneratedRegex(@"^    (ETCD_\w+)=(\S+)", RegexOptions.Multiline)]
+    [GeneratedRegex(@"^(ETCD_\w+)=(\S+)", RegexOptions.Multiline)]
     private static partial Regex Variables { get; }
 
     public void Dispose()

@@ -9,7 +9,7 @@ using static Etcd.TestKit.FakeIdentityProvider;
 
 namespace Etcd.Browser.Tests.Pages;
 
-/// <summary>Goal: each recipe in docs/tokens.md works. Method: its options and its rule, against a mock with that provider's documented behavior.</summary>
+/// <summary>Goal: each recipe in docs/reference/access.md works. Method: its options and its rule, against a mock with that provider's documented behavior.</summary>
 [Trait("Category", "CI")]
 [Needs("chromium")]
 public sealed class ProviderRecipeTests
@@ -25,7 +25,7 @@ public sealed class ProviderRecipeTests
     [InlineData("Dex", Dialects.Dex)]
     internal async Task A_person_signs_in_stays_signed_in_and_signs_out(string recipe, Dialects dialect)
     {
-        string[] row = [.. File.ReadLines(Path.Combine(Repository.Root, "docs/tokens.md")).Single(line => line.StartsWith($"| {recipe} |", StringComparison.Ordinal))
+        string[] row = [.. File.ReadLines(Path.Combine(Repository.Root, "docs/reference/access.md")).Single(line => line.StartsWith($"| {recipe} |", StringComparison.Ordinal))
             .Replace("CLIENT", "browser", StringComparison.Ordinal).Split('|').Select(static cell => cell.Trim().Replace("`", "", StringComparison.Ordinal))];
         await using FakeIdentityProvider provider = await StartAsync();
         (provider.Dialect, provider.TokenLife) = (dialect, TimeSpan.FromSeconds(10));

@@ -13,7 +13,7 @@ public sealed class FindingCodeTests
     {
         string[] codes = Captures(Rules, """(?:Finding\.Error|Finding\.Warning|new Finding|return new)\(\s*"([a-z-]+)",""");
 
-        Assert.Equal(codes, Captures(Page("docs/diagnose.md"), @"(?m)^\| (?:`([a-z-]+)`(?:, )?)+ \|"));
+        Assert.Equal(codes, Captures(Page("docs/reference/findings.md"), @"(?m)^\| (?:`([a-z-]+)`(?:, )?)+ \|"));
         Assert.Equal(codes, Captures(
             Sources("tests/Etcd.Interop.Tests/Diagnosis"), """(?:UntilAsync\(|ReviewAsync\(cluster, (?:\[.. rest, )?)(?:"([a-z-]+)"(?:, )?)+]?\)"""));
     }

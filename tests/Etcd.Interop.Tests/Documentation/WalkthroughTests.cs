@@ -14,7 +14,7 @@ public sealed class WalkthroughTests
 
     [Theory]
     [InlineData("docs/locks.md", "done")]
-    [InlineData("docs/maintenance.md", "compacted revision 2")]
+    [InlineData("docs/sizing.md", "compacted revision 2")]
     [InlineData("docs/monitoring.md", "IS LEADER")]
     [InlineData("docs/upgrade.md", "Downgrade enable success")]
     public async Task A_page_works_on_a_running_member(string name, string output)
@@ -53,7 +53,7 @@ public sealed class WalkthroughTests
 
         const string History = "etcdctl config history config/Orders/ --show-secrets";
         Assert.Contains("leaked-password", await page.RunAsync(History), StringComparison.Ordinal);
-        await page.FollowAsync();
+        await page.FollowAsync(until: "openssl");
         Assert.DoesNotContain("leaked-password", await page.RunAsync(History), StringComparison.Ordinal);
     }
 
@@ -133,8 +133,9 @@ public sealed class WalkthroughTests
     [Fact]
     public async Task A_write_is_audited()
     {
-        await using var page = new Walkthrough("docs/audit.md");
-        await page.FollowAsync();
+        await using var page = new Walkthrough("docs/auth.md");
+        page.SkipTo("--audit-log");
+        await page.FollowAsync(until: "--auth-token");
         await PutColorAsync(page, "blue");
         await page.StopServersAsync();
 

@@ -239,7 +239,7 @@ public sealed class AdmissionControlTests
 
     [Fact]
     public void Every_reason_is_documented() => Assert.All(
-        _control.Refusals.All, counted => Assert.Contains($"| `{counted.Reason}` |", File.ReadAllText(Path.Combine(Repository.Root, "docs/sizing.md")), StringComparison.Ordinal));
+        _control.Refusals.All, counted => Assert.Contains($"| `{counted.Reason}` |", File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/limits.md")), StringComparison.Ordinal));
 
     [Fact]
     public void A_new_method_is_assumed_to_be_expensive()

@@ -13,7 +13,7 @@ public sealed class ReferenceTests
         # Server flags
 
         Each flag can also be set in a [configuration file](../cluster.md), or by a variable: `ETCD_LISTEN_CLIENT_URLS` for
-        `--listen-client-urls`. See also the [differences from etcd](../flags.md).
+        `--listen-client-urls`. See also the [differences from etcd](flag-differences.md).
 
         {Of(SupportedFlags.All)}
 

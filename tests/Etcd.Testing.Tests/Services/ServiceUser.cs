@@ -4,7 +4,7 @@ using Etcd.Client;
 namespace Etcd.Testing.Tests.Services;
 
 /// <summary>
-/// A server with authentication, and the user that docs/services.md recommends for the service Orders:
+/// A server with authentication, and the user that docs/auth.md#a-user-for-each-service recommends for the service Orders:
 /// <c>WithEtcdService(etcd, readWrite: ["orders/"], locks: ["[service]/"])</c>.
 /// </summary>
 public sealed class ServiceUser : IAsyncLifetime

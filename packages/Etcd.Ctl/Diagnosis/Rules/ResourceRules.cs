@@ -39,7 +39,7 @@ internal static class ResourceRules
                 $"The store or its index has reached the reserve. Locks and leases work, but other puts fail until there is room.{writer}",
                 compact,
                 top,
-                "To keep one user from filling it again, set --user-limits: docs/fair-shares.md#limits-per-user");
+                "To keep one user from filling it again, set --user-limits: docs/sizing.md#limits-per-user");
         }
 
         if (Fullest(facts, static o => (o.StoreBytes, o.QuotaBytes)) is { } store)
@@ -97,7 +97,7 @@ internal static class ResourceRules
                 yield return Finding.Warning(
                     "refusing-clients",
                     $"{name} is refusing calls at its limits: {string.Join(", ", reasons)}.",
-                    "Find 'a client has reached a limit' in its log, which names the client and has advice: docs/sizing.md#limits",
+                    "Find 'a client has reached a limit' in its log, which names the client and has advice: docs/reference/limits.md",
                     new Step("See who is refused:", "etcdctl top --once"));
             }
 
@@ -107,7 +107,7 @@ internal static class ResourceRules
                 yield return Finding.Warning(
                     "over-limit",
                     $"On {name}, these callers exceed a limit that is only reported: {string.Join(", ", over)}.",
-                    "Find 'a limit that is only reported' in its log. Fix the caller or raise the limit before you enforce it: docs/fair-shares.md#limits-per-user",
+                    "Find 'a limit that is only reported' in its log. Fix the caller or raise the limit before you enforce it: docs/sizing.md#limits-per-user",
                     new Step("See them by name:", "etcdctl top --once"));
             }
         }

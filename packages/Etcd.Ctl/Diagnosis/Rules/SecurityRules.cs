@@ -39,7 +39,7 @@ internal static class SecurityRules
         // Over all addresses, because a job may have another one each time.
         bool isFrequent = facts.Running.Sum(static e => e.Security?.RootClients.Sum(static c => c.Closed)) >= ServiceConnectionsMin;
         if (Clients(facts, static s => s.RootClients, open => open > 0 || isFrequent) is { } roots)
-            yield return Finding.Warning("root-in-use", $"Clients use keys with the role root: {roots}.", "Give each service its own user: docs/services.md");
+            yield return Finding.Warning("root-in-use", $"Clients use keys with the role root: {roots}.", "Give each service its own user: docs/auth.md#a-user-for-each-service");
     }
 
     private static IEnumerable<Finding> OfUsers(ClusterFacts facts)
@@ -55,7 +55,7 @@ internal static class SecurityRules
         if (Users(facts, static user => user is { IsRoot: false, WritesAllKeys: true }) is { } writers)
         {
             yield return Finding.Warning(
-                "unrestricted-users", $"These users may change every key, including all settings and locks: {writers}.", "Limit each to its prefixes: docs/services.md");
+                "unrestricted-users", $"These users may change every key, including all settings and locks: {writers}.", "Limit each to its prefixes: docs/auth.md#a-user-for-each-service");
         }
     }
 
@@ -82,7 +82,7 @@ internal static class SecurityRules
     private static IEnumerable<Finding> OfRecords(ClusterFacts facts)
     {
         if (Members(facts, static e => e.Security is { HasAuditLog: false } || e.Last.Program == "etcd") is { } silent)
-            yield return Finding.Warning("no-audit-log", $"Changes through {silent} are not recorded.", "Run this server with --audit-log: docs/audit.md");
+            yield return Finding.Warning("no-audit-log", $"Changes through {silent} are not recorded.", "Run this server with --audit-log: docs/auth.md#audit-log");
 
         if (facts.Running.Any(static e => e.HasArchive == false) && !facts.Running.Any(static e => e.HasArchive == true))
         {

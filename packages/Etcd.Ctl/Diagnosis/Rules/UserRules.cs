@@ -37,7 +37,7 @@ internal static class UserRules
                 $"The user {Word(user.Key)} differs from its declaration: {string.Join("; ", differences.Select(static d => d.Text))}.",
                 commands.Length == 0 ? ["Correct or remove the declared previous password: docs/auth.md#rotate-a-password"] :
                 [
-                    "If that is intended, as after a leak, change the declaration to match: docs/services.md#managed-users",
+                    "If that is intended, as after a leak, change the declaration to match: docs/auth.md#managed-users",
                     new Step($"Otherwise, return to the declaration{prompt}:", commands),
                 ]);
         }
@@ -64,7 +64,7 @@ internal static class UserRules
             "token-issuer",
             // The cause may quote an issuer's response.
             $"{string.Concat(members.Key.Where(static c => !char.IsControl(c)))} Reported by {string.Join(", ", members)}.",
-            "Correct --auth-issuers, restore the issuer, or add the missing user with --no-password: docs/tokens.md");
+            "Correct --auth-issuers, restore the issuer, or add the missing user with --no-password: docs/auth.md#external-tokens");
 
     public static IEnumerable<Finding> OfTokenRules(ClusterFacts facts)
     {
