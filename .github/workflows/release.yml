@@ -1,4 +1,4 @@
-# A tag such as v1.2.3 runs the slow tests, builds the packages, archives, images, chart and API reference,
+# A tag such as v1.2.3 runs CI and the slow tests, builds the packages, archives, images, chart and documentation site,
 # and attaches them to a draft release (CONTRIBUTING.md).
 name: release
 
@@ -18,6 +18,9 @@ env:
   DOTNET_NOLOGO: 1
 
 jobs:
+  ci:
+    uses: ./.github/workflows/ci.yml
+
   slow:
     uses: ./.github/workflows/slow.yml
 
@@ -35,16 +38,15 @@ jobs:
         run: |
           version=$(dotnet msbuild Etcd.Server -getProperty:Version)
           [[ $GITHUB_REF_NAME == "v$version" ]] || { echo "The tag is $GITHUB_REF_NAME, but Directory.Build.props has $version." >&2; exit 1; }
-      - run: dotnet test
       - run: dotnet pack Etcd.Packages.slnf -c Release -o artifacts/release -p:RepositoryUrl="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       - name: Leave out the package that exists only for local feeds
         run: rm "artifacts/release/Etcd.Configuration.${GITHUB_REF_NAME#v}.nupkg"
       - run: helm package deploy/chart --destination artifacts/release
-      - name: Build the API reference
+      - name: Build the documentation site
         run: |
-          tools/api-reference/build
-          name=api-reference-${GITHUB_REF_NAME#v}
-          tar -czf "artifacts/release/$name.tar.gz" -C artifacts/api-reference --transform "s/^site/$name/" site
+          tools/site/build
+          name=docs-${GITHUB_REF_NAME#v}
+          tar -czf "artifacts/release/$name.tar.gz" -C artifacts/site --transform "s/^html/$name/" html
       - uses: actions/upload-artifact@v6
         with:
           name: release-packages
@@ -91,7 +93,7 @@ jobs:
           if-no-files-found: error
 
   draft:
-    needs: [slow, packages, native]
+    needs: [ci, slow, packages, native]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -1,4 +1,4 @@
-# README's test command on each supported system. The longer tests need root on Linux: see .ci/run.
+# README's test command on each supported system. ci.yml runs the longer tests, which need root on Linux.
 name: test
 
 on:
