@@ -28,7 +28,7 @@ x-environment: &environment
 
 # No depends_on between members: a new cluster waits for all of them.
 x-member: &member
-  image: ${ETCD_IMAGE:-etcd-dotnet:0.3.0}
+  image: ${ETCD_IMAGE:-etcd-dotnet:0.4.0}
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true
@@ -75,7 +75,7 @@ services:
   # It has no credentials of its own: people sign in.
   browser:
     profiles: [browser]
-    image: ${ETCD_BROWSER_IMAGE:-etcd-dotnet-browser:0.3.0}
+    image: ${ETCD_BROWSER_IMAGE:-etcd-dotnet-browser:0.4.0}
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
