@@ -57,7 +57,7 @@ public sealed class PackageTests
     [Fact]
     public void The_api_reference_has_every_package_with_a_public_api()
     {
-        using var settings = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "tools/api-reference/docfx.json")));
+        using var settings = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "tools/site/docfx.json")));
 
         Assert.Equal(
             FindPackable().Select(project => project[..project.LastIndexOf('/')])

@@ -22,6 +22,16 @@ public sealed partial class LinkTests
             .Except(MarkdownPage.All["docs/README.md"].Links.Select(link => link.Path)));
 
     [Fact]
+    public void The_navigation_of_the_site_lists_every_page()
+    {
+        string navigation = File.ReadAllText(Path.Combine(Repository.Root, "docs/toc.yml"));
+
+        Assert.All(
+            MarkdownPage.All.Keys.Where(static path => path.StartsWith("docs/", StringComparison.Ordinal)),
+            path => Assert.Contains($"href: {path["docs/".Length..]} ", navigation, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void Comments_and_messages_name_existing_pages()
     {
         string[] missing = [..

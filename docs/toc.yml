@@ -1,0 +1,84 @@
+# The navigation of the documentation site (reference/api.md).
+items:
+  - { name: Index, href: README.md }
+  - name: Develop
+    items:
+      - { name: Tutorial, href: tutorial.md }
+      - { name: From the tutorial to production, href: production.md }
+      - { name: Concepts, href: concepts.md }
+      - { name: Guarantees, href: guarantees.md }
+      - { name: Run a local cluster, href: apphost.md }
+      - { name: SDK packages, href: client.md }
+      - { name: Live settings, href: settings.md }
+      - { name: Roll out settings gradually, href: rollouts.md }
+      - { name: Locks and leader election, href: locks.md }
+      - { name: Schedules and partitions, href: work.md }
+  - name: Set up
+    items:
+      - { name: Install and deploy, href: deploy.md }
+      - { name: Kubernetes, href: kubernetes.md }
+      - { name: Run a cluster, href: cluster.md }
+      - { name: TLS, href: tls.md }
+      - { name: Authentication, href: auth.md }
+      - { name: Migrate from etcd, href: migrate.md }
+  - name: Operate
+    items:
+      - { name: Backup and restore, href: backup.md }
+      - { name: Recover a cluster, href: recover.md }
+      - { name: Monitoring, href: monitoring.md }
+      - { name: Sizing and maintenance, href: sizing.md }
+      - { name: Upgrade, href: upgrade.md }
+      - { name: Troubleshooting, href: troubleshooting.md }
+  - name: Packages and tools
+    items:
+      - { name: Etcd.Client, href: ../Etcd.Client/README.md }
+      - { name: Etcd.Client.Hosting, href: ../Etcd.Client.Hosting/README.md }
+      - { name: Etcd.Client.Configuration, href: ../Etcd.Configuration/README.md }
+      - { name: Etcd.Configuration.Hosting, href: ../Etcd.Configuration.Hosting/README.md }
+      - { name: Etcd.Aspire.Hosting, href: ../packages/Etcd.Aspire.Hosting/README.md }
+      - { name: Etcd.Testing, href: ../Etcd.Testing/README.md }
+      - { name: Etcd.DistributedLock, href: ../packages/Etcd.DistributedLock/README.md }
+      - { name: Etcd.DataProtection, href: ../packages/Etcd.DataProtection/README.md }
+      - { name: etcdctl for .NET, href: ../packages/Etcd.Ctl/README.md }
+      - { name: etcdutl for .NET, href: ../packages/Etcd.Utl/README.md }
+      - { name: Etcd.Browser, href: ../packages/Etcd.Browser/README.md }
+  - name: Reference
+    items:
+      - { name: Access control reference, href: reference/access.md }
+      - { name: API reference, href: reference/api.md }
+      - { name: Availability, href: reference/availability.md }
+      - { name: Helm chart reference, href: reference/chart.md }
+      - { name: Client options, href: reference/client-options.md }
+      - { name: Findings of etcdctl diagnose, href: reference/findings.md }
+      - { name: Flags that differ from etcd's, href: reference/flag-differences.md }
+      - { name: Server flags, href: reference/flags.md }
+      - { name: When a member serves, href: reference/lifecycle.md }
+      - { name: Limits, href: reference/limits.md }
+      - { name: Metrics, href: reference/metrics.md }
+      - { name: Platforms, href: reference/platforms.md }
+      - { name: Rollout signals, href: reference/rollout-signals.md }
+      - { name: Settings reference, href: reference/settings.md }
+      - { name: Security, href: ../SECURITY.md }
+      - { name: Benchmark results, href: ../tools/bench/RESULTS.md }
+  - name: Internals
+    items:
+      - { name: Architecture, href: ARCHITECTURE.md }
+      - { name: Contributing, href: ../CONTRIBUTING.md }
+      - { name: Archive format, href: internals/archive-format.md }
+      - { name: Snapshot database format, href: internals/bolt-format.md }
+      - { name: Cluster and peer transport, href: internals/cluster.md }
+      - { name: Writes during failover, href: internals/failover.md }
+      - { name: Managed users, href: internals/managed-users.md }
+      - { name: Deployment and platform tests, href: internals/platform-tests.md }
+      - { name: Raft, href: internals/raft.md }
+      - { name: Request processing, href: internals/requests.md }
+      - { name: SDK internals, href: internals/sdk.md }
+      - { name: The simulator, href: internals/simulator.md }
+      - { name: Snapshots and restores, href: internals/snapshots.md }
+      - { name: Store format, href: internals/storage-format.md }
+      - { name: The store, href: internals/store.md }
+      - { name: Testing, href: internals/testing.md }
+      - { name: "Command-line tools, Aspire hosting and browser", href: internals/tools.md }
+      - { name: The SDK in virtual time, href: internals/virtual-time.md }
+      - { name: Write-ahead log format, href: internals/wal-format.md }
+      - { name: Benchmarks, href: ../tools/bench/README.md }

@@ -1,4 +1,0 @@
-- name: Packages
-  href: index.md
-- name: Namespaces
-  href: ../../artifacts/api-reference/metadata/
