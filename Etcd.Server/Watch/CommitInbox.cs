@@ -11,9 +11,9 @@ namespace Etcd.Server.Watch;
 internal sealed class CommitInbox(int eventsMax, long bytesMax)
 {
     /// <summary>With this many events pending, wake the hub even if no watcher waits: they belong in the ring.</summary>
-    private const int Plenty = 1024;
+    private const int WakeThreshold = 1024;
 
-    private CommittedBatch? _gathered;
+    private CommittedBatch? _pending;
     private CommittedBatch? _spare;
     private int _listeners;
 
@@ -21,40 +21,40 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
 
     public void Listen(int delta) => Interlocked.Add(ref _listeners, delta);
 
-    public bool HasGathered => Volatile.Read(ref _gathered) is not null;
+    public bool HasPending => Volatile.Read(ref _pending) is not null;
 
     /// <summary>Apply thread: adds a committed batch.</summary>
     /// <returns>Whether so many events are pending that the hub should take them soon.</returns>
     public bool Add(ReadOnlySpan<StoreEvent> events, long revision)
     {
-        CommittedBatch gathered = Gathered();
-        gathered.Revision = revision;
-        if (!gathered.HasGap && !events.IsEmpty)
+        CommittedBatch pending = TakeForWriting();
+        pending.Revision = revision;
+        if (!pending.HasGap && !events.IsEmpty)
         {
-            bool fits = HasListeners && gathered.Count + events.Length <= eventsMax && gathered.Bytes <= bytesMax;
+            bool fits = HasListeners && pending.Count + events.Length <= eventsMax && pending.Bytes <= bytesMax;
             if (fits)
-                gathered.Add(events);
+                pending.Add(events);
             else
-                gathered.Drop();
+                pending.Drop();
         }
 
-        bool isPlenty = gathered.Count >= Plenty;
-        Interlocked.Exchange(ref _gathered, gathered);
-        return isPlenty;
+        bool shouldWake = pending.Count >= WakeThreshold;
+        Interlocked.Exchange(ref _pending, pending);
+        return shouldWake;
     }
 
     /// <summary>Apply thread: the store's state was replaced; the changes in between are only in its history.</summary>
     public void Replaced(long revision)
     {
-        CommittedBatch gathered = Gathered();
-        gathered.Revision = revision;
-        gathered.Drop();
-        Interlocked.Exchange(ref _gathered, gathered);
+        CommittedBatch pending = TakeForWriting();
+        pending.Revision = revision;
+        pending.Drop();
+        Interlocked.Exchange(ref _pending, pending);
     }
 
     /// <summary>The hub: takes what was committed since the last call; pass it to <see cref="Return"/> when done.</summary>
     /// <returns>Null if there is nothing, or if the apply thread is adding to it: it wakes the hub afterwards.</returns>
-    public CommittedBatch? Take() => Interlocked.Exchange(ref _gathered, null);
+    public CommittedBatch? Take() => Interlocked.Exchange(ref _pending, null);
 
     /// <summary>Recycles a batch that the hub is done with.</summary>
     public void Return(CommittedBatch batch)
@@ -63,8 +63,8 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
         Volatile.Write(ref _spare, batch);
     }
 
-    private CommittedBatch Gathered() =>
-        Interlocked.Exchange(ref _gathered, null) ?? Interlocked.Exchange(ref _spare, null) ?? new CommittedBatch();
+    private CommittedBatch TakeForWriting() =>
+        Interlocked.Exchange(ref _pending, null) ?? Interlocked.Exchange(ref _spare, null) ?? new CommittedBatch();
 }
 
 /// <summary>
@@ -72,10 +72,10 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
 /// </summary>
 internal sealed class CommittedBatch
 {
-    private const int PieceEvents = 512;
-    private const int PiecesKept = 4;
+    private const int ChunkEvents = 512;
+    private const int ChunksKept = 4;
 
-    private readonly List<List<StoreEvent>> _pieces = [];
+    private readonly List<List<StoreEvent>> _chunks = [];
     private int _used;
 
     /// <summary>The last revision included.</summary>
@@ -88,16 +88,16 @@ internal sealed class CommittedBatch
 
     public long Bytes { get; private set; }
 
-    public ReadOnlySpan<List<StoreEvent>> Pieces => CollectionsMarshal.AsSpan(_pieces)[.._used];
+    public ReadOnlySpan<List<StoreEvent>> Chunks => CollectionsMarshal.AsSpan(_chunks)[.._used];
 
     public void Add(ReadOnlySpan<StoreEvent> events)
     {
         foreach (ref readonly StoreEvent e in events)
         {
-            if (_used == 0 || _pieces[_used - 1].Count == PieceEvents)
-                NextPiece();
+            if (_used == 0 || _chunks[_used - 1].Count == ChunkEvents)
+                NextChunk();
 
-            _pieces[_used - 1].Add(e);
+            _chunks[_used - 1].Add(e);
             Bytes += e.Key.Length + e.KeyValue.Length;
         }
 
@@ -108,7 +108,7 @@ internal sealed class CommittedBatch
     public void Drop()
     {
         // Drop the pieces instead of clearing them, which takes time in proportion to their size.
-        _pieces.Clear();
+        _chunks.Clear();
         _used = 0;
         Count = 0;
         Bytes = 0;
@@ -117,20 +117,20 @@ internal sealed class CommittedBatch
 
     public void Clear()
     {
-        if (_pieces.Count > PiecesKept)
-            _pieces.RemoveRange(PiecesKept, _pieces.Count - PiecesKept);
+        if (_chunks.Count > ChunksKept)
+            _chunks.RemoveRange(ChunksKept, _chunks.Count - ChunksKept);
 
-        _pieces.ForEach(piece => piece.Clear());
+        _chunks.ForEach(chunk => chunk.Clear());
         _used = 0;
         Count = 0;
         Bytes = 0;
         HasGap = false;
     }
 
-    private void NextPiece()
+    private void NextChunk()
     {
-        if (_used == _pieces.Count)
-            _pieces.Add(new List<StoreEvent>(_used == 0 ? 16 : PieceEvents));
+        if (_used == _chunks.Count)
+            _chunks.Add(new List<StoreEvent>(_used == 0 ? 16 : ChunkEvents));
 
         _used++;
     }

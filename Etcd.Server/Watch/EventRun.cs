@@ -143,7 +143,7 @@ internal sealed class EventRun
         if (filters == WatchFilters.None && matched[0].Revision >= minRevision)
             return matched;
 
-        return matched.FindAll(e => e.Revision >= minRevision && !e.IsLeftOutBy(filters));
+        return matched.FindAll(e => e.Revision >= minRevision && !e.IsFilteredBy(filters));
     }
 
     /// <summary>
@@ -183,5 +183,5 @@ internal sealed class EventRun
 internal sealed class EventRuns : List<EventRun>
 {
     /// <summary>The first revision left for later; <see cref="long.MaxValue"/> if there is none.</summary>
-    public long Left { get; set; }
+    public long ResumeRevision { get; set; }
 }

@@ -61,7 +61,7 @@ internal sealed class WatchBatch
     public bool IsFragment { get; }
 
     /// <summary>Answers a client request, which counts as pending until this is taken.</summary>
-    internal bool AnswersRequest { get; init; }
+    internal bool RespondsToRequest { get; init; }
 
     public int EventCount { get; }
 

@@ -30,7 +30,7 @@ internal sealed class WatchEvent
 
     public ReadOnlyMemory<byte> Key => _event.Key;
 
-    public bool IsLeftOutBy(WatchFilters filters) =>
+    public bool IsFilteredBy(WatchFilters filters) =>
         (filters & (_event.Type == StoreEventType.Put ? WatchFilters.NoPut : WatchFilters.NoDelete)) != 0;
 
     /// <summary>The same event with its previous value, loaded once for all watchers. There is none if it is compacted, as in etcd.</summary>

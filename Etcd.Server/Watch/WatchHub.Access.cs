@@ -63,7 +63,7 @@ internal sealed partial class WatchHub
         foreach (Watcher watcher in denied)
         {
             Remove(watcher);
-            stream.Answer(new WatchBatch(watcher.Id, revision: 0) { Canceled = true, CancelReason = EtcdErrors.PermissionDenied.StatusText });
+            stream.Respond(new WatchBatch(watcher.Id, revision: 0) { Canceled = true, CancelReason = EtcdErrors.PermissionDenied.StatusText });
         }
 
         if (denied.Length > 0)

@@ -30,15 +30,15 @@ internal sealed partial class WatchHub
     private bool HasRoomOrWaits(Watcher watcher, EventRun run)
     {
         bool hasRoom = !Backlog.IsFull || run.IsHeld || run.EncodedSize <= _options.SmallResponseBytes;
-        if (!hasRoom && !watcher.WaitsForRoom)
+        if (!hasRoom && !watcher.WaitsForCapacity)
             _waitingForRoom.Enqueue(watcher);
 
-        watcher.WaitsForRoom = !hasRoom;
+        watcher.WaitsForCapacity = !hasRoom;
         return hasRoom;
     }
 
     /// <summary>Whether serving the watcher would load previous values for which there is no room.</summary>
-    private bool WouldLoadTooMuch(Watcher watcher) => (IsStepFull || (watcher.WaitsForRoom && Backlog.IsFull))
+    private bool WouldLoadTooMuch(Watcher watcher) => (IsStepFull || (watcher.WaitsForCapacity && Backlog.IsFull))
         && watcher.Form.WithPrevious && watcher.Interest!.Matched is [var first, ..]
         && (watcher.MinRevision > first.Revision || watcher.Interest.SharedRuns(watcher.Form) is null);
 
@@ -49,11 +49,11 @@ internal sealed partial class WatchHub
         }
 
         // Some were served along with others, or have ended.
-        while (_waitingForRoom.TryPeek(out Watcher? gone) && !gone.WaitsForRoom)
+        while (_waitingForRoom.TryPeek(out Watcher? gone) && !gone.WaitsForCapacity)
             _waitingForRoom.Dequeue();
 
         // One for each slice: history that finds no room has to be read again.
         if (!Backlog.IsFull && _waitingForRoom.TryDequeue(out Watcher? next))
-            (next.WaitsForRoom, _mayServe) = (false, true);
+            (next.WaitsForCapacity, _mayServe) = (false, true);
     }
 }

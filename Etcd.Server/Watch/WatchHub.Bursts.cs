@@ -14,7 +14,7 @@ internal sealed partial class WatchHub
     {
         bool waits = group.Watchers.Count >= _options.BurstWatchersMin
             && (run.FirstRevision != run.LastRevision || _bursts.Contains(group))
-            && group.Stream.MayGather(run);
+            && group.Stream.MayCoalesce(run);
         if (!waits)
         {
             NotifyLater(group.Stream);

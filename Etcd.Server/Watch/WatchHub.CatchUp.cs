@@ -27,15 +27,15 @@ internal sealed partial class WatchHub
     {
         _mayServe = true;
         watcher.State = WatcherState.Lagging;
-        watcher.Turn = _turns.AddLast(watcher);
+        watcher.CatchUpNode = _turns.AddLast(watcher);
         _behind.Add(watcher);
     }
 
     private void StopWaiting(Watcher watcher)
     {
-        _turns.Remove(watcher.Turn!);
-        watcher.Turn = null;
-        watcher.WaitsForRoom = false;
+        _turns.Remove(watcher.CatchUpNode!);
+        watcher.CatchUpNode = null;
+        watcher.WaitsForCapacity = false;
         _behind.Remove(watcher);
     }
 
@@ -67,7 +67,7 @@ internal sealed partial class WatchHub
 
         foreach (Watcher watcher in _turns)
         {
-            if (!watcher.Stream.HasItsShare && !watcher.WaitsForRoom)
+            if (!watcher.Stream.IsCatchUpPaused && !watcher.WaitsForCapacity)
                 return watcher;
         }
 
@@ -169,10 +169,10 @@ internal sealed partial class WatchHub
     {
         Invariant.Check(next > from, "a read of history moves on");
         // Watchers that wait for room may share what is read for another one, but must not crowd it out.
-        for (LinkedListNode<Watcher>? turn = first.Turn; turn is not null; turn = turn.Next)
+        for (LinkedListNode<Watcher>? turn = first.CatchUpNode; turn is not null; turn = turn.Next)
         {
             Watcher watcher = turn.Value;
-            if (watcher.MinRevision >= from && watcher.MinRevision < next && !watcher.Stream.HasItsShare)
+            if (watcher.MinRevision >= from && watcher.MinRevision < next && !watcher.Stream.IsCatchUpPaused)
             {
                 _cohort.Add(watcher);
                 if (_cohort.Count == _options.CatchUpWatchersMax)
@@ -208,7 +208,7 @@ internal sealed partial class WatchHub
     {
         Interest interest = watcher.Interest!;
         long left = long.MaxValue;
-        if (interest.Matched.Count > 0 && (watcher.Stream.HasItsShare || !Give(watcher, interest, _revision, out left)))
+        if (interest.Matched.Count > 0 && (watcher.Stream.IsCatchUpPaused || !Give(watcher, interest, _revision, out left)))
             return;
 
         watcher.MinRevision = Math.Min(next, left);
@@ -218,8 +218,8 @@ internal sealed partial class WatchHub
         }
         else
         {
-            _turns.Remove(watcher.Turn!);
-            _turns.AddLast(watcher.Turn!);
+            _turns.Remove(watcher.CatchUpNode!);
+            _turns.AddLast(watcher.CatchUpNode!);
         }
     }
 
@@ -239,7 +239,7 @@ internal sealed partial class WatchHub
     private static void EndAsDamaged(Watcher watcher)
     {
         watcher.State = WatcherState.Compacted;
-        watcher.Stream.Answer(new WatchBatch(watcher.Id, revision: 0)
+        watcher.Stream.Respond(new WatchBatch(watcher.Id, revision: 0)
         {
             Canceled = true,
             CancelReason = EtcdErrors.Corrupt.Text,
@@ -250,7 +250,7 @@ internal sealed partial class WatchHub
     private void EndAsCompacted(Watcher watcher, long resumesAt)
     {
         watcher.State = WatcherState.Compacted;
-        watcher.Stream.Answer(new WatchBatch(watcher.Id, revision: 0)
+        watcher.Stream.Respond(new WatchBatch(watcher.Id, revision: 0)
         {
             Canceled = true,
             CompactRevision = Math.Max(resumesAt, _history.CompactRevision),
@@ -261,16 +261,16 @@ internal sealed partial class WatchHub
     /// <returns>False if the stream has its share or is full; it is served again once the client has taken that.</returns>
     private bool OfferPast(WatchStream stream, List<WatchBatch> parts)
     {
-        if (!stream.TryOfferPast(parts, Backlog.IsFull ? _options.SmallResponseBytes : _options.CatchUpShareBytes))
+        if (!stream.TryOfferHistory(parts, Backlog.IsFull ? _options.SmallResponseBytes : _options.CatchUpShareBytes))
         {
-            stream.HasItsShare = true;
+            stream.IsCatchUpPaused = true;
             return false;
         }
 
-        if (stream.ShareBegan is null)
+        if (stream.WindowStartedAt is null)
         {
-            stream.ShareBegan = _time.GetTimestamp();
-            stream.ShareRevision = _revision;
+            stream.WindowStartedAt = _time.GetTimestamp();
+            stream.WindowStartRevision = _revision;
         }
 
         return true;
@@ -279,14 +279,14 @@ internal sealed partial class WatchHub
     /// <summary>The client has taken the stream's share: serve the next one, after a rest if there were writes meanwhile.</summary>
     private void EndShare(WatchStream stream)
     {
-        if (!stream.HasItsShare)
+        if (!stream.IsCatchUpPaused)
             return;
 
         long now = _time.GetTimestamp();
-        TimeSpan rest = _history.CurrentRevision > stream.ShareRevision && stream.ShareBegan is { } began
+        TimeSpan rest = _history.CurrentRevision > stream.WindowStartRevision && stream.WindowStartedAt is { } began
             ? _time.GetElapsedTime(began, now)
             : TimeSpan.Zero;
-        stream.ShareBegan = null;
+        stream.WindowStartedAt = null;
         if (rest <= TimeSpan.Zero)
         {
             ServeAgain(stream);
@@ -299,7 +299,7 @@ internal sealed partial class WatchHub
 
     private void ServeAgain(WatchStream stream)
     {
-        stream.HasItsShare = false;
+        stream.IsCatchUpPaused = false;
         _mayServe = true;
     }
 

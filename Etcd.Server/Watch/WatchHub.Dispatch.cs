@@ -12,7 +12,7 @@ internal sealed partial class WatchHub
 
     private void Dispatch(CommittedBatch events)
     {
-        foreach (List<StoreEvent> piece in events.Pieces)
+        foreach (List<StoreEvent> piece in events.Chunks)
         {
             foreach (ref readonly StoreEvent source in CollectionsMarshal.AsSpan(piece))
             {
@@ -165,7 +165,7 @@ internal sealed partial class WatchHub
     private bool Give(Watcher watcher, Interest interest, long headerRevision, out long left)
     {
         EventRuns runs = RunsFor(watcher, interest);
-        left = runs.Left;
+        left = runs.ResumeRevision;
         foreach (EventRun run in runs)
         {
             long revision = headerRevision == 0 ? run.LastRevision : headerRevision;
@@ -222,7 +222,7 @@ internal sealed partial class WatchHub
         // If Build throws, it has loaded this much.
         long bytesMax = form.WithPrevious ? Backlog.RevisionBytesMax : 0;
         _stepBytes += bytesMax;
-        runs.Left = EventRun.Build(interest.Matched, minRevision, form, _history, _options.ResponseBytesSoftMax, (previousBytesMax, bytesMax), runs);
+        runs.ResumeRevision = EventRun.Build(interest.Matched, minRevision, form, _history, _options.ResponseBytesSoftMax, (previousBytesMax, bytesMax), runs);
         _stepBytes -= bytesMax;
         for (int i = 0; form.WithPrevious && i < runs.Count; i++)
             _stepBytes += runs[i].EncodedSize;

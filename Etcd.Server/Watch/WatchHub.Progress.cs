@@ -12,9 +12,9 @@ internal sealed partial class WatchHub
     {
         bool everyWatchIsThere = stream.Watchers.Count > 0 && stream.Watchers.Values.All(IsThere);
         if (!everyWatchIsThere
-            || !stream.TryOffer(new WatchBatch(NoWatchId, _revision) { AnswersRequest = true }))
+            || !stream.TryOffer(new WatchBatch(NoWatchId, _revision) { RespondsToRequest = true }))
         {
-            stream.DropAnswer();
+            stream.SkipResponse();
         }
     }
 

@@ -125,7 +125,7 @@ internal sealed partial class WatchHub
             _ when !MayRead(stream, key, end) => EtcdErrors.PermissionDenied.StatusText,
             _ when end.IsEmptyFrom(key) => EmptyRangeText,
             _ when create.WatchId != 0 && stream.Watchers.ContainsKey(create.WatchId) => DuplicateIdText,
-            _ => stream.Counted is { } call ? _admission.AddWatcher(call) : null,
+            _ => stream.WatcherReservation is { } call ? _admission.AddWatcher(call) : null,
         };
         if (refusal is not null)
         {
@@ -137,7 +137,7 @@ internal sealed partial class WatchHub
         var watcher = new Watcher(stream, ChooseId(stream, create.WatchId), key, end, create);
         _streams.Add(stream);
         stream.Watchers.Add(watcher.Id, watcher);
-        stream.Answer(new WatchBatch(watcher.Id, _revision) { Created = true, AnswersRequest = true });
+        stream.Respond(new WatchBatch(watcher.Id, _revision) { Created = true, RespondsToRequest = true });
         Start(watcher);
     }
 
@@ -171,24 +171,24 @@ internal sealed partial class WatchHub
 
     private EtcdError Refuse(Refusal reason, WatchStream stream) => _admission.Refusals.Refuse(reason, "/etcdserverpb.Watch/Watch", stream.Client);
 
-    private void Refuse(WatchStream stream, string reason) => stream.Answer(new WatchBatch(NoWatchId, _revision)
+    private void Refuse(WatchStream stream, string reason) => stream.Respond(new WatchBatch(NoWatchId, _revision)
     {
         Created = true,
         Canceled = true,
         CancelReason = reason,
-        AnswersRequest = true,
+        RespondsToRequest = true,
     });
 
     private void Cancel(WatchStream stream, long watchId)
     {
         if (!stream.Watchers.TryGetValue(watchId, out Watcher? watcher))
         {
-            stream.DropAnswer();
+            stream.SkipResponse();
             return;
         }
 
         Remove(watcher);
-        stream.Answer(new WatchBatch(watchId, _revision) { Canceled = true, AnswersRequest = true });
+        stream.Respond(new WatchBatch(watchId, _revision) { Canceled = true, RespondsToRequest = true });
     }
 
     private void Remove(Watcher watcher)
@@ -245,7 +245,7 @@ internal sealed partial class WatchHub
                 break;
         }
 
-        if (watcher.Stream.Counted is { } call)
+        if (watcher.Stream.WatcherReservation is { } call)
             _admission.RemoveWatcher(call);
 
         watcher.Stream.Release(watcher.KeyBytes);

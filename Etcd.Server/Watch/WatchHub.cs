@@ -235,13 +235,13 @@ internal sealed partial class WatchHub : IEventSink
         Metrics.SetWatchers(_synced.Count, _behind.Count + _blockedCount);
         bool awaited = _synced.Count > 0 || _requestWaits;
         bool before = Interlocked.Exchange(ref _commitsAwaited, awaited);
-        return awaited && !before && _inbox.HasGathered;
+        return awaited && !before && _inbox.HasPending;
     }
 
     private void HandOver(ReadOnlySpan<StoreEvent> events, long revision)
     {
-        bool isPlenty = _inbox.Add(events, revision);
-        if (_inbox.HasListeners && (isPlenty || Volatile.Read(ref _commitsAwaited)))
+        bool shouldWake = _inbox.Add(events, revision);
+        if (_inbox.HasListeners && (shouldWake || Volatile.Read(ref _commitsAwaited)))
             Signal();
     }
 

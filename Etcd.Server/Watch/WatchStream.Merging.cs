@@ -4,7 +4,7 @@ namespace Etcd.Server.Watch;
 internal sealed partial class WatchStream
 {
     /// <summary>Whether further events like these could be merged with them, and would not fill the queue.</summary>
-    internal bool MayGather(EventRun run)
+    internal bool MayCoalesce(EventRun run)
     {
         lock (_gate)
             return !_full && _pendingBytes <= _options.StreamPendingBytesMax / 2 && run.EncodedSize <= _options.MergedBytesMax / 2;

@@ -38,12 +38,12 @@ internal sealed partial class WatchStream
     private long _pendingBytes;
 
     // Bytes of history queued since the client last emptied the queue.
-    private long _pastBytes;
+    private long _windowBytes;
 
     // Bytes the client must still take before the stream gets more history; zero if no watcher waits for that.
-    private long _untilShareTaken;
+    private long _bytesUntilWindowDrained;
     private int _pendingAnswers;
-    private bool _shareTaken;
+    private bool _isWindowDrained;
     private bool _full;
     private bool _closed;
     private bool _notifyPending;
@@ -84,7 +84,7 @@ internal sealed partial class WatchStream
     /// <param name="request">The client's request; its memory may be reused when this returns.</param>
     public void Create(in WatchCreate request)
     {
-        if (Counted?.Add(Use.Kept, BytesOf(request.KeyBytes)) is { } refusal)
+        if (WatcherReservation?.Add(Use.Kept, BytesOf(request.KeyBytes)) is { } refusal)
         {
             Refuse(refusal.Text);
             return;
@@ -127,20 +127,20 @@ internal sealed partial class WatchStream
     public bool TryTake([NotNullWhen(true)] out WatchBatch? batch)
     {
         WatchShare share;
-        bool roomAgain;
+        bool canResume;
         lock (_gate)
         {
-            if (!TryTakeShare(1, out share))
+            if (!TryTakeEntry(1, out share))
             {
                 batch = null;
                 return false;
             }
 
-            roomAgain = HasRoomAgain();
+            canResume = CheckCanResume();
         }
 
         batch = share.ToBatch();
-        Taken(batch.AnswersRequest ? 1 : 0, roomAgain);
+        Taken(batch.RespondsToRequest ? 1 : 0, canResume);
         return true;
     }
 
@@ -150,23 +150,23 @@ internal sealed partial class WatchStream
     /// <returns>Whether there is more; if not, <see cref="IWatchOutput.OnAvailable"/> is called when there is.</returns>
     internal bool TakeMany(int bytesMax, List<WatchShare> into)
     {
-        int answers = 0;
+        int responses = 0;
         bool more;
-        bool roomAgain;
+        bool canResume;
         lock (_gate)
         {
-            for (long left = bytesMax; left > 0 && TryTakeShare(left, out WatchShare share);)
+            for (long left = bytesMax; left > 0 && TryTakeEntry(left, out WatchShare share);)
             {
                 into.Add(share);
                 left -= share.PendingBytes;
-                answers += share.Single is { AnswersRequest: true } ? 1 : 0;
+                responses += share.Single is { RespondsToRequest: true } ? 1 : 0;
             }
 
             more = _next.Count > 0;
-            roomAgain = HasRoomAgain();
+            canResume = CheckCanResume();
         }
 
-        Taken(answers, roomAgain);
+        Taken(responses, canResume);
         return more;
     }
 
@@ -226,7 +226,7 @@ internal sealed partial class WatchStream
 
     internal IClient? Client => _memory?.Client;
 
-    internal Reservation? Counted => IsInternal ? null : _memory;
+    internal Reservation? WatcherReservation => IsInternal ? null : _memory;
 
     /// <summary>Time between progress notifications, in ticks of the clock, jitter included.</summary>
     internal long ProgressPeriod { get; init; }
@@ -243,21 +243,21 @@ internal sealed partial class WatchStream
     internal int ProgressWatchers { get; set; }
 
     /// <summary>The stream gets no more history until its client has taken what is queued.</summary>
-    internal bool HasItsShare { get; set; }
+    internal bool IsCatchUpPaused { get; set; }
 
     /// <summary>When the current share of history began, in clock ticks; null if there is none.</summary>
-    internal long? ShareBegan { get; set; }
+    internal long? WindowStartedAt { get; set; }
 
     /// <summary>The hub's revision when the share began.</summary>
-    internal long ShareRevision { get; set; }
+    internal long WindowStartRevision { get; set; }
 
     /// <summary>Takes back the memory of a watcher that has ended or was not created.</summary>
-    internal void Release(int keyBytes) => Counted?.Subtract(Use.Kept, BytesOf(keyBytes));
+    internal void Release(int keyBytes) => WatcherReservation?.Subtract(Use.Kept, BytesOf(keyBytes));
 
     private static long BytesOf(int keyBytes) => WatcherBytes + (2L * keyBytes);
 
     /// <summary>Queues the answer to a request, even if the queue is full.</summary>
-    internal void Answer(WatchBatch batch)
+    internal void Respond(WatchBatch batch)
     {
         lock (_gate)
             Append(new WatchShare(batch));
@@ -270,7 +270,7 @@ internal sealed partial class WatchStream
     {
         lock (_gate)
         {
-            if (!_closed && !HasRoom(batch.PendingBytes))
+            if (!_closed && !HasCapacity(batch.PendingBytes))
                 return false;
 
             Append(new WatchShare(batch));
@@ -285,7 +285,7 @@ internal sealed partial class WatchStream
     {
         lock (_gate)
         {
-            if (!_closed && !HasRoom(parts.Sum(p => (long)p.PendingBytes)))
+            if (!_closed && !HasCapacity(parts.Sum(p => (long)p.PendingBytes)))
                 return false;
 
             foreach (WatchBatch part in parts)
@@ -300,18 +300,18 @@ internal sealed partial class WatchStream
     /// Queues all parts of a response from history, or none. Returns false if the stream is full, or if its client has not yet taken its
     /// current share.
     /// </summary>
-    internal bool TryOfferPast(List<WatchBatch> parts, int shareBytes)
+    internal bool TryOfferHistory(List<WatchBatch> parts, int windowBytes)
     {
         long bytes = parts.Sum(p => (long)p.PendingBytes);
         lock (_gate)
         {
-            if (!_closed && !HasRoom(bytes))
+            if (!_closed && !HasCapacity(bytes))
                 return false;
 
-            _pastBytes = _pendingBytes == 0 ? bytes : _pastBytes + bytes;
-            if (!_closed && _pastBytes > shareBytes && _pastBytes > bytes)
+            _windowBytes = _pendingBytes == 0 ? bytes : _windowBytes + bytes;
+            if (!_closed && _windowBytes > windowBytes && _windowBytes > bytes)
             {
-                _untilShareTaken = _pendingBytes;
+                _bytesUntilWindowDrained = _pendingBytes;
                 return false;
             }
 
@@ -337,7 +337,7 @@ internal sealed partial class WatchStream
             if (_closed)
                 return ids.Length;
 
-            fit = HasRoom(each) ? (int)Math.Clamp((_options.StreamPendingBytesMax - _pendingBytes) / each, 1, ids.Length) : 0;
+            fit = HasCapacity(each) ? (int)Math.Clamp((_options.StreamPendingBytesMax - _pendingBytes) / each, 1, ids.Length) : 0;
             if (fit > 0)
                 Append(new WatchShare(run, revision, ids, 0, fit));
 
@@ -348,7 +348,7 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>A request turned out to need no answer.</summary>
-    internal void DropAnswer() => Interlocked.Decrement(ref _pendingAnswers);
+    internal void SkipResponse() => Interlocked.Decrement(ref _pendingAnswers);
 
     /// <summary>
     /// Whether the stream must be notified of new responses. False if a notification is already pending; so there is at most one per
@@ -373,7 +373,7 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>Takes responses that differ only in the watch id: as many as stay below the bound, plus one.</summary>
-    private bool TryTakeShare(long bytesMax, out WatchShare share)
+    private bool TryTakeEntry(long bytesMax, out WatchShare share)
     {
         if (_next.Count == 0)
         {
@@ -408,35 +408,35 @@ internal sealed partial class WatchStream
     private void CountTaken(long bytes)
     {
         _pendingBytes -= bytes;
-        _shareTaken |= _untilShareTaken > 0 && (_untilShareTaken -= bytes) <= 0;
+        _isWindowDrained |= _bytesUntilWindowDrained > 0 && (_bytesUntilWindowDrained -= bytes) <= 0;
     }
 
-    private bool HasRoomAgain()
+    private bool CheckCanResume()
     {
-        bool roomAgain = _full && _pendingBytes <= _options.StreamPendingBytesMax / 2;
-        _full &= !roomAgain;
-        if (_shareTaken)
+        bool canResume = _full && _pendingBytes <= _options.StreamPendingBytesMax / 2;
+        _full &= !canResume;
+        if (_isWindowDrained)
         {
-            _shareTaken = false;
-            _untilShareTaken = 0;
-            _pastBytes = 0;
-            roomAgain = true;
+            _isWindowDrained = false;
+            _bytesUntilWindowDrained = 0;
+            _windowBytes = 0;
+            canResume = true;
         }
 
-        return roomAgain;
+        return canResume;
     }
 
-    private void Taken(int answers, bool roomAgain)
+    private void Taken(int responses, bool canResume)
     {
-        if (answers > 0)
-            Interlocked.Add(ref _pendingAnswers, -answers);
+        if (responses > 0)
+            Interlocked.Add(ref _pendingAnswers, -responses);
 
-        if (roomAgain)
+        if (canResume)
             _hub.PostResume(this);
     }
 
     // An empty queue accepts any response, however large; otherwise it could never be sent.
-    private bool HasRoom(long bytes)
+    private bool HasCapacity(long bytes)
     {
         _full |= _pendingBytes > 0 && _pendingBytes + bytes > _options.StreamPendingBytesMax;
         return !_full;

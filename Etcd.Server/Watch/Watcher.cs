@@ -60,8 +60,8 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
     public int GroupPosition { get; set; }
 
     /// <summary>Its place in the catch-up queue.</summary>
-    public LinkedListNode<Watcher>? Turn { get; set; }
+    public LinkedListNode<Watcher>? CatchUpNode { get; set; }
 
     /// <summary>Whether it lags, and its next response found no room in the backlog.</summary>
-    public bool WaitsForRoom { get; set; }
+    public bool WaitsForCapacity { get; set; }
 }

@@ -107,5 +107,5 @@ public sealed class CommitInboxTests
         inbox.Add(events, revisions[^1]);
     }
 
-    private static List<int> Revisions(CommittedBatch batch) => [.. batch.Pieces.ToArray().SelectMany(p => p).Select(e => (int)e.Revision.Main)];
+    private static List<int> Revisions(CommittedBatch batch) => [.. batch.Chunks.ToArray().SelectMany(p => p).Select(e => (int)e.Revision.Main)];
 }
