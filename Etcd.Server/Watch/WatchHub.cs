@@ -1,78 +1,87 @@
 using System.Runtime.ExceptionServices;
 using Etcd.Server.Admission;
+using Etcd.Server.Auth;
 using Etcd.Server.Storage;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Server.Watch;
 
 /// <summary>
-/// Distributes the store's changes to all watchers. The apply thread puts committed events into an inbox and streams put requests
-/// into a queue. Watchers, ring and indexes are touched only under the hub's lock: by the hub's thread, which calls
-/// <see cref="RunOnce"/>, or by a client's thread, which executes requests if the lock is free.
+/// Distributes the store's changes to all watchers. The hub owns the lock that guards its components, and runs them in order.
+/// The apply thread only adds events to the <see cref="EventFeed"/>, and streams only queue requests. Everything else runs under the
+/// lock: on the hub's thread, which calls <see cref="RunOnce"/>, or on a client's thread, which executes requests if the lock is free.
 /// </summary>
 /// <remarks>
-/// <para>An event reaches synced watchers through an index, so it costs only what matches it, and its bytes are shared. A watcher
-/// lags if it starts in the past, if its stream is full, or if the inbox overflowed. It then reads the missing revisions from the
-/// ring of newest events or from the store, in slices shared with others that need the same revisions, until it is synced again.
-/// So apply never waits for a watcher, and memory is bounded whatever clients do.</para>
-/// <para>A request is executed only once the hub has reached the revision that readers could see when the request was made.
-/// So a client that saw revision N gets an answer of N or later, and a watch that it then creates starts after N.</para>
+/// <para><see cref="LiveDispatcher"/> delivers new events to synced watchers through an index, so an event costs only as much as the
+/// watchers that match it. A watcher lags if it starts in the past, if its stream is full, or if the inbox overflowed.
+/// <see cref="CatchUpReader"/> then reads the missing revisions until it is synced again. Apply therefore never waits for a watcher,
+/// and memory is bounded whatever clients do.</para>
+/// <para><see cref="WatchRequestProcessor"/> creates and cancels watches, <see cref="ProgressNotifier"/> reports progress, and
+/// <see cref="WatchAuthorizer"/> ends the watches of users who lose access.</para>
 /// </remarks>
-internal sealed partial class WatchHub : IEventSink
+internal sealed class WatchHub : IEventSink
 {
-    /// <summary>The watch id of responses that concern no single watch.</summary>
+    /// <summary>The watch ID of responses that concern no single watch.</summary>
     public const long NoWatchId = -1;
 
-    private readonly IEventHistory _history;
     private readonly TimeProvider _time;
-    private readonly Action _wake;
     private readonly WatchHubOptions _options;
-    private readonly AdmissionControl _admission;
-    private readonly CommitInbox _inbox;
-    private readonly EventRing _ring;
-    private readonly WatcherIndex _synced;
-    private readonly WatcherIndex _behind;
-    private readonly LinkedList<Watcher> _turns = [];
-    private readonly Random _random;
-    private readonly List<Interest> _hits = [];
-    private readonly List<Interest> _touched = [];
-    private readonly List<WatchStream> _toNotify = [];
-    private readonly Lock _turn = new();
+    private readonly HubSignal _wake;
+    private readonly EventFeed _feed;
+    private readonly WatcherRegistry _watchers;
+    private readonly StreamRegistry _streams;
+    private readonly WatchAuthorizer _authorizer;
+    private readonly ProgressNotifier _progress;
+    private readonly BurstCoalescer _bursts;
+    private readonly BacklogThrottle _throttle;
+    private readonly CatchUpPacer _pacer;
+    private readonly LiveDispatcher _dispatcher;
+    private readonly CatchUpReader _catchUp;
+    private readonly Lock _gate = new();
     private ExceptionDispatchInfo? _failure;
-    private long _revision;
-    private long _ordinal;
-    private int _woken;
-    private bool _requestWaits;
-
-    // Whether commits must wake the hub at once. Lagging watchers do not need that: they look for themselves in their turn.
-    private bool _commitsAwaited;
 
     /// <summary>Creates a hub without streams.</summary>
     /// <param name="history">The store's history.</param>
     /// <param name="time">The clock for progress notifications.</param>
     /// <param name="wake">
-    /// Called on any thread when there is work and <see cref="RunOnce"/> may not be running; must return at once.
+    /// Called on any thread when there is work and <see cref="RunOnce"/> may not be running. It must return immediately.
     /// </param>
-    /// <param name="options">Bounds; null for the server's defaults.</param>
+    /// <param name="options">The limits; null for the server's defaults.</param>
     /// <param name="admission">Limits the watchers and their unsent events; null for no limit.</param>
     public WatchHub(IEventHistory history, TimeProvider time, Action wake, WatchHubOptions? options = null, AdmissionControl? admission = null)
     {
-        _history = history;
+        options ??= new WatchHubOptions();
+        admission ??= new AdmissionControl(MemoryBudget.Unlimited, time, NullLogger.Instance);
         _time = time;
-        _wake = wake;
-        _options = options ?? new WatchHubOptions();
-        _admission = admission ?? new AdmissionControl(MemoryBudget.Unlimited, time, NullLogger.Instance);
-        Backlog = new WatchBacklog(_admission);
-        _random = new Random(_options.Seed);
-        _revision = history.CurrentRevision;
-        _inbox = new CommitInbox(_options.RingEventsMax, _options.RingBytesMax);
-        _ring = new EventRing(_options.RingEventsMax, _options.RingBytesMax, _revision + 1);
-        _synced = new WatcherIndex(_options.Seed);
-        _behind = new WatcherIndex(_options.Seed + 1);
+        _options = options;
+        _wake = new HubSignal(wake);
+        Backlog = new WatchBacklog(admission);
+        Notifier = new StreamNotifier(options);
+        _feed = new EventFeed(history, Backlog, _wake, options);
+        _watchers = new WatcherRegistry(options.Seed);
+        _progress = new ProgressNotifier(_feed, time, options);
+        _streams = new StreamRegistry(_watchers, _progress, _feed, admission, Metrics);
+        _authorizer = new WatchAuthorizer(_streams);
+        _bursts = new BurstCoalescer(Notifier, _wake, time, options);
+        _throttle = new BacklogThrottle(Backlog, _watchers, admission, options);
+        _pacer = new CatchUpPacer(_feed, Backlog, _watchers, time, options);
+
+        var matcher = new EventMatcher(history, Backlog, admission, options);
+        var delivery = new EventDelivery(matcher, _throttle, _pacer, Metrics, options);
+        _dispatcher = new LiveDispatcher(_feed, _watchers, _streams, _authorizer, matcher, delivery, _throttle, _bursts, Metrics);
+        _catchUp = new CatchUpReader(_feed, _watchers, matcher, delivery, Backlog, admission.Refusals, options);
+        Requests = new WatchRequestProcessor(_feed, _dispatcher, _watchers, _streams, _authorizer, _progress, _pacer, admission, _wake);
     }
 
-    /// <summary>Readable at any time.</summary>
+    /// <summary>The hub's metrics. Any thread may read them.</summary>
     public WatchMetrics Metrics { get; } = new();
+
+    /// <summary>The unsent events of all streams.</summary>
+    public WatchBacklog Backlog { get; }
+
+    internal WatchRequestProcessor Requests { get; }
+
+    internal StreamNotifier Notifier { get; }
 
     /// <summary>Opens a stream for one Watch call. Thread-safe.</summary>
     /// <param name="output">Notified when there is something to send.</param>
@@ -86,30 +95,29 @@ internal sealed partial class WatchHub : IEventSink
         {
             IsInternal = isInternal,
             Access = access,
-            Ordinal = Interlocked.Increment(ref _ordinal),
+            Ordinal = _streams.NextOrdinal(),
             OpenedAt = _time.GetTimestamp(),
-            ProgressPeriod = NextProgressPeriod(),
+            ProgressPeriod = _progress.NextPeriod(),
         };
         memory?.ReleaseShared = stream.Close;
-        Metrics.Opened(stream);
-        _inbox.Listen(+1);
-        Signal();
+        _streams.Open(stream);
+        _wake.Set();
         return stream;
     }
 
     /// <inheritdoc/>
     public void OnCommitted(ReadOnlySpan<StoreEvent> events, long revision)
     {
-        // Without listeners, reading the clock twice would cost more than the hand-over.
-        if (!_inbox.HasListeners)
+        // Without listeners, reading the clock twice would cost more than publishing the events.
+        if (!_feed.HasListeners)
         {
-            HandOver(events, revision);
+            _feed.Publish(events, revision);
             return;
         }
 
         long preemptions = _options.ThreadPreemptions();
         long began = _time.GetTimestamp();
-        HandOver(events, revision);
+        _feed.Publish(events, revision);
         TimeSpan held = _time.GetElapsedTime(began);
         if (_options.ThreadPreemptions() == preemptions)
         {
@@ -123,41 +131,53 @@ internal sealed partial class WatchHub : IEventSink
 
     /// <inheritdoc/>
     /// <remarks>
-    /// A snapshot was installed: watchers continue in its history from where they are, or end as compacted if their revision
-    /// is gone.
+    /// A snapshot was installed. Watchers continue in its history from where they are, or end as compacted if their revision is gone.
     /// </remarks>
-    public void OnStoreReplaced()
+    public void OnStoreReplaced() => _feed.PublishGap();
+
+    /// <summary>Called on the apply thread just before users or permissions change.</summary>
+    public void OnAuthChanging(AuthSnapshot next)
     {
-        _inbox.Replaced(_history.CurrentRevision);
-        Signal();
+        _authorizer.Enqueue(next);
+        // The hub's thread does not run yet during the replay at startup, and the snapshots must not pile up.
+        if (!_feed.HasListeners && _gate.TryEnter())
+        {
+            if (_streams.WithWatchers.Count == 0)
+                _authorizer.ApplyChanges();
+
+            _gate.Exit();
+        }
+
+        if (_authorizer.HasChanges)
+            _wake.Set();
     }
 
     /// <summary>
-    /// Does the next piece of work: new events, requests, due progress notifications, one slice of catch-up. One thread at
-    /// a time; it may wait for a client's thread that is executing requests.
+    /// Does the next step of work: new events, requests, due progress notifications and one slice of catch-up. Only one thread at a
+    /// time may call it. It may wait for a client's thread that is executing requests.
     /// </summary>
     /// <returns>
-    /// When to call again unless woken before: zero if work is left, else the time to the next progress notification, end of a
-    /// stream's rest or burst, or check of the backlog; <see cref="Timeout.InfiniteTimeSpan"/> if none is due.
+    /// When to call again unless woken before: zero if work is left, otherwise the time until a component's next timer is due, or
+    /// <see cref="Timeout.InfiniteTimeSpan"/> if there is none.
     /// </returns>
     public TimeSpan RunOnce()
     {
-        Interlocked.Exchange(ref _woken, 0);
-        lock (_turn)
+        _wake.Reset();
+        lock (_gate)
         {
             _failure?.Throw();
-            TakeCommitted();
-            NotifyStreams();
-            bool more = RunRequests();
-            TimeSpan untilProgress = RunProgressTimers();
-            TimeSpan untilBursts = EndBursts();
-            NotifyStreams();
-            TimeSpan untilRested = EndRests();
-            MakeRoom();
-            more |= CatchUpSlice();
-            NotifyStreams();
-            more |= EndTurn();
-            return more ? TimeSpan.Zero : Sooner(Sooner(untilProgress, untilRested), Sooner(untilBursts, UntilRoomCheck));
+            _dispatcher.DispatchCommitted();
+            Notifier.Flush();
+            bool more = Requests.RunQueued();
+            TimeSpan untilProgress = _progress.NotifyDue();
+            TimeSpan untilBursts = _bursts.ReleaseDue();
+            Notifier.Flush();
+            TimeSpan untilResume = _pacer.ResumeDue();
+            _throttle.AdmitNext();
+            more |= _catchUp.ServeSlice();
+            Notifier.Flush();
+            more |= PublishState();
+            return more ? TimeSpan.Zero : Sooner(Sooner(untilProgress, untilResume), Sooner(untilBursts, _throttle.UntilNextCheck));
         }
     }
 
@@ -167,19 +187,19 @@ internal sealed partial class WatchHub : IEventSink
     internal void Submit()
     {
         // The lock is reentrant: a nested call would run in the middle of the outer one.
-        if (_turn.IsHeldByCurrentThread || !_turn.TryEnter())
+        if (_gate.IsHeldByCurrentThread || !_gate.TryEnter())
         {
-            Signal();
+            _wake.Set();
             return;
         }
 
         bool more;
         try
         {
-            WatchStream? nextBeat = _progressTimers.Min;
-            more = _failure is null && (RunRequests() | FirstToServe() is not null | _progressTimers.Min != nextBeat);
-            NotifyStreams();
-            more |= EndTurn();
+            WatchStream? firstDue = _progress.FirstDue;
+            more = _failure is null && (Requests.RunQueued() | _watchers.NextToCatchUp() is not null | _progress.FirstDue != firstDue);
+            Notifier.Flush();
+            more |= PublishState();
         }
         catch (Exception e)
         {
@@ -189,115 +209,21 @@ internal sealed partial class WatchHub : IEventSink
         }
         finally
         {
-            _turn.Exit();
+            _gate.Exit();
         }
 
         if (more)
-            Signal();
-    }
-
-    /// <summary>
-    /// Notes that a stream has something to send. Streams are notified at the end of a step; notifying at once would send one piece
-    /// per event.
-    /// </summary>
-    internal void NotifyLater(WatchStream stream)
-    {
-        if (!stream.TryBeginNotify())
-            return;
-
-        _toNotify.Add(stream);
-        if (_toNotify.Count == _options.NotifyBatchMax)
-            NotifyStreams();
+            _wake.Set();
     }
 
     private static TimeSpan Sooner(TimeSpan a, TimeSpan b) =>
         a == Timeout.InfiniteTimeSpan || (b != Timeout.InfiniteTimeSpan && b < a) ? b : a;
 
-    private void NotifyStreams()
+    /// <summary>Publishes what other threads read without the lock: the watcher counts, and whether commits must wake the hub.</summary>
+    /// <returns>Whether events are pending for which the hub was not woken.</returns>
+    private bool PublishState()
     {
-        if (_toNotify.Count > _options.NotifyInlineMax && _options.RunNotifications is { } run)
-        {
-            run(new StreamNotifications([.. _toNotify]));
-        }
-        else
-        {
-            foreach (WatchStream stream in _toNotify)
-                stream.Notify();
-        }
-
-        _toNotify.Clear();
-    }
-
-    /// <summary>Updates the watcher counts and whether commits must wake the hub.</summary>
-    /// <returns>Whether events were committed before the new watchers could be woken for them.</returns>
-    private bool EndTurn()
-    {
-        Metrics.SetWatchers(_synced.Count, _behind.Count + _blockedCount);
-        bool awaited = _synced.Count > 0 || _requestWaits;
-        bool before = Interlocked.Exchange(ref _commitsAwaited, awaited);
-        return awaited && !before && _inbox.HasPending;
-    }
-
-    private void HandOver(ReadOnlySpan<StoreEvent> events, long revision)
-    {
-        bool shouldWake = _inbox.Add(events, revision);
-        if (_inbox.HasListeners && (shouldWake || Volatile.Read(ref _commitsAwaited)))
-            Signal();
-    }
-
-    private void Signal()
-    {
-        if (Interlocked.Exchange(ref _woken, 1) == 0)
-            _wake();
-    }
-
-    private void TakeCommitted()
-    {
-        CommittedBatch? taken = _inbox.Take();
-        // In this order, so that the changes include all that precede these events.
-        TakeAuthChanges();
-        if (taken is null)
-            return;
-
-        if (taken.HasGap)
-        {
-            LoseTrack(taken.Revision);
-        }
-        else if (taken.Count > 0)
-        {
-            Dispatch(taken);
-        }
-
-        _revision = taken.Revision;
-        _inbox.Return(taken);
-    }
-
-    /// <summary>The hub missed events up to <paramref name="revision"/>: watchers that were synced must catch up.</summary>
-    private void LoseTrack(long revision)
-    {
-        if (revision > _revision)
-        {
-            foreach (Watcher watcher in _streams.SelectMany(s => s.Watchers.Values))
-            {
-                if (watcher.State == WatcherState.Synced && watcher.MinRevision <= revision)
-                {
-                    watcher.MinRevision = Math.Max(watcher.MinRevision, _revision + 1);
-                    _synced.Remove(watcher);
-                    Wait(watcher);
-                }
-            }
-        }
-
-        _ring.Reset(revision + 1);
-    }
-
-    /// <summary>Notifies streams on another thread, without the hub's lock.</summary>
-    private sealed class StreamNotifications(WatchStream[] streams) : IThreadPoolWorkItem
-    {
-        public void Execute()
-        {
-            foreach (WatchStream stream in streams)
-                stream.Notify();
-        }
+        Metrics.SetWatchers(_watchers.Synced.Count, _watchers.SlowCount);
+        return _feed.SetWakeOnCommit(_watchers.Synced.Count > 0 || Requests.IsWaitingForCommit);
     }
 }

@@ -91,7 +91,7 @@ internal sealed partial class WatchStream
         }
 
         Interlocked.Increment(ref _pendingAnswers);
-        _hub.PostCreate(this, request);
+        _hub.Requests.PostCreate(this, request);
     }
 
     /// <summary>
@@ -102,14 +102,14 @@ internal sealed partial class WatchStream
     public void Refuse(string reason)
     {
         Interlocked.Increment(ref _pendingAnswers);
-        _hub.PostRefuse(this, reason);
+        _hub.Requests.PostRefuse(this, reason);
     }
 
     /// <summary>Ends a watch. Answered by "canceled" if the watch exists, else not at all.</summary>
     public void Cancel(long watchId)
     {
         Interlocked.Increment(ref _pendingAnswers);
-        _hub.PostCancel(this, watchId);
+        _hub.Requests.PostCancel(this, watchId);
     }
 
     /// <summary>
@@ -119,7 +119,7 @@ internal sealed partial class WatchStream
     public void RequestProgress()
     {
         Interlocked.Increment(ref _pendingAnswers);
-        _hub.PostProgress(this);
+        _hub.Requests.PostProgress(this);
     }
 
     /// <summary>Takes the next response to send.</summary>
@@ -205,7 +205,7 @@ internal sealed partial class WatchStream
             _pendingBytes = 0;
         }
 
-        _hub.PostClose(this);
+        _hub.Requests.PostClose(this);
     }
 
     // Everything below is used under the hub's lock.
@@ -262,7 +262,7 @@ internal sealed partial class WatchStream
         lock (_gate)
             Append(new WatchShare(batch));
 
-        _hub.NotifyLater(this);
+        _hub.Notifier.NotifyLater(this);
     }
 
     /// <summary>Queues a response unless the queue is full; a full stream stays full until half of it is taken.</summary>
@@ -276,7 +276,7 @@ internal sealed partial class WatchStream
             Append(new WatchShare(batch));
         }
 
-        _hub.NotifyLater(this);
+        _hub.Notifier.NotifyLater(this);
         return true;
     }
 
@@ -292,7 +292,7 @@ internal sealed partial class WatchStream
                 Append(new WatchShare(part));
         }
 
-        _hub.NotifyLater(this);
+        _hub.Notifier.NotifyLater(this);
         return true;
     }
 
@@ -319,7 +319,7 @@ internal sealed partial class WatchStream
                 Append(new WatchShare(part));
         }
 
-        _hub.NotifyLater(this);
+        _hub.Notifier.NotifyLater(this);
         return true;
     }
 
@@ -432,7 +432,7 @@ internal sealed partial class WatchStream
             Interlocked.Add(ref _pendingAnswers, -responses);
 
         if (canResume)
-            _hub.PostResume(this);
+            _hub.Requests.PostResume(this);
     }
 
     // An empty queue accepts any response, however large; otherwise it could never be sent.

@@ -1,3 +1,5 @@
+using Etcd.Protocol.Errors;
+
 namespace Etcd.Server.Watch;
 
 /// <summary>Where a watcher gets its events from.</summary>
@@ -64,4 +66,18 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
 
     /// <summary>Whether it lags, and its next response found no room in the backlog.</summary>
     public bool WaitsForCapacity { get; set; }
+
+    /// <summary>Cancels the watch because its history is unreadable, rather than leave a silent gap. It must be in no index.</summary>
+    public void CancelAsCorrupt()
+    {
+        State = WatcherState.Compacted;
+        Stream.Respond(new WatchBatch(Id, revision: 0) { Canceled = true, CancelReason = EtcdErrors.Corrupt.Text });
+    }
+
+    /// <summary>Cancels the watch because its history is compacted. It must be in no index.</summary>
+    public void CancelAsCompacted(long compactRevision)
+    {
+        State = WatcherState.Compacted;
+        Stream.Respond(new WatchBatch(Id, revision: 0) { Canceled = true, CompactRevision = compactRevision });
+    }
 }
