@@ -61,7 +61,8 @@ public sealed class RoomTests
         ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading"];
 
     /// <summary>What puts the others together.</summary>
-    private static readonly string[] Top = ["Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle"];
+    private static readonly string[] Top =
+        ["Composition", "Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle"];
 
     private static readonly Dictionary<string, string[]> Arrows = new(
         [

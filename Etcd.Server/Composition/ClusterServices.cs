@@ -1,0 +1,119 @@
+using Etcd.Server.Admission;
+using Etcd.Server.Admission.Estimates;
+using Etcd.Server.Api.Metrics;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Integrity;
+using Etcd.Server.Leadership;
+using Etcd.Server.Lease.Renewals;
+using Etcd.Server.LiveRestore;
+using Etcd.Server.Membership;
+using Etcd.Server.Membership.Changes;
+using Etcd.Server.Membership.Versions;
+using Etcd.Server.Node;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
+using Etcd.Server.Quota;
+using Etcd.Server.Upkeep;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Composition;
+
+/// <summary>
+/// The services that run on top of a member's Raft node: membership and version changes, lease routing, alarms, background maintenance
+/// and live restores.
+/// </summary>
+internal sealed class ClusterServices
+{
+    /// <summary>Creates the services. Nothing runs yet.</summary>
+    public ClusterServices(
+        MemberContext context,
+        MemberStorage storage,
+        ReplicatedState state,
+        MemberReplication replication,
+        AdmissionControl admission,
+        MemberMetrics metrics)
+    {
+        (MemberSettings settings, ServerOptions options) = (context.Settings, context.Options);
+        (TimeProvider clock, ILogger log) = (context.Clock, context.Logger);
+        (MemberNode node, IPeerConnections peers) = (replication.Node, replication.Peers);
+        (MemberId self, ClusterState cluster) = (storage.MemberId, state.Cluster);
+        var leader = new LeaderCalls(node, cluster, peers, clock, settings.Node);
+        Changes = new MemberChanges(new ChangeParts
+        {
+            Self = self,
+            Node = node,
+            Cluster = cluster,
+            Peers = peers,
+            Calls = peers.Calls,
+            Leader = leader,
+            IsStrict = options.StrictReconfigCheck,
+            Clock = clock,
+            Log = log,
+        });
+        LeaseRouter = new LeaseRouter(node, state.Leases, peers.Calls, leader);
+        Leadership = new LeadershipWatch(node, self, cluster, settings.Tick, settings.ElectionTicks, clock, log);
+        Downgrades = new Downgrades(node, cluster, log);
+        Versions = new VersionMonitor(node, cluster, self, options.ClaimedVersion, Downgrades, options.DowngradeCheckTime, peers.Calls, clock, log);
+        Attributes = new OwnAttributes(
+            node, cluster, self, options.Name, [.. options.AdvertiseClientUrls.Select(u => u.Text)], clock, log, context.Stopping);
+        Alarms = new MemberAlarms(node, self, state.Machine.Alarms, state.Quota, admission.Refusals);
+        Reserve = new SpaceReserve(state.Quota, options.QuotaReservePercent, () => Math.Max(1, state.Members.Count), admission);
+        Metadata = new MetadataSize(state.Auth, cluster, state.Machine.Alarms, admission);
+        Upkeep = new MemberUpkeep(options, state.Quota, Reserve, admission, new RepairParts
+        {
+            Self = self,
+            Node = node,
+            Machine = state.Machine,
+            Store = state.Store,
+            Folder = storage.Recovered.Store,
+            Cluster = cluster,
+            Peers = peers,
+            Calls = peers.Calls,
+            Files = context.Host.Files,
+            SnapshotFolder = settings.Folders.Snapshots,
+            RequestTimeout = settings.RequestTimeout,
+            Metrics = metrics.Integrity,
+            Clock = clock,
+            Log = log,
+        });
+        Restores = new Restores(new RestoreParts
+        {
+            Self = self,
+            Node = node,
+            Machine = state.Machine,
+            Store = state.Store,
+            Leases = state.Leases,
+            Refusals = admission.Refusals,
+            States = state.Prepared,
+            Cluster = cluster,
+            Peers = peers,
+            Calls = peers.Calls,
+            Quota = state.Quota,
+            Clock = clock,
+            Log = log,
+            Stopping = context.Stopping,
+        });
+    }
+
+    public MemberChanges Changes { get; }
+
+    public LeaseRouter LeaseRouter { get; }
+
+    public LeadershipWatch Leadership { get; }
+
+    public Downgrades Downgrades { get; }
+
+    public VersionMonitor Versions { get; }
+
+    public OwnAttributes Attributes { get; }
+
+    public MemberAlarms Alarms { get; }
+
+    public SpaceReserve Reserve { get; }
+
+    public MetadataSize Metadata { get; }
+
+    public MemberUpkeep Upkeep { get; }
+
+    public Restores Restores { get; }
+}
