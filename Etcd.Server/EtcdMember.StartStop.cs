@@ -1,4 +1,4 @@
-using Etcd.Server.Api.Issuers;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Composition;
 using Etcd.Server.Peers.Services;
 

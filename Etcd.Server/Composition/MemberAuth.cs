@@ -1,10 +1,10 @@
 using Etcd.Server.Admission;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
-using Etcd.Server.Api.Issuers;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Auth;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Node;
 using Etcd.Server.Storage.Disk;

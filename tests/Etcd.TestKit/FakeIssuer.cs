@@ -6,7 +6,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Etcd.Server;
-using Etcd.Server.Api.Issuers;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Hosting.Flags;
 using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Builder;

@@ -3,9 +3,9 @@ using System.Text.Json;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Restorepb;
 using Etcd.Protocol.Wire;
-using Etcd.Server.Api.Issuers;
 using Etcd.Server.Api.Kv;
 using Etcd.Server.Auth;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 

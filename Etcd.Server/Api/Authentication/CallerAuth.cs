@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Protocol.Errors;
-using Etcd.Server.Api.Issuers;
 using Etcd.Server.Auth;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Auth.Tokens;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;

@@ -1,8 +1,8 @@
 using Etcd.Protocol.Usagepb;
 using Etcd.Server.Admission;
 using Etcd.Server.Api.Authentication;
-using Etcd.Server.Api.Issuers;
 using Etcd.Server.Api.Maintenance;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Primitives;
 using Grpc.Core;
 

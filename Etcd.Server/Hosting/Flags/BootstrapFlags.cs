@@ -1,6 +1,6 @@
 using System.Text;
-using Etcd.Server.Api.Issuers;
 using Etcd.Server.Auth;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Primitives;
 using static Etcd.Server.Hosting.Flags.FlagChecks;
 

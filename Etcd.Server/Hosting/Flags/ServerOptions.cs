@@ -258,7 +258,7 @@ internal sealed record ServerOptions
     public string AuthIssuers { get; init; } = "";
 
     /// <summary>The issuers that were read from <see cref="AuthIssuers"/> at startup.</summary>
-    public Api.Issuers.IssuerList? InitialIssuers { get; init; }
+    public Auth.Issuers.IssuerList? InitialIssuers { get; init; }
 
     /// <summary>The users of <see cref="ManagedUserGrants"/>, with their passwords; null to leave all users as they are.</summary>
     public IReadOnlyList<Auth.ManagedUser>? ManagedUsers { get; init; }

@@ -3,7 +3,7 @@ using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Restorepb;
 using Etcd.Protocol.V3Electionpb;
 using Etcd.Protocol.V3Lockpb;
-using Etcd.Server.Api.Issuers;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Primitives;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;

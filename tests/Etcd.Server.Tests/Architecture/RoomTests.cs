@@ -60,6 +60,14 @@ public sealed class RoomTests
     private static readonly string[] Connections =
         ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading"];
 
+    /// <summary>
+    /// Token validation is under Auth, but outside the core, which must not use it: it fetches keys over HTTP and reads the wall clock.
+    /// </summary>
+    private static readonly Dictionary<string, string[]> TokenValidation = new(StringComparer.Ordinal)
+    {
+        ["Auth.Issuers"] = ["Auth", "Io", "Storage", "Tls.Trust"],
+    };
+
     /// <summary>What puts the others together.</summary>
     private static readonly string[] Top =
         ["Composition", "Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle"];
@@ -67,10 +75,11 @@ public sealed class RoomTests
     private static readonly Dictionary<string, string[]> Arrows = new(
         [
             .. Core,
+            .. TokenValidation,
             .. AroundTheNode.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. AroundTheNode])),
             .. Connections.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. Connections, "Hosting", "Hosting.Flags", "Hosting.Listeners"])),
-            KeyValuePair.Create("Api", (string[])[.. Core.Keys]),
-            .. Top.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. AroundTheNode, .. Connections, "Api", .. Top])),
+            KeyValuePair.Create("Api", (string[])[.. Core.Keys, .. TokenValidation.Keys]),
+            .. Top.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. TokenValidation.Keys, .. AroundTheNode, .. Connections, "Api", .. Top])),
         ],
         StringComparer.Ordinal);
 

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Etcd.Server.Api.Issuers;
+using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Diagnostics.Causes;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Tls;

@@ -4,7 +4,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Etcd.Server.Api.Issuers;
+namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>The contents of --auth-issuers, as in docs/auth.md#external-tokens. It is read strictly: a misspelled field could widen a rule.</summary>
 internal sealed partial record IssuerList(IssuerEntry[] Issuers)

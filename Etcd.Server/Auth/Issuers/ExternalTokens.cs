@@ -1,9 +1,8 @@
 using System.Collections.Concurrent;
 using Etcd.Protocol.Errors;
-using Etcd.Server.Auth;
 using Etcd.Server.Primitives;
 
-namespace Etcd.Server.Api.Issuers;
+namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>
 /// Accepts the tokens of --auth-issuers, and follows changes of that list and of the issuers' keys. Only a token that no known key verifies waits

@@ -1,11 +1,10 @@
 using System.Buffers.Text;
 using System.Text.Json;
-using Etcd.Server.Auth;
 using Etcd.Server.Primitives;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 
-namespace Etcd.Server.Api.Issuers;
+namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>Judges a token by the listed issuers and their known keys, without any I/O. It takes too long for the socket thread.</summary>
 internal static class TokenRules

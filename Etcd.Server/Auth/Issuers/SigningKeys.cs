@@ -7,7 +7,7 @@ using Etcd.Server.Storage.Disk;
 using Microsoft.Extensions.Logging;
 using Microsoft.IdentityModel.Tokens;
 
-namespace Etcd.Server.Api.Issuers;
+namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>
 /// The last good keys of one source. They are also kept on disk, so that a member that restarts during an issuer's outage still accepts its

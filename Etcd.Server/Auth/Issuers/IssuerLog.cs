@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Etcd.Server.Api.Issuers;
+namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>Log messages about external tokens. Never log a token. Event ids 1530-1539.</summary>
 internal static partial class IssuerLog

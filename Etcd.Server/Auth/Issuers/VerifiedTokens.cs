@@ -1,8 +1,7 @@
 using System.Collections.Concurrent;
-using Etcd.Server.Auth;
 using Etcd.Server.Primitives;
 
-namespace Etcd.Server.Api.Issuers;
+namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>The tokens that were verified under one set of rules and keys. When it is full, it starts again. Thread-safe.</summary>
 internal sealed class VerifiedTokens(long bytesMax)

@@ -1,7 +1,7 @@
 using System.Text.Json.Nodes;
 using Etcd.Server.Tls.Trust;
 
-namespace Etcd.Server.Api.Issuers;
+namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>Where an issuer's signing keys come from: a file, a URL, or OpenID Connect discovery. Nothing in a caller's token affects that.</summary>
 internal sealed record KeySource(string Issuer, string? KeysUrl, string? KeysFile, string? CaFile, string? TokenFile)
