@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Admission.Calls;
+using Etcd.Server.Api.Proposals;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Etcd.Server.Node;

@@ -1,7 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Admission.Calls;
-using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Proposals;
 using Etcd.Server.Commands;
 using Etcd.Server.Commands.Requests;
 using Etcd.Server.Primitives;

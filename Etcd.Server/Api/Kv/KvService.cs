@@ -6,6 +6,7 @@ using Etcd.Server.Admission.Calls;
 using Etcd.Server.Admission.Estimates;
 using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
+using Etcd.Server.Api.Proposals;
 using Etcd.Server.Api.Validation;
 using Etcd.Server.Apply;
 using Etcd.Server.Apply.Txn;
