@@ -5,6 +5,7 @@ using Etcd.Server.Api.Metrics;
 using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Issuers;
+using Etcd.Server.Auth.Validation;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Node;
 using Etcd.Server.Storage.Disk;
@@ -21,7 +22,8 @@ internal sealed class MemberAuth
     {
         _context = context;
         (ServerOptions options, ILogger log) = (context.Options, context.Logger);
-        Callers = new CallerAuth(store, status, reads, AuthSettings.Callers(options, log), log) { Issuers = OpenIssuers(metrics) };
+        CallerAuthOptions callerOptions = AuthSettings.Callers(options, log);
+        Callers = new CallerAuth(store, new TokenValidator(store, OpenIssuers(metrics), status, reads, log), reads, callerOptions);
         ManagedUsers = options.ManagedUsers is { } users ? new ManagedUsers(options.Name, users, Callers, log) : null;
     }
 

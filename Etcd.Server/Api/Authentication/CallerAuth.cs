@@ -1,14 +1,12 @@
-using System.Security.Cryptography;
-using System.Text;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Auth.Tokens;
+using Etcd.Server.Auth.Validation;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 
 namespace Etcd.Server.Api.Authentication;
@@ -19,15 +17,13 @@ namespace Etcd.Server.Api.Authentication;
 /// <see cref="IsEnabled"/>. Thread-safe.
 /// </summary>
 /// <param name="store">Users, permissions and tokens.</param>
-/// <param name="status">Tells how far this member has applied the log.</param>
-/// <param name="reads">Waits for tokens that another member has issued and this one has not applied yet.</param>
+/// <param name="validator">Finds the user of a token.</param>
+/// <param name="reads">Waits for changes that were made through another member.</param>
 /// <param name="options">Settings from flags.</param>
-/// <param name="log">Logs unknown tokens, but only as hashes.</param>
-internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads reads, CallerAuthOptions options, ILogger log)
+internal sealed class CallerAuth(AuthStore store, TokenValidator validator, IReads reads, CallerAuthOptions options)
 {
     private const string TokenKey = "token";
     private const string AuthorizationKey = "authorization";
-    private const string Bearer = "Bearer ";
 
     // etcd's gateway is a client of its own server, so the certificate it shows is not the caller's.
     private const string GatewayKey = "grpcgateway-accept";
@@ -40,7 +36,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     public ITokens Tokens => store.Tokens;
 
     /// <summary>Null without --auth-issuers.</summary>
-    public ExternalTokens? Issuers { get; init; }
+    public ExternalTokens? Issuers => validator.Issuers;
 
     public CallerAuthOptions Options => options;
 
@@ -56,7 +52,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
 
         HttpContext http = call.GetHttpContext();
         ValueTask<AuthInfo?> found = TokenOf(http.Request.Headers) is { } token
-            ? FindAsync(token, call.CancellationToken)
+            ? validator.FindAsync(token, call.CancellationToken)
             : new ValueTask<AuthInfo?>(options.ByCertificate ? NamedByCertificate(http) : null);
         return options.IsAudited ? RememberAsync(found, http) : found;
     }
@@ -75,7 +71,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     public AuthInfo UserOf(string? token, HttpContext http)
     {
         if (token is not null)
-            return IsEnabled && TryFind(WithoutScheme(token), out AuthInfo who, out _) ? who : AuthInfo.Anonymous;
+            return IsEnabled && validator.TryFind(TokenValidator.WithoutScheme(token), out AuthInfo who, out _) ? who : AuthInfo.Anonymous;
 
         return (options.ByCertificate ? NamedByCertificate(http) : null) ?? AuthInfo.Anonymous;
     }
@@ -93,31 +89,8 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
             ? named with { Revision = ulong.MaxValue }
             : who;
 
-    /// <summary>Finds the user of a token.</summary>
-    /// <param name="token">The token, with or without "Bearer" before it.</param>
-    /// <param name="cancellation">Stops the wait.</param>
-    /// <returns>Fails with InvalidAuthToken.</returns>
-    public ValueTask<AuthInfo?> FindAsync(string token, CancellationToken cancellation)
-    {
-        ArgumentNullException.ThrowIfNull(token);
-        token = WithoutScheme(token);
-        // Read the applied index first: a token issued by an entry up to there must be found.
-        LogIndex applied = status.Applied;
-        if (TryFind(token, out AuthInfo who, out bool isAhead))
-            return isAhead ? FindLaterAsync(token, cancellation) : new ValueTask<AuthInfo?>(who);
-
-        if (IsExternal(token))
-            return FindExternalAsync(token, cancellation);
-
-        LogIndex origin = store.Tokens.OriginOf(token);
-        // An index further ahead than members can be from each other is made up.
-        return origin > applied && origin <= status.Committed + Limits.CommittedApplyGapMax
-            ? FindLaterAsync(token, cancellation)
-            : ValueTask.FromException<AuthInfo?>(Refuse(token));
-    }
-
-    /// <summary>Whether a token, or a password, is for <see cref="Issuers"/> to judge.</summary>
-    public bool IsExternal(string token) => Issuers is not null && TokenRules.LooksLikeJwt(token) && !(Tokens is JwtTokens own && own.IsOwnKind(token));
+    /// <inheritdoc cref="TokenValidator.IsExternal"/>
+    public bool IsExternal(string token) => validator.IsExternal(token);
 
     /// <summary>Checks an external token that a client has sent as a user's password.</summary>
     /// <returns>
@@ -133,7 +106,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
             if (identity.User != user && identity.Users.Contains(user))
                 token = TokenChoice.With(user, token);
 
-            AuthInfo? who = await RememberAsync(FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());
+            AuthInfo? who = await RememberAsync(validator.FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());
             if (who?.Username != user)
             {
                 string users = TokenRules.Quote(string.Join(" or ", identity.Users));
@@ -152,7 +125,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
     /// <returns>Fails with InvalidAuthToken, IssuerUnavailable or UserEmpty.</returns>
     public async Task<string[]> UsersOfTokenAsync(ServerCallContext call)
     {
-        string token = WithoutScheme(TokenOf(call.GetHttpContext().Request.Headers) ?? "");
+        string token = TokenValidator.WithoutScheme(TokenOf(call.GetHttpContext().Request.Headers) ?? "");
         if (!IsEnabled || !IsExternal(token))
         {
             await RequireUserAsync(call);
@@ -203,7 +176,7 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         if (!IsEnabled)
             return;
 
-        AuthInfo? who = token is null ? null : await FindAsync(token, cancellation);
+        AuthInfo? who = token is null ? null : await validator.FindAsync(token, cancellation);
         if (Current.CheckAdmin(who ?? AuthInfo.Anonymous) is { } refusal)
             throw refusal.ToException();
     }
@@ -227,8 +200,6 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         http.Features.Set(caller);
         return caller.Who = await found;
     }
-
-    private static string WithoutScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
 
     public static string? TokenOf(IHeaderDictionary headers)
     {
@@ -257,70 +228,6 @@ internal sealed class CallerAuth(AuthStore store, IMemberStatus status, IReads r
         return http.Request.Headers.ContainsKey(GatewayKey) || http.Connection.ClientCertificate is not { } certificate
             ? null
             : new AuthInfo(CertificateName.Of(certificate), revision);
-    }
-
-    /// <summary>
-    /// A token is issued when its entry is applied on another member, so after a linearizable read this member has the entry, too. (etcd
-    /// waits for the index that the token names, however far ahead it is.)
-    /// </summary>
-    private async ValueTask<AuthInfo?> FindLaterAsync(string token, CancellationToken cancellation)
-    {
-        // During the wait, the key that the caller reads next may grow or leave the memory.
-        await Trampoline.LeaveAsync();
-        try
-        {
-            await reads.LinearizeAsync(cancellation);
-        }
-        catch (Exception e) when (e is OperationCanceledException || (e is EtcdErrorException failed && !Outage.IsRefusal(failed.Error)))
-        {
-            // During an outage the refusal is passed on instead: the token may well be valid on another member.
-            throw Refuse(token);
-        }
-
-        if (!TryFind(token, out AuthInfo who, out bool isAhead))
-            throw Refuse(token);
-
-        // It is from before a restore, so its revision says nothing about today's password.
-        return isAhead ? throw EtcdErrors.AuthOldRevision.ToException() : who;
-    }
-
-    private async ValueTask<AuthInfo?> FindExternalAsync(string token, CancellationToken cancellation)
-    {
-        ExternalIdentity identity = await Issuers!.VerifyAsync(token, cancellation);
-        // The user may just have been added through another member.
-        if (!Current.Users.ContainsKey(identity.User))
-            await reads.LinearizeAsync(cancellation);
-
-        return TryMap(identity, Current, out AuthInfo who)
-            ? who
-            : throw Issuers.Refuse(identity.Subject, $"its rule names the user '{identity.User}', which does not exist", EtcdErrors.InvalidAuthToken);
-    }
-
-    private static bool TryMap(ExternalIdentity identity, AuthSnapshot now, out AuthInfo who)
-    {
-        who = new AuthInfo(identity.User, now.Revision) { External = identity };
-        return now.Users.ContainsKey(identity.User);
-    }
-
-    /// <summary>Also fails for a JWT that is older than its user's password. One that is ahead of this member cannot be judged yet.</summary>
-    private bool TryFind(string token, out AuthInfo who, out bool isAhead)
-    {
-        // The state before the token: see AuthStore.
-        AuthSnapshot now = Current;
-        (who, isAhead) = (AuthInfo.Anonymous, false);
-        if (Issuers?.Find(token) is { } identity)
-            return TryMap(identity, now, out who);
-
-        bool isKnown = !IsExternal(token) && store.Tokens.TryFind(token, now.Revision, out who);
-        isAhead = who.Revision > now.Revision;
-        return isKnown && (who.Revision >= now.Revision || now.HasSamePassword(who));
-    }
-
-    private EtcdErrorException Refuse(string token)
-    {
-        // Enough to tell tokens apart, but not to use them.
-        AuthLog.InvalidToken(log, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)))[..12]);
-        return EtcdErrors.InvalidAuthToken.ToException();
     }
 
     private sealed class IdentifiedCaller

@@ -61,11 +61,12 @@ public sealed class RoomTests
         ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading"];
 
     /// <summary>
-    /// Token validation is under Auth, but outside the core, which must not use it: it fetches keys over HTTP and reads the wall clock.
+    /// Token validation is under Auth, but outside the core, which must not use it: it fetches keys over HTTP and waits for the node.
     /// </summary>
     private static readonly Dictionary<string, string[]> TokenValidation = new(StringComparer.Ordinal)
     {
         ["Auth.Issuers"] = ["Auth", "Io", "Storage", "Tls.Trust"],
+        ["Auth.Validation"] = ["Auth", "Auth.Issuers", "Node"],
     };
 
     /// <summary>What puts the others together.</summary>
