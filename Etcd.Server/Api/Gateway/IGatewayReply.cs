@@ -62,7 +62,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
             http.Response.Headers.WWWAuthenticate = status.Detail;
         }
 
-        return WriteWholeAsync(GatewayJson.HttpStatus(status), GatewayJson.OfError(status));
+        return WriteWholeAsync(JsonResponseFormatter.HttpStatus(status), JsonResponseFormatter.OfError(status));
     }
 
     /// <inheritdoc/>

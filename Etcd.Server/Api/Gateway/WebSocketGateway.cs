@@ -20,7 +20,7 @@ internal static class WebSocketGateway
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(1);
 
-    public static async Task ServeAsync(HttpContext http, JsonGateway gateway)
+    public static async Task ServeAsync(HttpContext http, GatewayRequestHandler gateway)
     {
         TakeToken(http, out string? protocol);
         using WebSocket socket = await http.WebSockets.AcceptWebSocketAsync(protocol);
@@ -104,7 +104,7 @@ internal static class WebSocketGateway
 
         public Task WriteWholeAsync(int status, ReadOnlyMemory<byte> json) => WriteLineAsync(status, json);
 
-        public Task WriteErrorAsync(Status status) => WriteLineAsync(GatewayJson.HttpStatus(status), GatewayJson.OfError(status));
+        public Task WriteErrorAsync(Status status) => WriteLineAsync(JsonResponseFormatter.HttpStatus(status), JsonResponseFormatter.OfError(status));
 
         public async Task WriteLineAsync(int status, ReadOnlyMemory<byte> json)
         {

@@ -13,7 +13,7 @@ internal static class HttpAdmission
     public static void UseHttpAdmission(this IApplicationBuilder app, ApiContext api)
     {
         var policy = MethodPolicy.OfHttp(api.Admission);
-        app.Use(next => http => JsonGateway.IsCall(http) ? next(http) : ServeAsync(next, http, api, policy));
+        app.Use(next => http => GatewayRequestHandler.IsCall(http) ? next(http) : ServeAsync(next, http, api, policy));
     }
 
     private static async Task ServeAsync(RequestDelegate next, HttpContext http, ApiContext api, MethodPolicy policy)

@@ -125,7 +125,7 @@ public sealed class ProtoJsonTests
         Assert.Equal(txn, Read<TxnRequest>(JsonFormatter.Default.Format(txn)));
     }
 
-    private static string Text(IMessage message) => Encoding.UTF8.GetString(GatewayJson.Of(message).Span);
+    private static string Text(IMessage message) => Encoding.UTF8.GetString(JsonResponseFormatter.Of(message).Span);
 
     private static T Read<T>(string json)
         where T : IMessage<T>, new()

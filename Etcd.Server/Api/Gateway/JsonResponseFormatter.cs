@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace Etcd.Server.Api.Gateway;
 
 /// <summary>JSON texts of the gateway, and the mapping of gRPC to HTTP statuses.</summary>
-internal static class GatewayJson
+internal static class JsonResponseFormatter
 {
     // The response is JSON, not HTML: '+' and the like need no escapes.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };

@@ -17,7 +17,7 @@ namespace Etcd.Server.Api.Gateway;
 /// is one value, or a line <c>{"result":...}</c> for each message of a stream. All paths work alike: JSON to message, an
 /// <see cref="InnerCall"/>, message to JSON.
 /// </summary>
-internal sealed class JsonGateway
+internal sealed class GatewayRequestHandler
 {
     // Base64 makes gRPC's largest message longer, and JSON adds names and punctuation.
     private const int JsonOverhead = 2;
@@ -30,7 +30,7 @@ internal sealed class JsonGateway
     private readonly Func<HttpContext, CallRoute, Task> _serve;
     private readonly CallRoutes _routes;
 
-    public JsonGateway(ApiContext api, CallPipeline calls, CallRoutes routes)
+    public GatewayRequestHandler(ApiContext api, CallPipeline calls, CallRoutes routes)
     {
         _routes = routes;
         _api = api;
@@ -158,7 +158,7 @@ internal sealed class JsonGateway
     }
 
     private static Task FailAsync(IGatewayReply reply, MethodDescriptor method, Status status) => method.IsServerStreaming
-        ? reply.WriteLineAsync(GatewayJson.HttpStatus(status), GatewayJson.OfStreamError(status))
+        ? reply.WriteLineAsync(JsonResponseFormatter.HttpStatus(status), JsonResponseFormatter.OfStreamError(status))
         : reply.WriteErrorAsync(status);
 
     private static ValueTask<IMessage?> ReadAsync(JsonValues requests, MethodDescriptor method, CancellationToken cancellation) =>
@@ -172,7 +172,7 @@ internal sealed class JsonGateway
     /// <summary>Writes the responses of a stream; returns its final status.</summary>
     private static async Task<Status> StreamAsync(InnerCall call, MethodDescriptor method, IGatewayReply reply)
     {
-        while (await ReadTextAsync(call, method, GatewayJson.OfResult, mayRefuse: true) is { } text)
+        while (await ReadTextAsync(call, method, JsonResponseFormatter.OfResult, mayRefuse: true) is { } text)
         {
             await reply.WriteLineAsync(StatusCodes.Status200OK, text);
             call.Release();
@@ -192,7 +192,7 @@ internal sealed class JsonGateway
     {
         // The result of a write must not be refused afterwards, so its service has reserved it.
         bool mayRefuse = method.Name is "Range" or "LeaseTimeToLive" or "LeaseLeases";
-        ReadOnlyMemory<byte>? response = await ReadTextAsync(call, method, GatewayJson.Of, mayRefuse);
+        ReadOnlyMemory<byte>? response = await ReadTextAsync(call, method, JsonResponseFormatter.Of, mayRefuse);
         // The status decides, and it comes after the response.
         while (await call.ReadAsync(method.OutputType, mayRefuse) is not null)
         {
@@ -266,7 +266,7 @@ internal static class GatewayExtensions
     /// <summary>Maps the gateway's paths.</summary>
     public static void MapGateway(this IEndpointRouteBuilder app, ApiContext api)
     {
-        var gateway = new JsonGateway(api, app.ServiceProvider.GetRequiredService<CallPipeline>(), app.ServiceProvider.GetRequiredService<CallRoutes>());
+        var gateway = new GatewayRequestHandler(api, app.ServiceProvider.GetRequiredService<CallPipeline>(), app.ServiceProvider.GetRequiredService<CallRoutes>());
         app.Map("/v3/{**path}", gateway.HandleAsync);
         app.Map("/v3beta/{**path}", gateway.HandleAsync);
     }
