@@ -6,14 +6,14 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Tests.Architecture;
 
 /// <summary>
-/// Holds the arrows of docs/ARCHITECTURE.md over the compiled server: which room may know which, and what the pure rooms
-/// may not touch. A room is a folder of Etcd.Server; some have rooms of their own below them.
+/// Checks the layering of docs/ARCHITECTURE.md against the compiled server: which layer may depend on which, and what Raft must not use.
+/// A layer is a folder of Etcd.Server. A subfolder belongs to its parent's layer unless it is listed itself.
 /// </summary>
-public sealed class RoomTests
+public sealed class LayerTests
 {
     private static readonly Assembly Server = typeof(Revision).Assembly;
 
-    /// <summary>The core, from the bottom up: what each room may mention besides itself and Primitives.</summary>
+    /// <summary>The core, from the bottom up: what each layer may depend on besides itself and Primitives.</summary>
     private static readonly Dictionary<string, string[]> Core = new(StringComparer.Ordinal)
     {
         ["Primitives"] = [],
@@ -52,12 +52,12 @@ public sealed class RoomTests
         ["Tls.Trust"] = [],
     };
 
-    /// <summary>What a running member does besides requests: these stand on the core, and on each other.</summary>
-    private static readonly string[] AroundTheNode =
+    /// <summary>Background work, which may depend on the core and on other background work.</summary>
+    private static readonly string[] BackgroundWork =
         ["Archive.Writing", "Compaction", "Integrity", "LiveRestore", "Quota.Monitor", "Leadership", "Lease.Expiry", "Lease.Renewals", "Membership.Changes", "Membership.Versions"];
 
-    /// <summary>The way in and out: these stand on the core, on each other, and on flags and listeners.</summary>
-    private static readonly string[] Connections =
+    /// <summary>The network and entry points, which may depend on the core, on each other, and on flags and listeners.</summary>
+    private static readonly string[] Network =
         ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading"];
 
     /// <summary>
@@ -69,67 +69,67 @@ public sealed class RoomTests
         ["Auth.Validation"] = ["Auth", "Auth.Issuers", "Node"],
     };
 
-    /// <summary>What puts the others together.</summary>
-    private static readonly string[] Top =
+    /// <summary>The layers that compose the others, and may depend on all of them.</summary>
+    private static readonly string[] Composition =
         ["Composition", "Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle"];
 
-    private static readonly Dictionary<string, string[]> Arrows = new(
+    private static readonly Dictionary<string, string[]> AllowedDependencies = new(
         [
             .. Core,
             .. TokenValidation,
-            .. AroundTheNode.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. AroundTheNode])),
-            .. Connections.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. Connections, "Hosting", "Hosting.Flags", "Hosting.Listeners"])),
+            .. BackgroundWork.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. BackgroundWork])),
+            .. Network.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. Network, "Hosting", "Hosting.Flags", "Hosting.Listeners"])),
             KeyValuePair.Create("Api", (string[])[.. Core.Keys, .. TokenValidation.Keys]),
-            .. Top.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. TokenValidation.Keys, .. AroundTheNode, .. Connections, "Api", .. Top])),
+            .. Composition.Select(r => KeyValuePair.Create(r, (string[])[.. Core.Keys, .. TokenValidation.Keys, .. BackgroundWork, .. Network, "Api", .. Composition])),
         ],
         StringComparer.Ordinal);
 
     /// <summary>The metrics name the state, and a restored member gets the ID that it would have as a founder.</summary>
-    private static readonly (string Room, Type Type)[] Exceptions =
+    private static readonly (string Layer, Type Type)[] Exceptions =
         [("Api", typeof(MemberState)), ("Snapshots.OfflineRestore", typeof(ClusterBootstrap)), ("Snapshots.OfflineRestore", typeof(ClusterStartException))];
 
-    /// <summary>Rooms that may use protobuf messages; the others see values, bytes, the error table and the wire helpers.</summary>
+    /// <summary>Layers that may use protobuf messages; the others see values, bytes, the error table and the wire helpers.</summary>
     private static readonly string[] MayUseMessages =
     [
         "Wal", "Snapshots", "Auth", "Auth.Permissions", "Commands", "Alarms", "Snapshots.State", "Apply", "DataDirectory", "Peers", "Compaction", "Membership.Versions",
-        "Admission.Estimates", "Admission.Calls", "Api", .. Connections, .. Top,
+        "Admission.Estimates", "Admission.Calls", "Api", .. Network, .. Composition,
     ];
 
-    /// <summary>The pure state machine: what it may not mention at all.</summary>
+    /// <summary>What Raft must not use, because it is a pure state machine.</summary>
     private static readonly string[] ForbiddenInRaft =
     [
         "System.Threading", "System.IO", "System.Net", "System.Diagnostics.Stopwatch", "System.TimeProvider", "System.DateTime",
         "System.DateTimeOffset", "Microsoft.Extensions", "Google.Protobuf", "Etcd.Protocol", "System.Random",
     ];
 
-    public static TheoryData<string> Rooms => [.. RoomsInAssembly()];
+    public static TheoryData<string> Layers => [.. LayersInAssembly()];
 
     [Fact]
-    public void Every_room_has_its_arrows_written_down() =>
-        Assert.Empty(RoomsInAssembly().Except(Arrows.Keys));
+    public void Every_layer_declares_its_dependencies() =>
+        Assert.Empty(LayersInAssembly().Except(AllowedDependencies.Keys));
 
     [Theory]
-    [MemberData(nameof(Rooms))]
-    public void A_room_knows_only_the_rooms_below_it(string room)
+    [MemberData(nameof(Layers))]
+    public void A_layer_depends_only_on_the_layers_below_it(string layer)
     {
-        HashSet<string> allowed = [room, "Primitives", .. Arrows[room]];
-        Assert.Empty(References(room)
-            .Where(r => RoomOf(r.To) is { } other && !allowed.Contains(other) && !Exceptions.Contains((room, r.To)))
+        HashSet<string> allowed = [layer, "Primitives", .. AllowedDependencies[layer]];
+        Assert.Empty(References(layer)
+            .Where(r => LayerOf(r.To) is { } other && !allowed.Contains(other) && !Exceptions.Contains((layer, r.To)))
             .Select(r => $"{r.From} mentions {r.To}"));
     }
 
     [Theory]
-    [MemberData(nameof(Rooms))]
-    public void Only_the_rooms_at_the_border_know_protobuf_messages(string room)
+    [MemberData(nameof(Layers))]
+    public void Only_the_listed_layers_use_protobuf_messages(string layer)
     {
-        if (MayUseMessages.Contains(room))
+        if (MayUseMessages.Contains(layer))
         {
-            Assert.Contains(room, Arrows.Keys);
+            Assert.Contains(layer, AllowedDependencies.Keys);
             return;
         }
 
         string[] open = ["Etcd.Protocol.Errors", "Etcd.Protocol.Wire"];
-        Assert.Empty(References(room)
+        Assert.Empty(References(layer)
             .Where(r => r.To.Namespace is { } space && !open.Contains(space)
                 && (space.StartsWith("Etcd.Protocol", StringComparison.Ordinal) || space.StartsWith("Google.Protobuf", StringComparison.Ordinal)))
             .Select(r => $"{r.From} mentions {r.To}"));
@@ -143,24 +143,24 @@ public sealed class RoomTests
             .Select(r => $"{r.From} mentions {r.To}"));
 
     [Fact]
-    public void The_scan_sees_what_methods_do()
+    public void The_scan_finds_references_in_method_bodies()
     {
-        // A scan that finds nothing would hold every rule: it must see a reference that only an instruction makes.
+        // A scan that finds nothing would pass every rule, so check that it finds a reference that occurs only in a method body.
         HashSet<Type> found = TypeReferences.Of(typeof(Probe));
         Assert.Contains(typeof(System.Text.StringBuilder), found);
     }
 
-    private static IEnumerable<(Type From, Type To)> References(string room) =>
+    private static IEnumerable<(Type From, Type To)> References(string layer) =>
         from type in Server.GetTypes()
-        where RoomOf(type) == room
+        where LayerOf(type) == layer
         from other in TypeReferences.Of(type)
         select (type, other);
 
-    private static IEnumerable<string> RoomsInAssembly() =>
-        Server.GetTypes().Select(RoomOf).OfType<string>().Distinct().Order(StringComparer.Ordinal);
+    private static IEnumerable<string> LayersInAssembly() =>
+        Server.GetTypes().Select(LayerOf).OfType<string>().Distinct().Order(StringComparer.Ordinal);
 
-    /// <summary>The room of the longest name that fits; a new folder is a room that nobody has written down yet.</summary>
-    private static string? RoomOf(Type type)
+    /// <summary>Returns the layer with the longest matching name. A new top-level folder counts as an undeclared layer.</summary>
+    private static string? LayerOf(Type type)
     {
         const string prefix = "Etcd.Server.";
         if (type.Assembly != Server || type.Namespace is not { } space || !space.StartsWith(prefix, StringComparison.Ordinal))
@@ -169,7 +169,7 @@ public sealed class RoomTests
         string folder = space[prefix.Length..];
         for (string name = folder; name.Length > 0; name = name[..Math.Max(0, name.LastIndexOf('.'))])
         {
-            if (Arrows.ContainsKey(name))
+            if (AllowedDependencies.ContainsKey(name))
                 return name;
         }
 
