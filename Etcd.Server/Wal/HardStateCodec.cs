@@ -13,9 +13,9 @@ internal static class HardStateCodec
 
     public static int Write(Span<byte> to, in HardState state)
     {
-        int at = Proto.WriteField(to, 0x08, state.Term.Value);
-        at += Proto.WriteField(to[at..], 0x10, state.Vote.Value);
-        return at + Proto.WriteField(to[at..], 0x18, state.Commit.Value);
+        int at = ProtoWriter.WriteVarintField(to, 1, state.Term.Value);
+        at += ProtoWriter.WriteVarintField(to[at..], 2, state.Vote.Value);
+        return at + ProtoWriter.WriteVarintField(to[at..], 3, state.Commit.Value);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> from, out HardState state)
@@ -25,15 +25,15 @@ internal static class HardStateCodec
         int at = 0;
         while (at < from.Length)
         {
-            if (!Proto.TryReadTag(from, ref at, out int field, out Proto.WireType wire))
+            if (!WalProtoReader.TryReadTag(from, ref at, out int field, out ProtoWireType wire))
                 return false;
 
             bool read = (field, wire) switch
             {
-                (1, Proto.WireType.Varint) => Varint.TryRead(from, ref at, out term),
-                (2, Proto.WireType.Varint) => Varint.TryRead(from, ref at, out vote),
-                (3, Proto.WireType.Varint) => Varint.TryRead(from, ref at, out commit),
-                _ => Proto.TrySkip(from, ref at, wire),
+                (1, ProtoWireType.Varint) => Varint.TryRead(from, ref at, out term),
+                (2, ProtoWireType.Varint) => Varint.TryRead(from, ref at, out vote),
+                (3, ProtoWireType.Varint) => Varint.TryRead(from, ref at, out commit),
+                _ => WalProtoReader.TrySkip(from, ref at, wire),
             };
             if (!read)
                 return false;

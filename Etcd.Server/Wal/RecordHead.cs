@@ -1,4 +1,5 @@
 using Etcd.Protocol.Wire;
+
 namespace Etcd.Server.Wal;
 
 /// <summary>The fields of a walpb.Record. The data is given by its position in the record.</summary>
@@ -13,25 +14,25 @@ internal readonly record struct RecordHead(ulong Type, uint Crc, int DataStart, 
         int at = 0;
         while (at < record.Length)
         {
-            if (!Proto.TryReadTag(record, ref at, out int field, out Proto.WireType wire))
+            if (!WalProtoReader.TryReadTag(record, ref at, out int field, out ProtoWireType wire))
                 return false;
 
             bool read;
             switch (field, wire)
             {
-                case (1, Proto.WireType.Varint):
+                case (1, ProtoWireType.Varint):
                     read = Varint.TryRead(record, ref at, out type);
                     break;
-                case (2, Proto.WireType.Varint):
+                case (2, ProtoWireType.Varint):
                     read = Varint.TryRead(record, ref at, out crc) && crc <= uint.MaxValue;
                     break;
-                case (3, Proto.WireType.Bytes):
-                    read = Proto.TryReadLength(record, ref at, out dataLength);
+                case (3, ProtoWireType.LengthDelimited):
+                    read = WalProtoReader.TryReadLength(record, ref at, out dataLength);
                     dataStart = at;
                     at += dataLength;
                     break;
                 default:
-                    read = Proto.TrySkip(record, ref at, wire);
+                    read = WalProtoReader.TrySkip(record, ref at, wire);
                     break;
             }
 

@@ -89,10 +89,10 @@ internal sealed class RecordWriter
 
         Span<byte> head = stackalloc byte[WalFormat.FrameBytes + RecordHeadBytesMax];
         Span<byte> record = head[WalFormat.FrameBytes..];
-        int at = Proto.WriteField(record, 0x08, (ulong)type);
-        at += Proto.WriteField(record[at..], 0x10, Crc);
+        int at = ProtoWriter.WriteVarintField(record, 1, (ulong)type);
+        at += ProtoWriter.WriteVarintField(record[at..], 2, Crc);
         if (dataBytes > 0)
-            at += Proto.WriteField(record[at..], 0x1a, (ulong)dataBytes);
+            at += ProtoWriter.WriteLengthPrefix(record[at..], 3, dataBytes);
 
         BinaryPrimitives.WriteUInt64LittleEndian(head, WalFormat.Frame(at + dataBytes));
         Put(head[..(WalFormat.FrameBytes + at)]);

@@ -15,11 +15,11 @@ internal static class SnapshotMarkCodec
     {
         byte[] conf = mark.ConfState is null ? [] : WriteConfState(mark.ConfState);
         byte[] buffer = new byte[(3 * (1 + ProtoWriter.VarintSizeMax)) + conf.Length];
-        int at = Proto.WriteField(buffer, 0x08, mark.Index.Value);
-        at += Proto.WriteField(buffer.AsSpan(at), 0x10, mark.Term.Value);
+        int at = ProtoWriter.WriteVarintField(buffer, 1, mark.Index.Value);
+        at += ProtoWriter.WriteVarintField(buffer.AsSpan(at), 2, mark.Term.Value);
         if (mark.ConfState is not null)
         {
-            at += Proto.WriteField(buffer.AsSpan(at), 0x1a, (ulong)conf.Length);
+            at += ProtoWriter.WriteLengthPrefix(buffer.AsSpan(at), 3, conf.Length);
             conf.CopyTo(buffer, at);
             at += conf.Length;
         }
@@ -35,15 +35,15 @@ internal static class SnapshotMarkCodec
         int at = 0;
         while (at < from.Length)
         {
-            if (!Proto.TryReadTag(from, ref at, out int field, out Proto.WireType wire))
+            if (!WalProtoReader.TryReadTag(from, ref at, out int field, out ProtoWireType wire))
                 return false;
 
             bool read = (field, wire) switch
             {
-                (1, Proto.WireType.Varint) => Varint.TryRead(from, ref at, out index),
-                (2, Proto.WireType.Varint) => Varint.TryRead(from, ref at, out term),
-                (3, Proto.WireType.Bytes) => TryReadConfState(from, ref at, out conf),
-                _ => Proto.TrySkip(from, ref at, wire),
+                (1, ProtoWireType.Varint) => Varint.TryRead(from, ref at, out index),
+                (2, ProtoWireType.Varint) => Varint.TryRead(from, ref at, out term),
+                (3, ProtoWireType.LengthDelimited) => TryReadConfState(from, ref at, out conf),
+                _ => WalProtoReader.TrySkip(from, ref at, wire),
             };
             if (!read)
                 return false;
@@ -58,19 +58,19 @@ internal static class SnapshotMarkCodec
         byte[] buffer = new byte[((conf.Voters.Count + conf.Learners.Count) * (1 + ProtoWriter.VarintSizeMax)) + 2];
         int at = 0;
         foreach (MemberId voter in conf.Voters)
-            at += Proto.WriteField(buffer.AsSpan(at), 0x08, voter.Value);
+            at += ProtoWriter.WriteVarintField(buffer.AsSpan(at), 1, voter.Value);
 
         foreach (MemberId learner in conf.Learners)
-            at += Proto.WriteField(buffer.AsSpan(at), 0x10, learner.Value);
+            at += ProtoWriter.WriteVarintField(buffer.AsSpan(at), 2, learner.Value);
 
-        at += Proto.WriteField(buffer.AsSpan(at), 0x28, 0);
+        at += ProtoWriter.WriteVarintField(buffer.AsSpan(at), 5, 0);
         return buffer[..at];
     }
 
     private static bool TryReadConfState(ReadOnlySpan<byte> from, ref int at, out ConfState? conf)
     {
         conf = null;
-        if (!Proto.TryReadLength(from, ref at, out int length))
+        if (!WalProtoReader.TryReadLength(from, ref at, out int length))
             return false;
 
         ReadOnlySpan<byte> bytes = from.Slice(at, length);
@@ -79,7 +79,7 @@ internal static class SnapshotMarkCodec
         int inner = 0;
         while (inner < bytes.Length)
         {
-            if (!Proto.TryReadTag(bytes, ref inner, out int field, out Proto.WireType wire)
+            if (!WalProtoReader.TryReadTag(bytes, ref inner, out int field, out ProtoWireType wire)
                 || !TryReadMembers(bytes, ref inner, wire, field switch { 1 => voters, 2 => learners, _ => null }))
             {
                 return false;
@@ -91,15 +91,15 @@ internal static class SnapshotMarkCodec
     }
 
     /// <summary>Reads one element, or several in a packed field, which proto2 parsers must accept too.</summary>
-    private static bool TryReadMembers(ReadOnlySpan<byte> from, ref int at, Proto.WireType wire, List<MemberId>? members)
+    private static bool TryReadMembers(ReadOnlySpan<byte> from, ref int at, ProtoWireType wire, List<MemberId>? members)
     {
-        if (members is null || wire is not (Proto.WireType.Varint or Proto.WireType.Bytes))
-            return Proto.TrySkip(from, ref at, wire);
+        if (members is null || wire is not (ProtoWireType.Varint or ProtoWireType.LengthDelimited))
+            return WalProtoReader.TrySkip(from, ref at, wire);
 
         int end = from.Length;
-        if (wire == Proto.WireType.Bytes)
+        if (wire == ProtoWireType.LengthDelimited)
         {
-            if (!Proto.TryReadLength(from, ref at, out int length))
+            if (!WalProtoReader.TryReadLength(from, ref at, out int length))
                 return false;
 
             end = at + length;
@@ -107,7 +107,7 @@ internal static class SnapshotMarkCodec
 
         do
         {
-            if (at >= end && wire == Proto.WireType.Bytes)
+            if (at >= end && wire == ProtoWireType.LengthDelimited)
                 break;
 
             if (!Varint.TryRead(from[..end], ref at, out ulong id))
@@ -115,7 +115,7 @@ internal static class SnapshotMarkCodec
 
             members.Add(new MemberId(id));
         }
-        while (wire == Proto.WireType.Bytes);
+        while (wire == ProtoWireType.LengthDelimited);
 
         return true;
     }
