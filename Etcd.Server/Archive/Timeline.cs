@@ -14,7 +14,7 @@ namespace Etcd.Server.Archive;
 /// <param name="Name">Its name.</param>
 /// <param name="States">The complete states, oldest first.</param>
 /// <param name="Pieces">The log chunks, ordered by their first entry.</param>
-internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> States, IReadOnlyList<PieceName> Pieces)
+internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateName> States, IReadOnlyList<PieceName> Pieces)
 {
     private const int Version = 1;
     private const string VersionField = "version";
@@ -35,11 +35,6 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<StateName> Stat
 
     /// <summary>Whether it has, or once had, a complete state.</summary>
     public bool WasRestorable => States.Count > 0 || Marks.Count > 0;
-
-    /// <summary>
-    /// Whether only an older release wrote the timeline. It then does not record how long the cluster was idle after its end.
-    /// </summary>
-    public bool IsUnmarked => Marks.Count == 0 && TagNames.LineageIn(Tags) is null;
 
     /// <summary>The last chunk of the log that continues the newest state without a gap; null if there is none.</summary>
     public PieceName? End => field ??= SinceNewestState().Select(static p => (PieceName?)p).LastOrDefault();

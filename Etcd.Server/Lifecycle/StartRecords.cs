@@ -16,7 +16,7 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="files">The file system.</param>
 /// <param name="folder">The member's folder; created with the first record.</param>
 /// <param name="syncs">Whether records survive a crash of the machine.</param>
-internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
+internal sealed partial class StartRecords(IFileSystem files, string folder, bool syncs)
 {
     /// <summary>The <see cref="Origin"/> of a cluster that serves although its archive has conflicting entries.</summary>
     public const string ArchiveConflict = "archive_conflict";
@@ -141,13 +141,6 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     public void Accept(IEnumerable<string> dataNames) => Change(records => records[AcceptedKey] = string.Join(' ', dataNames));
 
     public void NoteCopy(bool isCopy) => UnlessDiskIsFull(isCopy ? () => Change(static records => records[Copy] = "yes") : () => Forget(Copy));
-
-    /// <summary>Adds a checksum to a file that an older release has written.</summary>
-    public void AddChecksum()
-    {
-        if (Encoding.ASCII.GetString(_files.Read(FileName)) is { Length: > 0 } text && !HasChecksum(text))
-            UnlessDiskIsFull(() => Change(static _ => { }));
-    }
 
     /// <summary>Discards the cached records. Call it after the member's directory was replaced.</summary>
     public void Reload()

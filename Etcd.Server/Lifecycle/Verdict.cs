@@ -12,7 +12,7 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="Evidence">A description for the operator.</param>
 /// <param name="Member">The member's ID; none if release 0.2.0 has stored the verdict.</param>
 /// <param name="Cluster">Its cluster.</param>
-internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0)
+internal sealed partial record Verdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0)
 {
     public MemberState State => Fault switch
     {
@@ -24,18 +24,14 @@ internal sealed record Verdict(HistoryFault Fault, string Evidence, MemberId Mem
     /// <summary>Parses a stored verdict. A kind that this release does not know counts as diverged.</summary>
     public static Verdict Parse(string text)
     {
-        static HistoryFault FaultOf(string name) => Enum.TryParse(name, out HistoryFault fault) ? fault : HistoryFault.Diverged;
-
         return text.Split(' ', 3) is [_, var details, var evidence] && details.Split(':') is [var kind, var id, var clusterId, ..]
             && PeerIdentity.TryParseId(id, out MemberId member) && PeerIdentity.TryParseId(clusterId, out MemberId cluster)
                 ? new(FaultOf(kind), evidence, member, cluster.Value)
-                : new(FaultOf(text.Split(' ')[0]), text.Split(' ', 2)[^1]);
+                : ParseWithoutMember(text);
     }
 
-    /// <summary>
-    /// Formats the verdict for storage. The first word is for release 0.2.0, which knows only those two kinds and would ignore any
-    /// other and serve.
-    /// </summary>
-    public string Format() =>
-        $"{(Fault == HistoryFault.RolledBack ? Fault : HistoryFault.Diverged)} {Fault}:{Member}:{Cluster:x} {Evidence.ReplaceLineEndings(" ")}";
+    /// <summary>Formats the verdict for storage.</summary>
+    public string Format() => $"{CompatibleFault} {Fault}:{Member}:{Cluster:x} {Evidence.ReplaceLineEndings(" ")}";
+
+    private static HistoryFault FaultOf(string name) => Enum.TryParse(name, out HistoryFault fault) ? fault : HistoryFault.Diverged;
 }

@@ -20,7 +20,7 @@ namespace Etcd.Server.Api.Authentication;
 /// <param name="validator">Finds the user of a token.</param>
 /// <param name="reads">Waits for changes that were made through another member.</param>
 /// <param name="options">Settings from flags.</param>
-internal sealed class CallerAuth(AuthStore store, TokenValidator validator, IReads reads, CallerAuthOptions options)
+internal sealed partial class CallerAuth(AuthStore store, TokenValidator validator, IReads reads, CallerAuthOptions options)
 {
     private const string TokenKey = "token";
     private const string AuthorizationKey = "authorization";
@@ -101,9 +101,8 @@ internal sealed class CallerAuth(AuthStore store, TokenValidator validator, IRea
     {
         try
         {
-            // The first rule's user needs no choice, which a member of release 0.3.0 would refuse.
             ExternalIdentity identity = await Issuers!.VerifyAsync(token, call.CancellationToken);
-            if (identity.User != user && identity.Users.Contains(user))
+            if (identity.Users.Contains(user) && !OmitsChoice(identity, user))
                 token = TokenChoice.With(user, token);
 
             AuthInfo? who = await RememberAsync(validator.FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());

@@ -4,7 +4,6 @@ using Etcd.Protocol.Wire;
 using Etcd.Server.Admission;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
-using Etcd.Server.Api.Provisioning;
 using Etcd.Server.Auth;
 using Etcd.Server.Commands;
 using Grpc.Core;
@@ -12,12 +11,8 @@ using Grpc.Core;
 namespace Etcd.Server.Api.Kv;
 
 /// <summary>oncepb.KV: the writes of <see cref="KvService"/>, made safe to retry. Not part of etcd's protocol.</summary>
-internal sealed class RetryableWrites(ApiContext api, KvService kv)
+internal sealed partial class RetryableWrites(ApiContext api, KvService kv)
 {
-    private const int BurstChecksMax = 12;
-
-    private static readonly TimeSpan BurstGap = TimeSpan.FromMilliseconds(250);
-
     // Fair sharing is applied here, because a retry that is refused a slot must still get its result.
     private readonly UnaryServerMethod<RaftCommand, ApplyOutcome> _write = api.Admission.InTurn<RaftCommand, ApplyOutcome>(
         TurnPolicy.OfCommand,
@@ -68,7 +63,7 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
                 throw;
         }
 
-        if (outcome.Error == EtcdErrors.AuthOldRevision && api.Auth.Current.Roles.ContainsKey(ManagedRecord.Role))
+        if (MayHaveMetProvisioning(outcome))
             await OutlastProvisioningAsync(call);
 
         if (outcome.Error is { } error)
@@ -79,20 +74,6 @@ internal sealed class RetryableWrites(ApiContext api, KvService kv)
             await call.Memory().HoldAsync(Use.Response, (long)call.Memory().ResponseCopies * outcome.Body.Length, call.CancellationToken);
 
         return outcome;
-    }
-
-    /// <summary>
-    /// Managed users are provisioned in a burst of entries, and each entry fails the writes in flight. SDKs up to 0.2.0 retry only three
-    /// times, without a delay. So the error is held back until the burst ends, as long as the call has time left for a retry.
-    /// </summary>
-    private async Task OutlastProvisioningAsync(ServerCallContext call)
-    {
-        ulong seen = 0;
-        for (int i = 0; i < BurstChecksMax && seen != api.Auth.Current.Revision && call.Deadline - DateTime.UtcNow > 4 * BurstGap; i++)
-        {
-            seen = api.Auth.Current.Revision;
-            await Task.Delay(BurstGap, api.Clock, call.CancellationToken);
-        }
     }
 
     private static RpcException Failure(ApplyOutcome outcome, EtcdError error)

@@ -16,7 +16,7 @@ namespace Etcd.Server.Api.Provisioning;
 /// is new in the declaration is granted: anything else that is missing was revoked by an administrator. If the work is interrupted
 /// after any step, a new plan finds the remaining steps.
 /// </summary>
-internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHashes hashes)
+internal sealed partial class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHashes hashes)
 {
     private readonly AuthUser? _stored = state.Users.GetValueOrDefault(user.Name);
     private readonly AuthRole? _role = state.Roles.GetValueOrDefault(user.Role);
@@ -42,14 +42,8 @@ internal sealed class UserPlan(ManagedUser user, AuthSnapshot state, DeclaredHas
         if (_records is [] && _role is null)
             return [Record(ManagedRecord.None, ManagedRecord.None).Add];
 
-        // Releases up to 0.2.0 kept no records. Only a previous password that works proves that the declared one is new.
         if (_records is [])
-        {
-            string password = hashes.Of(Works(user.PreviousPassword) ? user.PreviousPassword : user.Password);
-            ManagedRecord found = Record([password, hashes.Of(user.PreviousPassword), .. DigestsOf(user.Permissions.Except(Missing))]);
-            string prefixes = string.Join(", ", Missing.Select(static grant => Encoding.UTF8.GetString(grant.Key)));
-            return [found.Add with { Restores = prefixes.Length > 0 ? $"its permissions for {prefixes}" : null }];
-        }
+            return [AdoptUnrecordedUser()];
 
         // A new password brings a deleted user back, but not its previous password.
         return _stored is null && !IsNew && !hashes.Matches(Last[0], user.Password)

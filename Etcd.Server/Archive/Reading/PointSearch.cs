@@ -8,7 +8,7 @@ namespace Etcd.Server.Archive.Reading;
 /// </summary>
 /// <param name="point">The point.</param>
 /// <param name="horizon">The latest plausible time. Later times came from a wrong clock.</param>
-internal sealed class PointSearch(ArchivePoint point, long horizon)
+internal sealed partial class PointSearch(ArchivePoint point, long horizon)
 {
     private const string OfAsker = " of the running cluster";
 
@@ -37,12 +37,6 @@ internal sealed class PointSearch(ArchivePoint point, long horizon)
     /// <summary>The states from which the point can be reached, newest first.</summary>
     public IEnumerable<StateName> StatesBefore(Lineage lineage, Timeline timeline) =>
         timeline.States.Reverse().Where(s => point.IsAfter(s.Revision, point.Second == 0 ? s.Second : TimeOf(s, lineage)));
-
-    /// <summary>
-    /// Whether a timeline's last state is assumed to be valid at any later time. Older releases did not record how long a cluster
-    /// was idle.
-    /// </summary>
-    public static bool IsOpenEnded(Lineage lineage, Timeline timeline) => timeline.IsUnmarked && timeline.Name == lineage.Newest.Name;
 
     /// <summary>Creates the error for a point that the archive lacks. The message lists what can be restored instead.</summary>
     public IOException Lacks(IEnumerable<Timeline> timelines, string scope = "") => new(

@@ -8,7 +8,7 @@ namespace Etcd.Server.Archive.Writing;
 /// lineage links timelines across a gap, where the log cannot prove the link. The location distinguishes a root that has
 /// vanished from one that never existed.
 /// </summary>
-internal sealed class ArchiveBookmark
+internal sealed partial class ArchiveBookmark
 {
     private const string FileName = "archive";
 
@@ -39,7 +39,7 @@ internal sealed class ArchiveBookmark
 
         string content = Encoding.UTF8.GetString(bytes);
         if (content.Split('\n', 3) is not [var lineage, var root, var seen]
-            || !(Enum.GetNames<ArchiveRoot>().Contains(root) || content == Format(lineage, root.TrimEnd(), seen)))
+            || !(PredatesChecksums(root) || content == Format(lineage, root.TrimEnd(), seen)))
         {
             throw new IOException(
                 $"{Path.Combine(folder, FileName)} is corrupt: its checksum does not match. It holds no keys. Delete the file and start the member "

@@ -47,7 +47,7 @@ internal sealed record Flag<TOptions>(
 /// <c>--f=v</c>; a boolean takes a value only with <c>=</c>; <c>--</c> ends the flags; the last of several values wins; other words are errors. A
 /// flag overrides its environment variable, which overrides the default. Empty variables are ignored.
 /// </summary>
-internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
+internal sealed partial class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 {
     private const int UnparsedExitCode = 2;
 
@@ -186,11 +186,8 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 
     private TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode, List<string> warnings)
     {
-        if (!flag.IsVerbatim && Redaction.WithoutUserInfo(value) is var plain && plain != value)
-        {
-            warnings.Add($"the credentials in the URL of {source} are ignored; remove them");
-            value = plain;
-        }
+        if (!flag.IsVerbatim)
+            value = DropUrlCredentials(value, source, warnings);
 
         if (!flag.IsVerbatim && Redaction.HasUrlCredentials(value))
             throw new FlagException($"invalid value for {source}: {Redaction.UrlRefusal}", exitCode);

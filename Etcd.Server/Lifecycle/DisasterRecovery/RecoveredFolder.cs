@@ -24,7 +24,7 @@ internal sealed record RecoveredStart(long Restored, long Revision, int Leases);
 /// Replaces <c>DATA/member</c> with the directory of a one-member cluster. The directory is built as <c>member.recovering</c>,
 /// and renaming it to <c>member.recovered</c> commits it. After a crash, the next start completes or deletes it.
 /// </summary>
-internal sealed class RecoveredFolder(LifecycleParts parts)
+internal sealed partial class RecoveredFolder(LifecycleParts parts)
 {
     private readonly string _member = parts.Folders.Member;
 
@@ -80,9 +80,7 @@ internal sealed class RecoveredFolder(LifecycleParts parts)
         var starts = new StartRecords(parts.Files, Unfinished, syncs: true);
         starts.Begin(self.Id, self.Id.ToString());
         starts.Accept(order.Accepted ?? []);
-
-        // Survivors that run release 0.3.0 are recognized by their IDs.
-        starts.Retire([.. order.SurvivorIds()]);
+        RetireSurvivors(starts, order);
         new TermsFile(parts.Files, Unfinished, syncs: true).Save(new CommittedTerms(TermsFile.Parse(order.Terms ?? "")));
         if (parts.Options.ForceNewCluster)
             starts.SpendForce();

@@ -13,7 +13,7 @@ namespace Etcd.Server.Lifecycle.History;
 /// <param name="cluster">The members.</param>
 /// <param name="report">Is called with proof that this process is a copy.</param>
 /// <param name="log">The log.</param>
-internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Facts> report, ILogger log) : IHistoryCheck
+internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Facts> report, ILogger log) : IHistoryCheck
 {
     // The number of spans in a header. If a peer is further behind, only this member can compare, and the peer learns the
     // result from the response.
@@ -65,7 +65,7 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     /// <inheritdoc/>
     public bool AdmitsSnapshot(ref Message message, string header)
     {
-        string sent = message.Context.IsEmpty ? header : Encoding.ASCII.GetString(message.Context.Span);
+        string sent = SenderTermsOf(message, header);
         if (message.Snapshot is { } snapshot && sent.Split(';') is [_, var text, ..])
             message = message with { Snapshot = snapshot with { SenderTerms = TermsFile.Parse(text) }, Context = default };
 
@@ -81,7 +81,7 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
 
         // A removal that is not accepted here is decided from the peer's report, which also shows whether a later epoch is this
         // member's successor.
-        return header?.Split(';') is [Removed, var text] ? IsSameHistory(TermsFile.Parse(text)) : now.Find(peer) is not null;
+        return header?.Split(';') is [Removed, var text] ? IsSameHistory(TermsFile.Parse(text)) : BelievesRemovalWithoutTerms(peer, now);
     }
 
     /// <inheritdoc/>

@@ -8,7 +8,7 @@ namespace Etcd.Server.Node.Owner;
 /// Admits each numbered batch of proposals at most once per term, so that a follower may send it again. A batch is bound to its term, and a
 /// leadership never survives a restart, so memory suffices. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
-internal sealed class ReceivedBatches
+internal sealed partial class ReceivedBatches
 {
     // Forgetting a gap only refuses its batches, which then time out.
     private const int GapsMax = 64;
@@ -19,9 +19,8 @@ internal sealed class ReceivedBatches
     /// <summary>Whether a message has a batch that this member has not seen as the leader of <paramref name="term"/>.</summary>
     public bool Admit(in Message message, Term term)
     {
-        // Older releases do not number their batches, and send each once.
         if (!BinaryPrimitives.TryReadUInt64BigEndian(message.Context.Span, out ulong process))
-            return message.Type == MessageType.BoundProp;
+            return AdmitsUnnumbered(message);
 
         if (_term != term)
         {
