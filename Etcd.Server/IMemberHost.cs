@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server;
 
-/// <summary>The parts of a member that block. Each has its own thread where there are threads (docs/ARCHITECTURE.md, Threads).</summary>
+/// <summary>The blocking work of a member. In production, each step has its own thread (docs/ARCHITECTURE.md, Threads).</summary>
 internal enum MemberStep
 {
     /// <summary>Writes the log; blocks in fsync.</summary>
@@ -37,7 +37,7 @@ internal interface IMemberHost
 
     ILogger Log { get; }
 
-    /// <summary>Runs what must not hold up its caller: answers to clients.</summary>
+    /// <summary>Runs work that must not block its caller, such as completing the responses to clients.</summary>
     ICompletions Completions { get; }
 
     /// <summary>Creates the connections to the other members. Nothing is sent before <see cref="IPeerConnections.Start"/>.</summary>
@@ -45,7 +45,7 @@ internal interface IMemberHost
     /// <param name="removed">Called when another member says that this one was removed from the cluster.</param>
     IPeerConnections Connect(PeerIdentity self, Action removed);
 
-    /// <summary>Lets an observer inspect the parts of the node or wrap some of them. Returns the parts that the node will use.</summary>
+    /// <summary>Lets an observer inspect or wrap the dependencies of the node. Returns those that the node will use.</summary>
     MemberParts Observe(MemberParts parts, RecoveredMember recovered) => parts;
 
     /// <summary>Starts to run the member's steps and ticks.</summary>

@@ -16,7 +16,7 @@ using Etcd.Server.Watch;
 
 namespace Etcd.Server;
 
-/// <summary>Settings for each part of a member. Most follow from the flags; the simulator makes some of them small.</summary>
+/// <summary>Settings for each component of a member. Most follow from the flags; the simulator makes some of them small.</summary>
 /// <param name="Options">The flags.</param>
 /// <param name="Memory">Sizes the queues.</param>
 internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory)
@@ -29,7 +29,7 @@ internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory
     {
     }
 
-    /// <summary>The folders of the member's durable state.</summary>
+    /// <summary>The directories of the member's durable state.</summary>
     public MemberFolders Folders { get; init; } =
         new(Options.EffectiveWalDir, Path.Combine(Path.GetFullPath(Options.EffectiveDataDir), "member", "snap"));
 
@@ -86,7 +86,7 @@ internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory
     public Func<MemberId, IFileSystem, CancellationToken, IArchiveTarget?> ArchiveTarget { get; init; } = (id, files, stopping) =>
         Options.Archive.Name.Length > 0 ? Options.Archive.Open(files, id.ToString(), stopping) : null;
 
-    /// <summary>Creates the raft options for the member id that was found in the folders.</summary>
+    /// <summary>Creates the Raft options for the member ID that was found in the data directory.</summary>
     public Func<MemberId, RaftOptions> Raft { get; init; } = id => new RaftOptions
     {
         Id = id,
@@ -98,7 +98,7 @@ internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory
         UncommittedBytesMax = Math.Min(Limits.UncommittedBytesMax, Memory.QueueBytes),
         UnappliedBytesMax = Math.Min(Limits.UnappliedBytesMax, Memory.QueueBytes),
         InflightBytesMax = Math.Min(Limits.PeerInflightBytesMax, Memory.QueueBytes / 4),
-#pragma warning disable RS0030 // With a fixed seed, two members whose votes split after one start would do so after each. The simulator brings its own.
+#pragma warning disable RS0030 // With a fixed seed, a split vote would repeat after every start. The simulator injects a seeded source.
         Random = Random.Shared.Next,
 #pragma warning restore RS0030
     };

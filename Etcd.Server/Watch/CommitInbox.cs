@@ -4,13 +4,13 @@ using Etcd.Server.Storage;
 namespace Etcd.Server.Watch;
 
 /// <summary>
-/// Passes committed events from the apply thread to the hub without locks. Pending events are one object, which each side takes by
-/// an atomic exchange; a side that finds it gone has nothing to do now. Events are dropped while there are no listeners or beyond
-/// the bounds; the hub then sees a gap and reads the events from history.
+/// Passes committed events from the apply thread to the hub without locks. The pending events are one batch, which either side takes
+/// with an atomic exchange. If the apply thread finds it gone, it starts a new one; if the hub does, it is woken later. Events are dropped
+/// while there are no listeners, or if they exceed the limits. The hub then sees a gap and reads them from history.
 /// </summary>
 internal sealed class CommitInbox(int eventsMax, long bytesMax)
 {
-    /// <summary>With this many events pending, wake the hub even if no watcher waits: they belong in the ring.</summary>
+    /// <summary>With this many events pending, the hub is woken even if no watcher waits, to move them into the ring.</summary>
     private const int WakeThreshold = 1024;
 
     private CommittedBatch? _pending;
@@ -23,7 +23,7 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
 
     public bool HasPending => Volatile.Read(ref _pending) is not null;
 
-    /// <summary>Apply thread: adds a committed batch.</summary>
+    /// <summary>Adds a committed batch. Called on the apply thread.</summary>
     /// <returns>Whether so many events are pending that the hub should take them soon.</returns>
     public bool Add(ReadOnlySpan<StoreEvent> events, long revision)
     {
@@ -43,7 +43,7 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
         return shouldWake;
     }
 
-    /// <summary>Apply thread: the store's state was replaced; the changes in between are only in its history.</summary>
+    /// <summary>Records a gap, because the store's state was replaced. Called on the apply thread.</summary>
     public void Replaced(long revision)
     {
         CommittedBatch pending = TakeForWriting();
@@ -52,7 +52,7 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
         Interlocked.Exchange(ref _pending, pending);
     }
 
-    /// <summary>The hub: takes what was committed since the last call; pass it to <see cref="Return"/> when done.</summary>
+    /// <summary>Takes what was committed since the last call. The hub must pass it to <see cref="Return"/> when done.</summary>
     /// <returns>Null if there is nothing, or if the apply thread is adding to it: it wakes the hub afterwards.</returns>
     public CommittedBatch? Take() => Interlocked.Exchange(ref _pending, null);
 
@@ -68,7 +68,7 @@ internal sealed class CommitInbox(int eventsMax, long bytesMax)
 }
 
 /// <summary>
-/// Events committed since the hub last looked. Kept in fixed-size pieces, because growing one large array would stall the apply thread.
+/// Events committed since the hub last looked. Kept in fixed-size chunks, because growing one large array would stall the apply thread.
 /// </summary>
 internal sealed class CommittedBatch
 {
@@ -107,7 +107,7 @@ internal sealed class CommittedBatch
     /// <summary>Drops the events and marks the gap.</summary>
     public void Drop()
     {
-        // Drop the pieces instead of clearing them, which takes time in proportion to their size.
+        // Drop the chunks instead of clearing them, which takes time in proportion to their size.
         _chunks.Clear();
         _used = 0;
         Count = 0;

@@ -34,7 +34,7 @@ internal sealed class EventRun
     /// <summary>Bytes in a response, including tags and lengths.</summary>
     public int EncodedSize { get; }
 
-    /// <summary>Whether a stream holds these events, so that a further one needs no memory for them.</summary>
+    /// <summary>Whether a stream already holds these events, so that queuing them on another needs no more memory.</summary>
     public bool IsHeld => Volatile.Read(ref _holders) > 0;
 
     public long FirstRevision => Events[0].Revision;
@@ -68,8 +68,8 @@ internal sealed class EventRun
         return encoded;
     }
 
-    /// <summary>Counts a stream that holds these events (+1), or no longer does (-1).</summary>
-    /// <returns>The bytes that only this holder keeps alive.</returns>
+    /// <summary>Changes the reference count: +1 when a stream queues these events, and -1 when it drops them.</summary>
+    /// <returns>The bytes that this change retains or releases; zero if other streams hold the events too.</returns>
     public long CountHolder(int change)
     {
         if (!WatchBacklog.IsOnlyHolder(ref _holders, change))
@@ -91,7 +91,8 @@ internal sealed class EventRun
     /// <summary>
     /// Selects a watcher's events from <paramref name="matched"/> and splits them into responses of about <paramref name="bytesMax"/>.
     /// A revision is never split: a client that reconnects between two responses continues after the last revision it saw, and
-    /// would miss the rest. Stops loading previous values after the revision that makes enough <paramref name="previousBytes"/>.
+    /// would miss the rest. It stops at the end of the revision in which the previous values reach the soft limit of
+    /// <paramref name="previousBytes"/>, and throws if they exceed the hard limit.
     /// </summary>
     /// <returns>The first revision left for later because of that limit; <see cref="long.MaxValue"/> if there is none.</returns>
     /// <exception cref="InsufficientMemoryException">The previous values do not fit into memory.</exception>
@@ -101,7 +102,7 @@ internal sealed class EventRun
         in WatcherForm form,
         IEventHistory history,
         int bytesMax,
-        (long Enough, long Most) previousBytes,
+        (long Soft, long Hard) previousBytes,
         List<EventRun> into)
     {
         bool withPrevious = form.WithPrevious;
@@ -150,7 +151,7 @@ internal sealed class EventRun
     /// Loads previous values. A value that has been compacted since it was loaded for an earlier watcher is left out, as in etcd: a
     /// watcher's events must not depend on other watchers.
     /// </summary>
-    private static List<WatchEvent> LoadPrevious(List<WatchEvent> events, IEventHistory history, (long Enough, long Most) limits, out long left)
+    private static List<WatchEvent> LoadPrevious(List<WatchEvent> events, IEventHistory history, (long Soft, long Hard) limits, out long left)
     {
         long compacted = history.CompactRevision;
         long bytes = 0;
@@ -159,7 +160,7 @@ internal sealed class EventRun
         for (int i = 0; i < events.Count; i++)
         {
             WatchEvent e = events[i];
-            if (bytes >= limits.Enough && e.Revision != events[i - 1].Revision)
+            if (bytes >= limits.Soft && e.Revision != events[i - 1].Revision)
             {
                 left = e.Revision;
                 break;
@@ -168,7 +169,7 @@ internal sealed class EventRun
             e = e.Revision - 1 < compacted ? e : e.WithPrevious(history);
             loaded.Add(e);
             bytes += e.EncodedSize(withPrevious: true);
-            if (bytes > limits.Most)
+            if (bytes > limits.Hard)
                 throw new InsufficientMemoryException();
         }
 
@@ -182,6 +183,6 @@ internal sealed class EventRun
 /// <summary>The responses made from a list of events.</summary>
 internal sealed class EventRuns : List<EventRun>
 {
-    /// <summary>The first revision left for later; <see cref="long.MaxValue"/> if there is none.</summary>
+    /// <summary>The first revision whose previous values were not loaded, and that must be read again; <see cref="long.MaxValue"/> for none.</summary>
     public long ResumeRevision { get; set; }
 }

@@ -1,8 +1,8 @@
 namespace Etcd.Server.Watch;
 
 /// <summary>
-/// All watchers of one index with exactly the same key or range. Matching costs once per interest, and its watchers share the
-/// result. During a step it collects the matched events and the responses made from them.
+/// A watched key or range, with all watchers of one index that watch exactly that. An event is matched once per range, and the watchers
+/// share the result. During a step it collects the matched events and the responses made from them.
 /// </summary>
 internal sealed class Interest(byte[] key, KeyRangeEnd end, int priority)
 {
@@ -16,7 +16,7 @@ internal sealed class Interest(byte[] key, KeyRangeEnd end, int priority)
 
     public KeyRangeEnd End { get; } = end;
 
-    /// <summary>The watchers by stream and form; no group is empty.</summary>
+    /// <summary>The watchers by stream and format; no group is empty.</summary>
     public List<WatchGroup> Groups { get; } = [];
 
     /// <summary>The events of the current step that match.</summary>
@@ -35,7 +35,7 @@ internal sealed class Interest(byte[] key, KeyRangeEnd end, int priority)
     public void Add(Watcher watcher) => GroupFor(watcher.Stream, watcher.Form).Add(watcher);
 
     /// <summary>
-    /// Removes a watcher. The last group, or the last watcher of its group, takes the free place, so a backward loop may remove the
+    /// Removes a watcher. The last group, or the last watcher of its group, takes the vacated position, so a backward loop may remove the
     /// current one.
     /// </summary>
     public void Remove(Watcher watcher)
@@ -52,7 +52,7 @@ internal sealed class Interest(byte[] key, KeyRangeEnd end, int priority)
         _table?.Remove((group.Stream, group.Form));
     }
 
-    /// <summary>The responses for watchers with the same form; built once per step.</summary>
+    /// <summary>The responses for watchers with the same format; built once per step.</summary>
     public EventRuns? SharedRuns(in WatcherForm form) => _runs[Slot(form)];
 
     public void Share(in WatcherForm form, EventRuns runs) => _runs[Slot(form)] = runs;

@@ -3,7 +3,7 @@ namespace Etcd.Server.Watch;
 /// <summary>
 /// The watched ranges: a treap ordered by first key, then end. Each node knows the furthest end below it, so finding the
 /// ranges that contain a key takes O(log n + found) (Cormen et al., interval trees; Seidel and Aragon, randomized search
-/// trees). The nodes are the interests themselves.
+/// trees). The nodes are the <see cref="Interest"/> objects themselves.
 /// </summary>
 internal sealed class IntervalTree
 {

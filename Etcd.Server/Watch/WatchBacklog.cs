@@ -6,22 +6,22 @@ namespace Etcd.Server.Watch;
 /// <summary>Counts all streams' unsent events against the clients' memory. An event counts once, however many streams hold it. Thread-safe.</summary>
 internal sealed class WatchBacklog(AdmissionControl admission)
 {
-    // One buffer of Kestrel's pool.
+    // The size of one buffer of Kestrel's pool.
     private const int UnflushedBytesMin = 4096;
 
-    // An entry of a stream's queue, which grows by doubling.
+    // The size of an entry of a stream's queue, which grows by doubling.
     private const int EntryBytes = 80;
 
     private int _streams;
 
     public long Bytes => admission.SharedBytes;
 
-    /// <summary>Events may take half of the clients' memory, and an eighth whatever the calls hold.</summary>
+    /// <summary>The limit depends on the free memory: at most half of the clients' memory, and at least an eighth.</summary>
     public long BytesMax => Math.Clamp(Bytes + admission.FreeBytes - (admission.LimitBytes / 8), admission.LimitBytes / 8, admission.LimitBytes / 2);
 
     public bool IsFull => Bytes > admission.LimitBytes / 8 && Bytes > BytesMax;
 
-    /// <summary>The events of one revision, or their previous values. They are counted only once they are queued.</summary>
+    /// <summary>The limit for the events of one revision, or for their previous values. They are loaded before they are counted.</summary>
     public long RevisionBytesMax => Math.Clamp(admission.FreeBytes, admission.Budget.CallBytesMin, admission.Budget.UsableBytes / 4);
 
     /// <summary>How much a stream may write before it waits for its client. Those bytes are a copy that no other stream shares.</summary>
@@ -30,7 +30,7 @@ internal sealed class WatchBacklog(AdmissionControl admission)
     public void CountStreams(int change) => UnflushedBytesMax = (int)Math.Clamp(
         admission.LimitBytes / 8 / Math.Max(1, Interlocked.Add(ref _streams, change)), UnflushedBytesMin, Limits.WatchUnflushedBytesMax);
 
-    /// <summary>A stream begins (+1) or ceases (-1) to hold events.</summary>
+    /// <summary>Counts events that a stream queues (+1) or drops (-1).</summary>
     public void Count(EventRun? run, int change)
     {
         if (run is not null)
@@ -38,6 +38,6 @@ internal sealed class WatchBacklog(AdmissionControl admission)
     }
 
     /// <summary>Changes a reference count by one.</summary>
-    /// <returns>Whether this was the first holder to come, or the last to go.</returns>
+    /// <returns>Whether the count has just left or reached zero.</returns>
     internal static bool IsOnlyHolder(ref int holders, int change) => Interlocked.Add(ref holders, change) == Math.Max(change, 0);
 }

@@ -45,7 +45,7 @@ internal sealed class WatchBatch
     /// <summary>The revision of the response's header; zero where etcd sends zero.</summary>
     public long Revision { get; }
 
-    /// <summary>The answer to a create request.</summary>
+    /// <summary>Whether this is the response to a create request.</summary>
     public bool Created { get; internal init; }
 
     /// <summary>The watch has ended, or never began.</summary>
@@ -60,7 +60,7 @@ internal sealed class WatchBatch
     /// <summary>More fragments of this response follow.</summary>
     public bool IsFragment { get; }
 
-    /// <summary>Answers a client request, which counts as pending until this is taken.</summary>
+    /// <summary>Whether this responds to a client's request, which counts as pending until the response is taken.</summary>
     internal bool RespondsToRequest { get; init; }
 
     public int EventCount { get; }

@@ -82,7 +82,7 @@ internal sealed class WatchEvent
         }
     }
 
-    // In the queue of a slow client, each small record would keep a whole block of the store alive.
+    // Copies a small record out of its block. In the queue of a slow client, it would otherwise keep the whole block of the store alive.
     private static ReadOnlyMemory<byte> Detach(ReadOnlyMemory<byte> record) =>
         MemoryMarshal.TryGetArray(record, out ArraySegment<byte> block) && block.Array!.Length / 4 > record.Length ? record.ToArray() : record;
 

@@ -1,7 +1,7 @@
 namespace Etcd.Server.Watch;
 
 /// <summary>
-/// Watchers of one stream with the same key or range and the same form: their responses differ only in the watch id.
+/// Watchers of one stream with the same key or range and the same format, whose responses differ only in the watch id.
 /// So an event takes one entry in the stream's queue, however many watchers there are. Guarded by the hub's lock.
 /// </summary>
 internal sealed class WatchGroup(WatchStream stream, WatcherForm form)
@@ -49,5 +49,5 @@ internal sealed class WatchGroup(WatchStream stream, WatcherForm form)
     }
 }
 
-/// <summary>The form in which a watcher wants its events; watchers with the same form can share responses.</summary>
+/// <summary>The format in which a watcher wants its events; watchers with the same format can share responses.</summary>
 internal readonly record struct WatcherForm(WatchFilters Filters, bool WithPrevious, bool Fragment);

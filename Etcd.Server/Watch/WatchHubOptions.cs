@@ -13,14 +13,14 @@ internal sealed record WatchHubOptions
 
     /// <summary>
     /// Bytes of keys and values that the ring may reference, so that a run of large values does not pin memory that the
-    /// store could free. Beyond that: as <see cref="RingEventsMax"/>.
+    /// store could free. Beyond that, the oldest events are dropped.
     /// </summary>
     public long RingBytesMax { get; init; } = Limits.WatchRingBytes;
 
     /// <summary>Unsent bytes allowed on one stream. Beyond that its watchers fall back to catch-up.</summary>
     public int StreamPendingBytesMax { get; init; } = Limits.WatchStreamPendingBytesMax;
 
-    /// <summary>What each stream may hold even while the backlog is full, so that locks and small settings do not wait.</summary>
+    /// <summary>Bytes that each stream may queue even while the backlog is full, so that locks and small settings do not wait.</summary>
     public int SmallResponseBytes { get; init; } = 4096;
 
     /// <summary>
@@ -48,20 +48,20 @@ internal sealed record WatchHubOptions
     public int CatchUpEventsMax { get; init; } = 1000;
 
     /// <summary>
-    /// Bytes of events read per catch-up step; at least one revision. Events that do not fit into a stream's share are read again for
+    /// Bytes of events read per catch-up step; at least one revision. Events that do not fit into a stream's window are read again for
     /// the next one, so reading more than a response holds wastes time and memory. The same limit applies to previous values.
     /// </summary>
     public long CatchUpBytesMax { get; init; } = 1024 * 1024;
 
     /// <summary>
-    /// Bytes of history queued on a stream before its client has taken them; at least one response. New events may use the rest of the
-    /// queue (<see cref="StreamPendingBytesMax"/>).
+    /// The catch-up window: how many bytes of history may be queued on a stream, but at least one response. New events may use the rest
+    /// of the queue (<see cref="StreamPendingBytesMax"/>).
     /// </summary>
     public int CatchUpShareBytes { get; init; } = 128 * 1024;
 
     /// <summary>
-    /// The longest rest of a stream between two shares while others write. Short compared with sending a share over a slow line, so a
-    /// client that can keep up still does.
+    /// The longest pause between two catch-up windows of a stream while there are writes. It is short compared with sending a window over a
+    /// slow link, so it does not keep a client from catching up.
     /// </summary>
     public TimeSpan CatchUpRestMax { get; init; } = TimeSpan.FromMilliseconds(10);
 
@@ -78,7 +78,7 @@ internal sealed record WatchHubOptions
     public int NotifyInlineMax { get; init; } = 32;
 
     /// <summary>
-    /// Runs notifications of many streams on other threads, so that the hub can go on meanwhile. By default the thread that holds the
+    /// Runs notifications of many streams on other threads, so that the hub can continue meanwhile. By default the thread that holds the
     /// hub's lock notifies them all.
     /// </summary>
     public Action<IThreadPoolWorkItem>? RunNotifications { get; init; }

@@ -28,12 +28,12 @@ internal sealed class WatchMetrics
 
     /// <summary>
     /// How long watches hold up the apply thread, per batch (etcd_debugging_watch_apply_held_duration_seconds): handing over the events
-    /// and waking the hub. Includes all waiting, garbage collection pauses too, but leaves out hand-overs during which the OS preempted
+    /// and waking the hub. Includes all waiting, garbage collection pauses too, but leaves out batches during which the OS preempted
     /// the thread. One of the bucket bounds is a millisecond.
     /// </summary>
     public DurationHistogram ApplyHeld { get; } = new(0.001 / 1024, 16);
 
-    /// <summary>Hand-overs left out of <see cref="ApplyHeld"/> because of preemption (etcd_debugging_watch_apply_preempted_total).</summary>
+    /// <summary>Batches left out of <see cref="ApplyHeld"/> because of preemption (etcd_debugging_watch_apply_preempted_total).</summary>
     public Tally ApplyPreempted { get; } = new();
 
     internal void Opened(WatchStream stream) => _open.TryAdd(stream, true);

@@ -68,6 +68,6 @@ internal readonly struct WatchShare
     /// <summary>Other events for the same watches.</summary>
     public WatchShare With(EventRun run) => new(run, run.LastRevision, _ids!, _first, Count);
 
-    /// <summary>The first response as a batch of its own.</summary>
+    /// <summary>The first response, as a separate object.</summary>
     public WatchBatch ToBatch() => Single ?? new WatchBatch(_ids![_first], Revision, Run!);
 }

@@ -5,19 +5,19 @@ namespace Etcd.Server.Watch;
 
 /// <summary>
 /// One gRPC Watch call: requests go in as the client sent them; responses come out in the order in which they must be sent.
-/// Requests are queued and answered under the hub's lock (<see cref="Submit"/>), so the public members are callable from any thread
+/// Requests are queued, and executed under the hub's lock (<see cref="Submit"/>), so the public members are callable from any thread
 /// and never block. Only one thread at a time may post requests, and only one may call <see cref="TryTake"/>.
 /// </summary>
 /// <remarks>
 /// Guarantees: a watch's "created" precedes its events; its events come in revision order, without duplicates or gaps,
 /// all events of a revision in one response (or in consecutive fragments); a progress response never names a revision whose
-/// events are still to come; nothing follows a watch's "canceled", except that the hub answers a cancel request for a watch that it has
+/// events are still to come; nothing follows a watch's "canceled", except that the hub responds to a cancel request for a watch that it has
 /// ended itself with a second one, as etcd does.
 /// </remarks>
 internal sealed partial class WatchStream
 {
     /// <summary>
-    /// Limit of requests whose answers the client has not taken. At the limit, the reader of client requests pauses until
+    /// The limit of requests whose responses the client has not taken. At the limit, the reader of client requests pauses until
     /// <see cref="PendingAnswers"/> falls; otherwise a client that never reads could fill the memory (etcd also stops reading).
     /// </summary>
     public const int PendingAnswersMax = 128;
@@ -40,7 +40,7 @@ internal sealed partial class WatchStream
     // Bytes of history queued since the client last emptied the queue.
     private long _windowBytes;
 
-    // Bytes the client must still take before the stream gets more history; zero if no watcher waits for that.
+    // Bytes the client must still take before the next catch-up window opens; zero if no watcher waits for that.
     private long _bytesUntilWindowDrained;
     private int _pendingAnswers;
     private bool _isWindowDrained;
@@ -59,7 +59,7 @@ internal sealed partial class WatchStream
         _options = options;
     }
 
-    /// <summary>Requests without an answer yet, or whose answer the client has not taken.</summary>
+    /// <summary>The number of requests that have no response yet, or whose response the client has not taken.</summary>
     public int PendingAnswers => Volatile.Read(ref _pendingAnswers);
 
     /// <summary>Events waiting to be sent, counted per watch. Walks the queue: for metrics only.</summary>
@@ -75,12 +75,12 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>
-    /// Gets posted requests executed: by this thread if the hub's lock is free, else by the hub's thread. Call it after one or more of
+    /// Executes the posted requests: on this thread if the hub's lock is free, otherwise on the hub's thread. Call it after one or more of
     /// the requests below; otherwise they wait until something else wakes the hub.
     /// </summary>
     public void Submit() => _hub.Submit();
 
-    /// <summary>Starts a watch. Answered by "created", which also reports a refusal, as in etcd.</summary>
+    /// <summary>Starts a watch. The response is "created", which also reports a refusal, as in etcd.</summary>
     /// <param name="request">The client's request; its memory may be reused when this returns.</param>
     public void Create(in WatchCreate request)
     {
@@ -95,7 +95,7 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>
-    /// Answers a create request that the caller rejects for lack of permission: created and canceled at once, with watch id -1.
+    /// Responds to a create request that the caller rejects for lack of permission: created and canceled at once, with watch id -1.
     /// etcd checks for a negative start revision first, so pass such a request to <see cref="Create"/>.
     /// </summary>
     /// <param name="reason">The response's cancel_reason.</param>
@@ -105,7 +105,7 @@ internal sealed partial class WatchStream
         _hub.Requests.PostRefuse(this, reason);
     }
 
-    /// <summary>Ends a watch. Answered by "canceled" if the watch exists, else not at all.</summary>
+    /// <summary>Ends a watch. The response is "canceled" if the watch exists; otherwise there is none.</summary>
     public void Cancel(long watchId)
     {
         Interlocked.Increment(ref _pendingAnswers);
@@ -113,8 +113,8 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>
-    /// Requests a progress report. Answered with watch id -1 if the stream has watches and none of them lags; else not at all,
-    /// as in etcd.
+    /// Requests a progress report. The response has watch ID -1. As in etcd, there is none if the stream has no watches or one of
+    /// them lags.
     /// </summary>
     public void RequestProgress()
     {
@@ -170,7 +170,7 @@ internal sealed partial class WatchStream
         return more;
     }
 
-    /// <summary>Counts the events of a long response, which holds them after it has left the queue.</summary>
+    /// <summary>Keeps the events of a long response in the backlog while it is being sent, after it has left the queue.</summary>
     /// <param name="run">Its events; null once they are sent.</param>
     internal void Sending(EventRun? run)
     {
@@ -212,7 +212,7 @@ internal sealed partial class WatchStream
 
     internal Dictionary<long, Watcher> Watchers { get; } = [];
 
-    /// <summary>Watches waiting for room in the queue, longest wait first.</summary>
+    /// <summary>Watches waiting for capacity in the queue, longest wait first.</summary>
     internal List<Watcher> Blocked { get; } = [];
 
     /// <summary>The next id for a watch whose client chooses none.</summary>
@@ -226,6 +226,7 @@ internal sealed partial class WatchStream
 
     internal IClient? Client => _memory?.Client;
 
+    /// <summary>The reservation against which watchers count; null for an internal stream, whose watcher is part of its call.</summary>
     internal Reservation? WatcherReservation => IsInternal ? null : _memory;
 
     /// <summary>Time between progress notifications, in ticks of the clock, jitter included.</summary>
@@ -242,21 +243,21 @@ internal sealed partial class WatchStream
 
     internal int ProgressWatchers { get; set; }
 
-    /// <summary>The stream gets no more history until its client has taken what is queued.</summary>
+    /// <summary>Whether the stream gets no more history until its client has drained the window, and any pause is over.</summary>
     internal bool IsCatchUpPaused { get; set; }
 
-    /// <summary>When the current share of history began, in clock ticks; null if there is none.</summary>
+    /// <summary>When the current catch-up window began, in clock ticks; null if there is none.</summary>
     internal long? WindowStartedAt { get; set; }
 
-    /// <summary>The hub's revision when the share began.</summary>
+    /// <summary>The hub's revision when the window began.</summary>
     internal long WindowStartRevision { get; set; }
 
-    /// <summary>Takes back the memory of a watcher that has ended or was not created.</summary>
+    /// <summary>Releases the memory of a watcher that has ended or was not created.</summary>
     internal void Release(int keyBytes) => WatcherReservation?.Subtract(Use.Kept, BytesOf(keyBytes));
 
     private static long BytesOf(int keyBytes) => WatcherBytes + (2L * keyBytes);
 
-    /// <summary>Queues the answer to a request, even if the queue is full.</summary>
+    /// <summary>Queues the response to a request, even if the queue is full.</summary>
     internal void Respond(WatchBatch batch)
     {
         lock (_gate)
@@ -297,8 +298,8 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>
-    /// Queues all parts of a response from history, or none. Returns false if the stream is full, or if its client has not yet taken its
-    /// current share.
+    /// Queues all parts of a response from history, or none. Returns false if the stream is full, or if its client has not yet drained the
+    /// current window.
     /// </summary>
     internal bool TryOfferHistory(List<WatchBatch> parts, int windowBytes)
     {
@@ -323,7 +324,7 @@ internal sealed partial class WatchStream
         return true;
     }
 
-    /// <summary>Queues the same events for as many of the watches as there is room for. The caller has the stream notified.</summary>
+    /// <summary>Queues the same events for as many of the watches as fit. The caller must notify the stream.</summary>
     /// <param name="run">The events.</param>
     /// <param name="revision">The revision for the headers.</param>
     /// <param name="ids">The watch ids; must not change any more.</param>
@@ -347,7 +348,7 @@ internal sealed partial class WatchStream
         return fit;
     }
 
-    /// <summary>A request turned out to need no answer.</summary>
+    /// <summary>Completes a request that needs no response.</summary>
     internal void SkipResponse() => Interlocked.Decrement(ref _pendingAnswers);
 
     /// <summary>
@@ -372,7 +373,7 @@ internal sealed partial class WatchStream
         _output.OnAvailable();
     }
 
-    /// <summary>Takes responses that differ only in the watch id: as many as stay below the bound, plus one.</summary>
+    /// <summary>Takes responses that differ only in the watch id: as many as stay below the limit, plus one.</summary>
     private bool TryTakeEntry(long bytesMax, out WatchShare share)
     {
         if (_next.Count == 0)

@@ -8,13 +8,13 @@ internal enum WatcherState : byte
     /// <summary>Has everything up to the hub's revision and receives new events as they come.</summary>
     Synced,
 
-    /// <summary>Waits for its turn to read missing revisions from the ring or from history.</summary>
+    /// <summary>Waits in the catch-up queue to read missing revisions from the ring or from history.</summary>
     Lagging,
 
     /// <summary>Lagging, and its stream's queue is full: waits until the client has taken some of it.</summary>
     Blocked,
 
-    /// <summary>Canceled because its history is compacted or damaged. The id stays taken until the client cancels it, as in etcd.</summary>
+    /// <summary>Canceled because its history is compacted or corrupt. The id stays taken until the client cancels it, as in etcd.</summary>
     Compacted,
 
     /// <summary>Canceled by the client, or its stream was closed.</summary>
@@ -40,7 +40,7 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
 
     public bool ProgressNotify { get; } = request.ProgressNotify;
 
-    /// <summary>As the client gave it.</summary>
+    /// <summary>The start revision that the client requested.</summary>
     public long StartRevision { get; } = request.StartRevision;
 
     /// <summary>
@@ -61,10 +61,10 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
 
     public int GroupPosition { get; set; }
 
-    /// <summary>Its place in the catch-up queue.</summary>
+    /// <summary>Its node in the catch-up queue; null unless it lags.</summary>
     public LinkedListNode<Watcher>? CatchUpNode { get; set; }
 
-    /// <summary>Whether it lags, and its next response found no room in the backlog.</summary>
+    /// <summary>Whether it lags, and its next response did not fit into the backlog.</summary>
     public bool WaitsForCapacity { get; set; }
 
     /// <summary>Cancels the watch because its history is unreadable, rather than leave a silent gap. It must be in no index.</summary>

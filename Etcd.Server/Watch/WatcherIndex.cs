@@ -4,7 +4,7 @@ namespace Etcd.Server.Watch;
 
 /// <summary>
 /// Finds watchers by key: a hash table for single keys, an interval tree for ranges. The cost of an event depends on the
-/// interests that match, not on the number of watchers. A watcher is in at most one index. Guarded by the hub's lock.
+/// ranges that match, not on the number of watchers. A watcher is in at most one index. Guarded by the hub's lock.
 /// </summary>
 internal sealed class WatcherIndex(int seed)
 {
@@ -33,7 +33,7 @@ internal sealed class WatcherIndex(int seed)
             Forget(interest);
     }
 
-    /// <summary>Appends the interests that contain <paramref name="key"/>.</summary>
+    /// <summary>Appends the watched keys and ranges that contain <paramref name="key"/>.</summary>
     public void Match(ReadOnlySpan<byte> key, List<Interest> into)
     {
         if (_singles.Count > 0

@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Api.Authentication;
 
 /// <summary>
-/// etcdserverpb.Auth. Even queries of users and roles go through the log. Passwords never do: they are compared and hashed before.
+/// etcdserverpb.Auth. Even queries of users and roles go through the log. Passwords never do: they are compared or hashed first.
 /// </summary>
 internal sealed class AuthService(ApiContext api, PasswordHasher passwords, SignIns signIns, ILogger<AuthService> log)
     : Protocol.Etcdserverpb.Auth.AuthBase
@@ -20,7 +20,8 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
     /// <summary>Signs a user in: checks the password and returns a token.</summary>
     public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
     {
-        // Root must be able to save the last copy of the data. A sole voter knows the current passwords. Learners get no call here.
+        // If the data directory is gone, root must still be able to sign in and save the last copy of the data, so this bypasses the log.
+        // That is safe for a sole voter, which knows the current passwords. Learners do not serve this method.
         if (api.Status.Outage == Outage.DataDirectory && api.Status.Members.Count(static m => !m.IsLearner) == 1
             && !api.Auth.IsExternal(request.Password))
         {
@@ -31,11 +32,11 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
                 : throw EtcdErrors.AuthOldRevision.ToException();
         }
 
-        // Otherwise a password that was changed on another member might still work here.
+        // Without this read, a password that was changed on another member might still work here.
         await api.Reads.LinearizeAsync(context.CancellationToken);
         if (api.Auth.IsEnabled && api.Auth.IsExternal(request.Password))
         {
-            // It is not exchanged for a token of this cluster, which would outlive it.
+            // The external token is not exchanged for a token of this cluster, which would outlive it.
             string token = await api.Auth.CheckAsPasswordAsync(request.Name, request.Password, context);
             return new() { Header = ResponseHeader.Message(api.Status, api.Status.Revision), Token = token };
         }
@@ -62,16 +63,16 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
 
     /// <inheritdoc/>
     public override async Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthEnable, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthEnable, request, context)) };
 
     /// <inheritdoc/>
     public override async Task<AuthDisableResponse> AuthDisable(AuthDisableRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthDisable, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthDisable, request, context)) };
 
     /// <inheritdoc/>
     public override async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
     {
-        // A read, unlike in etcd: anybody may ask, and must not fill the log.
+        // Unlike in etcd, this is a read: anybody may call it, and must not be able to fill the log.
         await api.Reads.LinearizeAsync(context.CancellationToken);
         await api.Auth.IdentifyAsync(context);
         AuthSnapshot now = api.Auth.Current;
@@ -81,15 +82,15 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
     /// <inheritdoc/>
     public override async Task<AuthUserAddResponse> UserAdd(AuthUserAddRequest request, ServerCallContext context)
     {
-        // Check before the expensive hashing, so that not anyone can trigger it; the permission is checked again when applied.
+        // Check before the expensive hashing, so that only administrators can trigger it; the permission is checked again when applied.
         await api.Auth.RequireCurrentAdminAsync(context);
         request.HashedPassword = request.Options is { NoPassword: true }
             ? ""
             : await HashAsync(request.Password, context.CancellationToken);
-        // Clear it in any case, even if a user without a password got one: it must not enter the log.
+        // Always clear the password, even if the request also sets NoPassword, because it must not enter the log.
         request.Password = "";
 
-        return new() { Header = Header(await Ask(RaftCommandKind.AuthUserAdd, request, context)) };
+        return new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthUserAdd, request, context)) };
     }
 
     /// <inheritdoc/>
@@ -99,16 +100,16 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
         if (request.Name.Length == 0 && await api.Auth.IdentifyAsync(context) is { External: not null } caller)
             request.Name = caller.Username;
 
-        return await Look(RaftCommandKind.AuthUserGet, request, AuthUserGetResponse.Parser, static (response, header) => response.Header = header, context);
+        return await QueryAsync(RaftCommandKind.AuthUserGet, request, AuthUserGetResponse.Parser, static (response, header) => response.Header = header, context);
     }
 
     /// <inheritdoc/>
     public override Task<AuthUserListResponse> UserList(AuthUserListRequest request, ServerCallContext context) =>
-        Look(RaftCommandKind.AuthUserList, request, AuthUserListResponse.Parser, static (response, header) => response.Header = header, context);
+        QueryAsync(RaftCommandKind.AuthUserList, request, AuthUserListResponse.Parser, static (response, header) => response.Header = header, context);
 
     /// <inheritdoc/>
     public override async Task<AuthUserDeleteResponse> UserDelete(AuthUserDeleteRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthUserDelete, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthUserDelete, request, context)) };
 
     /// <inheritdoc/>
     public override async Task<AuthUserChangePasswordResponse> UserChangePassword(AuthUserChangePasswordRequest request, ServerCallContext context)
@@ -120,59 +121,59 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
             request.Password = "";
         }
 
-        return new() { Header = Header(await Ask(RaftCommandKind.AuthUserChangePassword, request, context)) };
+        return new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthUserChangePassword, request, context)) };
     }
 
     /// <inheritdoc/>
     public override async Task<AuthUserGrantRoleResponse> UserGrantRole(AuthUserGrantRoleRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthUserGrantRole, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthUserGrantRole, request, context)) };
 
     /// <inheritdoc/>
     public override async Task<AuthUserRevokeRoleResponse> UserRevokeRole(AuthUserRevokeRoleRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthUserRevokeRole, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthUserRevokeRole, request, context)) };
 
     /// <inheritdoc/>
     public override async Task<AuthRoleAddResponse> RoleAdd(AuthRoleAddRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthRoleAdd, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthRoleAdd, request, context)) };
 
     /// <inheritdoc/>
     public override Task<AuthRoleGetResponse> RoleGet(AuthRoleGetRequest request, ServerCallContext context) =>
-        Look(RaftCommandKind.AuthRoleGet, request, AuthRoleGetResponse.Parser, static (response, header) => response.Header = header, context);
+        QueryAsync(RaftCommandKind.AuthRoleGet, request, AuthRoleGetResponse.Parser, static (response, header) => response.Header = header, context);
 
     /// <inheritdoc/>
     public override Task<AuthRoleListResponse> RoleList(AuthRoleListRequest request, ServerCallContext context) =>
-        Look(RaftCommandKind.AuthRoleList, request, AuthRoleListResponse.Parser, static (response, header) => response.Header = header, context);
+        QueryAsync(RaftCommandKind.AuthRoleList, request, AuthRoleListResponse.Parser, static (response, header) => response.Header = header, context);
 
     /// <inheritdoc/>
     public override async Task<AuthRoleDeleteResponse> RoleDelete(AuthRoleDeleteRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthRoleDelete, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthRoleDelete, request, context)) };
 
     /// <inheritdoc/>
     public override async Task<AuthRoleGrantPermissionResponse> RoleGrantPermission(
         AuthRoleGrantPermissionRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthRoleGrantPermission, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthRoleGrantPermission, request, context)) };
 
     /// <inheritdoc/>
     public override async Task<AuthRoleRevokePermissionResponse> RoleRevokePermission(
         AuthRoleRevokePermissionRequest request, ServerCallContext context) =>
-        new() { Header = Header(await Ask(RaftCommandKind.AuthRoleRevokePermission, request, context)) };
+        new() { Header = Header(await ProposeAsync(RaftCommandKind.AuthRoleRevokePermission, request, context)) };
 
-    /// <summary>Runs a query. Its response comes encoded, as of its place in the log, and still lacks the header.</summary>
-    private async Task<TResponse> Look<TResponse>(
+    /// <summary>Runs a query through the log. Apply returns the encoded response, to which this adds the header.</summary>
+    private async Task<TResponse> QueryAsync<TResponse>(
         RaftCommandKind kind,
         IMessage request,
         MessageParser<TResponse> parser,
-        Action<TResponse, Protocol.Etcdserverpb.ResponseHeader> giveHeader,
+        Action<TResponse, Protocol.Etcdserverpb.ResponseHeader> setHeader,
         ServerCallContext context)
         where TResponse : IMessage<TResponse>
     {
-        ApplyOutcome outcome = await Ask(kind, request, context);
+        ApplyOutcome outcome = await ProposeAsync(kind, request, context);
         TResponse response = parser.ParseFrom(outcome.Body.Span);
-        giveHeader(response, Header(outcome));
+        setHeader(response, Header(outcome));
         return response;
     }
 
-    private async Task<ApplyOutcome> Ask(RaftCommandKind kind, IMessage request, ServerCallContext context)
+    private async Task<ApplyOutcome> ProposeAsync(RaftCommandKind kind, IMessage request, ServerCallContext context)
     {
         // Apply checks the user, but not the token. It may have been revoked through another member.
         if (api.Auth.IsEnabled)

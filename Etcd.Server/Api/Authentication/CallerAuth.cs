@@ -82,7 +82,8 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
         await IdentifyAsync(call) ?? AuthInfo.Anonymous;
 
     /// <summary>
-    /// The user of a stream that <paramref name="who"/> has opened. A certificate names one even before auth is enabled, and outlasts every password.
+    /// The user of a stream that <paramref name="who"/> has opened. A certificate names a user even before auth is enabled,
+    /// and remains valid when the password changes.
     /// </summary>
     public AuthInfo StreamUser(AuthInfo who, ServerCallContext call) =>
         options.ByCertificate && call.GetHttpContext() is var http && TokenOf(http.Request.Headers) is null && NamedByCertificate(http) is { } named
@@ -94,8 +95,8 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
 
     /// <summary>Checks an external token that a client has sent as a user's password.</summary>
     /// <returns>
-    /// The token that acts as that user. Fails with AuthFailed or IssuerUnavailable. After InvalidAuthToken, etcd's client would sign in again
-    /// without end.
+    /// The token that acts as that user. Fails with AuthFailed or IssuerUnavailable, but never with InvalidAuthToken, after which etcd's
+    /// client would sign in again forever.
     /// </returns>
     public async Task<string> CheckAsPasswordAsync(string user, string token, ServerCallContext call)
     {
@@ -120,7 +121,7 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
         }
     }
 
-    /// <summary>The existing users as whom a call's external token may act, even if the first rule's is missing; none for other callers.</summary>
+    /// <summary>Lists the existing users as whom a call's external token may act, even if its default user is missing; none for other callers.</summary>
     /// <returns>Fails with InvalidAuthToken, IssuerUnavailable or UserEmpty.</returns>
     public async Task<string[]> UsersOfTokenAsync(ServerCallContext call)
     {
@@ -194,7 +195,7 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
 
     private static async ValueTask<AuthInfo?> RememberAsync(ValueTask<AuthInfo?> found, HttpContext http)
     {
-        // Before the wait, which may outlast the call: Kestrel reuses its context.
+        // Set the feature before the wait, which may outlast the call, because Kestrel then reuses the context.
         IdentifiedCaller caller = http.Features.Get<IdentifiedCaller>() ?? new();
         http.Features.Set(caller);
         return caller.Who = await found;
@@ -210,8 +211,8 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
     }
 
     /// <summary>
-    /// Like <see cref="TokenOf"/>, and gives the request the cache's copy of an external token. Kestrel reuses that string for the stream's next
-    /// request, so later comparisons need not read its kilobyte.
+    /// Like <see cref="TokenOf"/>, but also replaces an external token in the headers with the cached string. Kestrel reuses that string for the
+    /// stream's next request, so later comparisons succeed by reference instead of reading about a kilobyte.
     /// </summary>
     public string? InternToken(IHeaderDictionary headers)
     {

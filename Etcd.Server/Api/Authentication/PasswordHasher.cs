@@ -14,16 +14,16 @@ namespace Etcd.Server.Api.Authentication;
 /// </summary>
 internal sealed class PasswordHasher(int cost, Refusals? refusals = null)
 {
-    // Users who sign in repeatedly. Beyond this, entries are dropped, which only costs time.
+    // The number of correct passwords to remember. Beyond it, the cache is cleared, which only costs time.
     private const int RememberedMax = 4096;
 
-    // Apart, so that a flood of sign-ins cannot keep root from changing a password.
+    // The queues are separate, so that a flood of sign-ins cannot keep root from changing a password.
     private readonly HashQueue _hashing = new(refusals);
     private readonly HashQueue _comparing = new(refusals);
-    private readonly Dictionary<string, byte[]> _right = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, byte[]> _verified = new(StringComparer.Ordinal);
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
 
-    // The checks in progress, by their HMAC. One that is cancelled or refused yields null.
+    // The checks in progress, by their HMAC. One that is canceled or refused yields null.
     private readonly ConcurrentDictionary<string, Task<bool?>> _checks = new(StringComparer.Ordinal);
 
     /// <summary>Hashes a new password.</summary>
@@ -35,7 +35,7 @@ internal sealed class PasswordHasher(int cost, Refusals? refusals = null)
     /// <summary>Returns the index of a hash that the password matches, or -1.</summary>
     /// <param name="hashes">The hashes.</param>
     /// <param name="password">The password.</param>
-    /// <param name="rank">The caller's place in the <see cref="HashQueue"/>.</param>
+    /// <param name="rank">The caller's priority in the <see cref="HashQueue"/>.</param>
     /// <param name="cancellation">Stops the wait.</param>
     public async ValueTask<int> FindAsync(string[] hashes, string password, Func<IComparable> rank, CancellationToken cancellation)
     {
@@ -59,38 +59,38 @@ internal sealed class PasswordHasher(int cost, Refusals? refusals = null)
                 return shared;
         }
 
-        bool? right = null;
+        bool? matches = null;
         try
         {
             // Another check may have ended since the first lookup.
-            right = IsRemembered(hash, proof)
+            matches = IsRemembered(hash, proof)
                 || await _comparing.RunAsync(() => PasswordHash.Matches(Encoding.ASCII.GetBytes(hash), password), rank, cancellation);
-            if (right.Value)
+            if (matches.Value)
                 Remember(hash, proof);
 
-            return right.Value;
+            return matches.Value;
         }
         finally
         {
             _checks.TryRemove(id, out _);
-            own.SetResult(right);
+            own.SetResult(matches);
         }
     }
 
     private bool IsRemembered(string hash, byte[] proof)
     {
-        lock (_right)
-            return _right.TryGetValue(hash, out byte[]? known) && CryptographicOperations.FixedTimeEquals(known, proof);
+        lock (_verified)
+            return _verified.TryGetValue(hash, out byte[]? known) && CryptographicOperations.FixedTimeEquals(known, proof);
     }
 
     private void Remember(string hash, byte[] proof)
     {
-        lock (_right)
+        lock (_verified)
         {
-            if (_right.Count >= RememberedMax && !_right.ContainsKey(hash))
-                _right.Clear();
+            if (_verified.Count >= RememberedMax && !_verified.ContainsKey(hash))
+                _verified.Clear();
 
-            _right[hash] = proof;
+            _verified[hash] = proof;
         }
     }
 }

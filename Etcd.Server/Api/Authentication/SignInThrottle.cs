@@ -1,8 +1,8 @@
 namespace Etcd.Server.Api.Authentication;
 
 /// <summary>
-/// Slows repeated failures, and never refuses: an honest client may share its address and user with the one that fails. The delay comes before the
-/// check, because a guesser would not wait for a late refusal. Thread-safe.
+/// Delays sign-ins after repeated failures. It never refuses one, because an honest client may share its address and user with the one that
+/// fails. The delay comes before the check, because a guesser would not wait for a late refusal. Thread-safe.
 /// </summary>
 internal sealed class SignInThrottle(TimeProvider clock)
 {
@@ -16,11 +16,11 @@ internal sealed class SignInThrottle(TimeProvider clock)
 
     private readonly Dictionary<(string Address, string? User, int? Port), Source> _sources = [];
 
-    /// <summary>Runs a check of a password. Any exception is a failure, also a cancellation: a slow response reveals a wrong password.</summary>
+    /// <summary>Runs a check of a password. Even a cancellation counts as a failure, because a slow response reveals a wrong password.</summary>
     /// <param name="address">The client's address.</param>
     /// <param name="port">The client's port, which tells connections apart.</param>
     /// <param name="user">An existing user, or empty.</param>
-    /// <param name="check">Gets its rank among the waiting checks: the open and failed ones of its address, then of its user, then of its port.</param>
+    /// <param name="check">The check. It receives its rank: the number of running and failed checks of its address, then user, then port.</param>
     /// <param name="cancellation">Stops the wait.</param>
     public async Task<T> RunAsync<T>(string address, int port, string user, Func<Func<IComparable>, Task<T>> check, CancellationToken cancellation)
     {

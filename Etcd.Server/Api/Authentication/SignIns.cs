@@ -17,7 +17,7 @@ namespace Etcd.Server.Api.Authentication;
 /// <summary>Checks the passwords of sign-ins. It reports failures, and the use of passwords that are being replaced. Thread-safe.</summary>
 internal sealed class SignIns(ApiContext api, PasswordHasher passwords, ILogger<SignIns> log)
 {
-    // Begins the simple tokens of a rotation's new password, so that every member can tell them from those of the previous one.
+    // Prefixes the simple tokens issued for a rotation's new password, so that every member can tell them from those of the previous one.
     private const string NewPasswordMark = "new-";
 
     private readonly SignInThrottle _throttle = new(TimeProvider.System);

@@ -13,7 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Etcd.Server.Api.Gateway;
 
 /// <summary>
-/// The API as JSON over HTTP, under /v3/ and, for old clients, /v3beta/. The body holds one request, or several in a row; the response
+/// Serves the API as JSON over HTTP, under /v3/ and, for old clients, /v3beta/. The body holds one request, or several in a row; the response
 /// is one value, or a line <c>{"result":...}</c> for each message of a stream. All paths work alike: JSON to message, an
 /// <see cref="InnerCall"/>, message to JSON.
 /// </summary>
@@ -38,7 +38,7 @@ internal sealed class GatewayRequestHandler
         _serve = calls.ServeInnerAsync;
     }
 
-    /// <summary>Whether a request is routed to a method, as whose call it is admitted.</summary>
+    /// <summary>Whether a request is routed to a gRPC method. It is then admitted as a call of that method.</summary>
     public static bool IsCall(HttpContext http) =>
         http.Request.Path.Value?.StartsWith("/v3", StringComparison.Ordinal) == true && GatewayRoutes.Find(MethodPath(http)) is not null;
 
@@ -164,7 +164,7 @@ internal sealed class GatewayRequestHandler
     private static ValueTask<IMessage?> ReadAsync(JsonValues requests, MethodDescriptor method, CancellationToken cancellation) =>
         requests.NextAsync(json => ProtoJsonReader.Read(json, method.InputType), cancellation);
 
-    // A method of its own, so that the message is garbage while the text is sent.
+    // This is a separate method so that the message can be collected while the text is being sent.
     private static async ValueTask<ReadOnlyMemory<byte>?> ReadTextAsync(
         InnerCall call, MethodDescriptor method, Func<IMessage, ReadOnlyMemory<byte>> format, bool mayRefuse) =>
         await call.ReadAsync(method.OutputType, mayRefuse) is { } response ? format(response) : default(ReadOnlyMemory<byte>?);
@@ -181,7 +181,7 @@ internal sealed class GatewayRequestHandler
         return call.Status;
     }
 
-    /// <summary>Answers a stream of requests with one response.</summary>
+    /// <summary>Writes the single response to a stream of requests.</summary>
     private static async Task<Status> AnswerOnceAsync(InnerCall call, MethodDescriptor method, IGatewayReply reply)
     {
         await AnswerUnaryAsync(call, method, reply);
@@ -190,10 +190,10 @@ internal sealed class GatewayRequestHandler
 
     private static async Task AnswerUnaryAsync(InnerCall call, MethodDescriptor method, IGatewayReply reply)
     {
-        // The result of a write must not be refused afterwards, so its service has reserved it.
+        // A write has already taken effect, so its response must not be refused. Its service has reserved the memory.
         bool mayRefuse = method.Name is "Range" or "LeaseTimeToLive" or "LeaseLeases";
         ReadOnlyMemory<byte>? response = await ReadTextAsync(call, method, JsonResponseFormatter.Of, mayRefuse);
-        // The status decides, and it comes after the response.
+        // The call may still fail: its status arrives after the response.
         while (await call.ReadAsync(method.OutputType, mayRefuse) is not null)
         {
         }

@@ -10,7 +10,7 @@ internal interface IGatewayReply
 {
     bool HasStarted { get; }
 
-    /// <summary>Learns when the client makes no progress; null before the call is admitted.</summary>
+    /// <summary>The call's reservation, which is told when the client stalls; null before the call is admitted.</summary>
     Reservation? Memory { set; }
 
     /// <summary>Writes the whole response.</summary>
@@ -43,7 +43,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
     {
         Start(status);
         http.Response.ContentLength = json.Length;
-        // Write in pieces; otherwise Kestrel would hold a full copy for as long as the client reads.
+        // Write in chunks; otherwise Kestrel would hold a full copy for as long as the client reads.
         for (; !json.IsEmpty; json = json[Math.Min(json.Length, WriteBytes)..])
         {
             Memory?.Sent(Math.Min(json.Length, WriteBytes));
@@ -69,7 +69,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
     public async Task WriteLineAsync(int status, ReadOnlyMemory<byte> json)
     {
         Start(status);
-        // In one piece: some clients (python3-etcd3gw) take each HTTP chunk for a value.
+        // Write it all at once: some clients (python3-etcd3gw) take each HTTP chunk for a value.
         byte[] line = PooledBuffers.Rent(json.Length + 1);
         try
         {

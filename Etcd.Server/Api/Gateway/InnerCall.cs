@@ -23,7 +23,7 @@ namespace Etcd.Server.Api.Gateway;
 /// </summary>
 internal sealed class InnerCall : IAsyncDisposable
 {
-    /// <summary>A response is here as bytes and as a message, then as JSON, and a line of a stream again in the connection's buffers.</summary>
+    /// <summary>How often a response is in memory: as bytes, as a message, as JSON and, for a stream, in the connection's buffers.</summary>
     public const int ResponseCopies = 4;
 
     private const int FrameHeadBytes = 5;
@@ -44,7 +44,7 @@ internal sealed class InnerCall : IAsyncDisposable
     /// <param name="outer">The HTTP request behind the call; if it is aborted, so is the call.</param>
     /// <param name="path">The method's path.</param>
     /// <param name="route">The method's route.</param>
-    /// <param name="memory">Its reservation, which the service shares. Even a response that the service streams is whole here.</param>
+    /// <param name="memory">Its reservation, which the service shares. Here, even a response that the service streams is held in full.</param>
     public InnerCall(HttpContext outer, string path, CallRoute route, Reservation memory)
     {
         _route = route;
@@ -79,7 +79,7 @@ internal sealed class InnerCall : IAsyncDisposable
     /// <summary>Whether responses wait for memory instead of being refused.</summary>
     public bool IsStream { get; init; }
 
-    /// <summary>Cancelled when the call is aborted.</summary>
+    /// <summary>Canceled when the call is aborted.</summary>
     public CancellationToken Aborted => _response.RequestAborted;
 
     /// <summary>The call's final status; read it after the last response.</summary>
@@ -128,8 +128,8 @@ internal sealed class InnerCall : IAsyncDisposable
         if (!await TryFillAsync(message))
             return null;
 
-        // A small key-value or event grows far more than its bytes do, as objects and as JSON. A slight growth fits into what the
-        // reservation had to leave free. Refusing it could fail all lists of a burst, each after its work was done.
+        // As objects and as JSON, a small key-value or event takes far more memory than its bytes. A slight excess fits into the headroom
+        // that the reservation had to leave. Refusing it could fail every range of a burst after its work was already done.
         long parsed = Math.Max(length, MessageSize.Of(message, type));
         await ReserveAsync(((ResponseCopies - 1L) * length) + parsed, mayRefuse && parsed > length + (length / 4L));
         return type.Parser.ParseFrom(message);
@@ -138,7 +138,7 @@ internal sealed class InnerCall : IAsyncDisposable
     /// <summary>Releases the memory of the last response.</summary>
     public void Release() => _memory.Release(Use.Unsent);
 
-    /// <summary>Releases the turn and the copies of the only response, once it is text. Its client may take long to read it.</summary>
+    /// <summary>Releases the fair-share slot and the copies of a unary response once it is JSON, because its client may read it slowly.</summary>
     public void KeepOnly(ReadOnlyMemory<byte> text)
     {
         _memory.EndTurn();
@@ -185,7 +185,7 @@ internal sealed class InnerCall : IAsyncDisposable
         }
         else if (!_memory.TryHold(Use.Unsent, bytes))
         {
-            // It holds events that others may wait for, so it counts as stalled meanwhile.
+            // The call holds events whose memory others may wait for, so it counts as stalled meanwhile.
             _memory.AwaitRead();
             await _memory.HoldAsync(Use.Unsent, bytes, Aborted);
             _memory.ClientRead();
@@ -204,7 +204,7 @@ internal sealed class InnerCall : IAsyncDisposable
 
     private async Task RunAsync(Func<HttpContext, CallRoute, Task> serve)
     {
-        // Let the caller continue to reading while the service runs.
+        // Let the caller start reading while the service runs.
         await Task.Yield();
         try
         {

@@ -9,7 +9,7 @@ using Microsoft.AspNetCore.WebUtilities;
 
 namespace Etcd.Server.Api.Gateway;
 
-/// <summary>JSON texts of the gateway, and the mapping of gRPC to HTTP statuses.</summary>
+/// <summary>Formats the gateway's responses and errors as JSON, and maps gRPC statuses to HTTP statuses.</summary>
 internal static class JsonResponseFormatter
 {
     // The response is JSON, not HTML: '+' and the like need no escapes.
@@ -79,7 +79,7 @@ internal static class JsonResponseFormatter
 
     private static ReadOnlyMemory<byte> Write(Action<Utf8JsonWriter> write, int messageBytes = 0)
     {
-        // Room for base64, so that a long text is not doubled.
+        // Allow for the growth from base64, so that the buffer of a long text does not have to double.
         var text = new HeapBuffer((int)Math.Min(512 + (messageBytes * 3L / 2), Array.MaxLength));
         using var json = new Utf8JsonWriter(text, Options);
         write(json);

@@ -9,17 +9,17 @@ namespace Etcd.Server.Api.Gateway;
 
 /// <summary>
 /// Reads consecutive JSON values from a body as they arrive. Scans each byte once to find the end of a value, however many
-/// pieces it comes in. Used by one task at a time.
+/// chunks it comes in. Used by one task at a time.
 /// </summary>
 /// <param name="body">The body.</param>
 /// <param name="bytesMax">The size limit of a value in bytes.</param>
 /// <param name="memory">Reserves the current value; null for no limit.</param>
 internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? memory = null)
 {
-    // In the connection's buffers, as an array, as a message, and twice on its way to the service.
+    // A value is held in the connection's buffers, as an array, as a message, and twice on its way to the service.
     private const int Copies = 4;
 
-    // A row of the parsed document, whose buffer grows by doubling, and a part of an object.
+    // The memory per JSON token: a row of the parsed document, whose buffer grows by doubling, and a part of an object.
     private const int TokenBytes = 80;
 
     private const int ShortBytes = 64 * 1024;

@@ -5,8 +5,8 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Auth.Issuers;
 
 /// <summary>
-/// Accepts the tokens of --auth-issuers, and follows changes of that list and of the issuers' keys. Only a token that no known key verifies waits
-/// for its issuer. Thread-safe.
+/// Accepts the tokens of --auth-issuers, and follows changes of that list and of the issuers' keys. A call waits for an issuer only if no known
+/// key verifies its token. Thread-safe.
 /// </summary>
 internal sealed class ExternalTokens(string flag, IssuerList initial, long cacheBytes, IssuerParts parts)
 {
@@ -18,7 +18,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     // Less than the usual timeout of a client, so that it can still try another member.
     private static readonly TimeSpan KeyWaitMax = TimeSpan.FromSeconds(3);
 
-    // Timers do not follow a step of the wall clock.
+    // Timers do not notice when the wall clock is set, so expiry is checked at least this often.
     private static readonly TimeSpan ExpiryCheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<KeySource, SigningKeys> _keys = new();
@@ -44,7 +44,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
             await Task.Delay(ReloadInterval, parts.Clock, parts.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        // They write to the member's folder.
+        // Wait for the running fetches, because they write to the data directory.
         await Task.WhenAll(_keys.Values.Select(static keys => keys.Fetched));
     }
 
@@ -56,7 +56,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     public async Task<ExternalIdentity> VerifyAsync(string token, CancellationToken cancellation)
     {
         await Trampoline.LeaveAsync();
-        TokenRules.Verdict verdict = await JudgeAsync(token);
+        TokenRules.Verdict verdict = await ValidateAsync(token);
         if (verdict.LacksKey is { } source)
         {
             SigningKeys keys = KeysOf(source);
@@ -65,8 +65,8 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
                 await fetch.WaitAsync(KeyWaitMax, parts.Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             bool isCurrent = fetch.IsCompleted && !keys.IsFailing;
-            verdict = await JudgeAsync(token);
-            // Another member may have the key.
+            verdict = await ValidateAsync(token);
+            // Report the issuer as unavailable rather than the token as invalid: another member may have the key.
             if (verdict.LacksKey is not null && !isCurrent)
                 throw Refuse(verdict.Subject, $"{verdict.Cause}, and the issuer's current keys are unavailable", EtcdErrors.IssuerUnavailable);
         }
@@ -78,7 +78,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     public EtcdErrorException Refuse(string? subject, string cause, EtcdError error)
     {
         parts.Refusals.Add();
-        // Callers choose the subject, and parts of the cause.
+        // Callers control the subject and parts of the cause, so the table must be bounded.
         if (_refusals.Count >= RefusalsRememberedMax)
             _refusals.Clear();
 
@@ -89,7 +89,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
         return error.ToException();
     }
 
-    /// <summary>What an operator has to fix, as sentences.</summary>
+    /// <summary>Describes the problems that an operator has to fix, one sentence each.</summary>
     public IEnumerable<string> Problems(AuthSnapshot state)
     {
         IssuerEntry[] entries = _list.Issuers;
@@ -113,7 +113,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
         while (!ended.IsCancellationRequested)
         {
             Task outdated = Volatile.Read(ref _verified).Outdated.Task;
-            if ((await JudgeAsync(identity.Token.Value)).Identity?.User != identity.User)
+            if ((await ValidateAsync(identity.Token.Value)).Identity?.User != identity.User)
             {
                 signOut();
                 return;
@@ -124,14 +124,14 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
         }
     }
 
-    private async Task<TokenRules.Verdict> JudgeAsync(string token)
+    private async Task<TokenRules.Verdict> ValidateAsync(string token)
     {
         if (Find(token) is { } known)
             return new("") { Identity = known };
 
-        // Before the rules and keys are read: if they change meanwhile, the result goes into a cache that is no longer used.
+        // Take the cache before the rules and keys. If they change meanwhile, the result goes into a cache that is no longer used.
         VerifiedTokens cache = Volatile.Read(ref _verified);
-        TokenRules.Verdict verdict = await TokenRules.JudgeAsync(token, _list, source => KeysOf(source).Keys, parts.Clock.GetUtcNow());
+        TokenRules.Verdict verdict = await TokenRules.ValidateAsync(token, _list, source => KeysOf(source).Keys, parts.Clock.GetUtcNow());
         if (verdict.Identity is { } identity)
             cache.Add(identity);
 

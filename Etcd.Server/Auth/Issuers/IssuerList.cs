@@ -20,11 +20,11 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
         ? Encoding.UTF8.GetString(Convert.FromBase64String(source[Base64.Length..])).TrimStart('\uFEFF')
         : File.ReadAllText(source);
 
-    /// <summary>Equal for lists with equal contents.</summary>
+    /// <summary>Serializes the list. Lists with equal contents give equal text.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);
 
     /// <summary>
-    /// Which tokens act as which users, in a canonical order. It leaves out where the keys come from: that may differ by host, and may contain secrets.
+    /// Serializes the rules in a canonical order. It omits the key sources, which may differ by host and may contain secrets.
     /// </summary>
     public string RulesToJson()
     {
@@ -41,7 +41,7 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 
     /// <param name="flag">A path, or the JSON itself, also after "base64:".</param>
     /// <param name="previous">The list in effect; null at startup.</param>
-    /// <exception cref="FormatException">It is unreadable or invalid.</exception>
+    /// <exception cref="FormatException">The list is unreadable or invalid.</exception>
     public static IssuerList Read(string flag, IssuerList? previous = null)
     {
         try
@@ -86,7 +86,7 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // The file comes from the issuer, for which no start may wait. Fetching the keys reports it.
+            // The issuer provides this file, and a start must not depend on the issuer. Fetching the keys reports the problem.
             return null;
         }
     }

@@ -17,7 +17,7 @@ internal sealed class SigningKeys
 {
     private const int RsaBitsMin = 2048;
 
-    // Anybody can send a token with an unknown key ID.
+    // Limits the rate of fetches, because anybody can trigger one by sending a token with an unknown key ID.
     private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(5);
@@ -158,11 +158,11 @@ internal sealed class SigningKeys
     }
 }
 
-/// <summary>What external tokens need of their member.</summary>
+/// <summary>The dependencies of <see cref="ExternalTokens"/>.</summary>
 /// <param name="Folder">Holds the last good keys.</param>
 /// <param name="Failures">Counts failures to fetch keys or to reload the issuers.</param>
 /// <param name="Refusals">Counts refused tokens.</param>
 /// <param name="Clock">The clock.</param>
 /// <param name="Logger">The logger.</param>
-/// <param name="Stopping">Cancelled when the member stops.</param>
+/// <param name="Stopping">Canceled when the member stops.</param>
 internal sealed record IssuerParts(FolderFiles Folder, Tally Failures, Tally Refusals, TimeProvider Clock, ILogger Logger, CancellationToken Stopping);

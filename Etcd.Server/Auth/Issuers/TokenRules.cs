@@ -6,7 +6,7 @@ using Microsoft.IdentityModel.Tokens;
 
 namespace Etcd.Server.Auth.Issuers;
 
-/// <summary>Judges a token by the listed issuers and their known keys, without any I/O. It takes too long for the socket thread.</summary>
+/// <summary>Validates a token against the listed issuers and their known keys, without any I/O. It is too slow for the socket thread.</summary>
 internal static class TokenRules
 {
     private const int TokenCharsMax = 32 * 1024;
@@ -33,18 +33,18 @@ internal static class TokenRules
         }
     }
 
-    /// <summary>Bounds a text from outside, for the log.</summary>
+    /// <summary>Quotes and truncates untrusted text for the log.</summary>
     public static string Quote(string? text) => $"'{(text?.Length > QuoteCharsMax ? text[..QuoteCharsMax] : text)}'";
 
-    public static async Task<Verdict> JudgeAsync(string token, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
+    public static async Task<Verdict> ValidateAsync(string token, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
     {
         if (Parse(TokenChoice.Without(token)) is not { } jwt)
             return new("it is not a well-formed JWT");
 
-        return await JudgeAsync(token, jwt, list, keysOf, now) with { Subject = jwt.Subject };
+        return await ValidateAsync(token, jwt, list, keysOf, now) with { Subject = jwt.Subject };
     }
 
-    private static async Task<Verdict> JudgeAsync(
+    private static async Task<Verdict> ValidateAsync(
         string token, JsonWebToken jwt, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
     {
         if (!Algorithms.Contains(jwt.Alg))
@@ -53,7 +53,7 @@ internal static class TokenRules
         IssuerEntry[] entries = [.. list.Issuers.Where(entry => entry.Issuer == jwt.Issuer)];
         if (entries is [])
         {
-            // An entry whose token file is missing may be this issuer's.
+            // An entry whose token file is missing has no issuer name yet, and may turn out to be this issuer.
             IssuerEntry? unnamed = list.Issuers.FirstOrDefault(static entry => entry.Issuer.Length == 0);
             return new($"its issuer {Quote(jwt.Issuer)} is not in --auth-issuers") { LacksKey = unnamed?.Source };
         }
@@ -98,7 +98,7 @@ internal static class TokenRules
             ValidAlgorithms = Algorithms,
             ValidIssuer = entry.Issuer,
             ValidAudience = entry.Audience,
-            // The caller has checked it, by the member's clock.
+            // The caller has already checked the lifetime against the member's clock.
             ValidateLifetime = false,
         };
         if (candidates is [] || !(await Handler.ValidateTokenAsync(jwt, validation)).IsValid)
@@ -119,7 +119,7 @@ internal static class TokenRules
         return new("") { Identity = new(new Secret(jwt.EncodedToken), users[0], entry.Issuer, jwt.Subject, name, expires) { Users = users } };
     }
 
-    // Not the library's claims, which reformat strings that look like dates.
+    // This reads the raw JSON, because the library reformats strings that look like dates.
     private static IEnumerable<string> ValuesOf(JsonElement claims, string name)
     {
         JsonElement[] values = Find(claims, name) is not { } claim ? [] : claim.ValueKind == JsonValueKind.Array ? [.. claim.EnumerateArray()] : [claim];
@@ -150,7 +150,7 @@ internal static class TokenRules
     {
         public ExternalIdentity? Identity { get; init; }
 
-        /// <summary>As the token claims it.</summary>
+        /// <summary>The subject that the token claims, which may be unverified.</summary>
         public string Subject { get; init; } = "";
 
         /// <summary>The source whose newer keys could change the verdict.</summary>

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Auth.Issuers;
 
-/// <summary>The tokens that were verified under one set of rules and keys. When it is full, it starts again. Thread-safe.</summary>
+/// <summary>Caches the tokens that were verified under one set of rules and keys. It is cleared when it is full. Thread-safe.</summary>
 internal sealed class VerifiedTokens(long bytesMax)
 {
     private readonly ConcurrentDictionary<string, ExternalIdentity> _tokens = new(new BySignature());
@@ -13,7 +13,7 @@ internal sealed class VerifiedTokens(long bytesMax)
     /// <summary>Completed when the rules or keys change.</summary>
     public TaskCompletionSource Outdated { get; } = TaskSource.New();
 
-    /// <summary>The token may have expired since.</summary>
+    /// <summary>Returns the identity of a cached token, which may have expired since.</summary>
     public ExternalIdentity? Find(string token) => _tokens.TryGetValue(token, out ExternalIdentity? identity) ? identity : null;
 
     public void Add(ExternalIdentity identity)
@@ -31,7 +31,7 @@ internal sealed class VerifiedTokens(long bytesMax)
         }
     }
 
-    // Hashing a kilobyte would cost more than the rest of a call's authentication.
+    // Hashes only the end of the signature. Hashing the whole token would cost more than the rest of a call's authentication.
     private sealed class BySignature : IEqualityComparer<string>
     {
         public bool Equals(string? x, string? y) => x == y;

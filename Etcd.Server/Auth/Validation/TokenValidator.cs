@@ -42,13 +42,13 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
             return FindExternalAsync(token, cancellation);
 
         LogIndex origin = store.Tokens.OriginOf(token);
-        // An index further ahead than members can be from each other is made up.
+        // A token whose index is further ahead than any member can be is forged, so it is refused without a wait.
         return origin > applied && origin <= status.Committed + Limits.CommittedApplyGapMax
             ? FindLaterAsync(token, cancellation)
             : ValueTask.FromException<AuthInfo?>(Refuse(token));
     }
 
-    /// <summary>Whether a token, or a password, is for <see cref="Issuers"/> to judge.</summary>
+    /// <summary>Whether a token, or a password, must be validated by <see cref="Issuers"/>.</summary>
     public bool IsExternal(string token) =>
         Issuers is not null && TokenRules.LooksLikeJwt(token) && !(store.Tokens is JwtTokens own && own.IsOwnKind(token));
 
@@ -61,7 +61,7 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
     /// </summary>
     private async ValueTask<AuthInfo?> FindLaterAsync(string token, CancellationToken cancellation)
     {
-        // During the wait, the key that the caller reads next may grow or leave the memory.
+        // Leave the socket thread. After the wait, the key that the caller reads next may be too large for it, or no longer cached.
         await Trampoline.LeaveAsync();
         try
         {
@@ -76,7 +76,7 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
         if (!TryFind(token, out AuthInfo who, out bool isAhead))
             throw Refuse(token);
 
-        // It is from before a restore, so its revision says nothing about today's password.
+        // A token that is still ahead was issued before a restore, so its revision says nothing about the current password.
         return isAhead ? throw EtcdErrors.AuthOldRevision.ToException() : who;
     }
 
@@ -99,10 +99,13 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
         return now.Users.ContainsKey(identity.User);
     }
 
-    /// <summary>Also fails for a JWT that is older than its user's password. One that is ahead of this member cannot be judged yet.</summary>
+    /// <summary>
+    /// Finds a token's user without waiting. It fails for a JWT that is older than its user's password. <paramref name="isAhead"/> is set if
+    /// the token names an auth revision that this member has not reached, so that it cannot be validated yet.
+    /// </summary>
     public bool TryFind(string token, out AuthInfo who, out bool isAhead)
     {
-        // The state before the token: see AuthStore.
+        // Read the auth state before the token; AuthStore explains why.
         AuthSnapshot now = store.Current;
         (who, isAhead) = (AuthInfo.Anonymous, false);
         if (Issuers?.Find(token) is { } identity)
@@ -115,7 +118,7 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
 
     private EtcdErrorException Refuse(string token)
     {
-        // Enough to tell tokens apart, but not to use them.
+        // Log a short hash, which tells tokens apart but cannot be used as one.
         TokenLog.InvalidToken(log, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)))[..12]);
         return EtcdErrors.InvalidAuthToken.ToException();
     }
