@@ -57,7 +57,7 @@ internal sealed class ScheduleMetrics
     private static DateTimeOffset FirstWithoutSuccess(StoredSchedule stored, DateTimeOffset? success, Timetable timetable)
     {
         DateTimeOffset first = stored.History.Concat(stored.Unfinished)
-            .Where(run => !run.IsTriggered && run.SkipReason != SchedulePlanner.Redefined && !((run.SkippedUntil ?? run.Occurrence) <= success))
+            .Where(run => !run.IsTriggered && run.SkipReason != SkipReasons.Redefined && !((run.SkippedUntil ?? run.Occurrence) <= success))
             .Select(run => run.Occurrence <= success ? timetable.After(success.Value) : run.Occurrence)
             .Append(stored.State.Next).Min();
         bool isTrimmed = stored.History.Length >= ScheduleKeys.HistoryMax && !(stored.History[0].Occurrence <= success);

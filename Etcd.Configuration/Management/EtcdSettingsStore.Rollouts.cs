@@ -131,7 +131,7 @@ public sealed partial class EtcdSettingsStore
                 {
                     return await read(cancellationToken).ConfigureAwait(false);
                 }
-                catch (EtcdException e) when (last is not null && RolloutDriver.IsPassing(e) && _clock.GetElapsedTime(start) < WatchPatience)
+                catch (EtcdException e) when (last is not null && RolloutDriver.IsTransient(e) && _clock.GetElapsedTime(start) < WatchPatience)
                 {
                     // The rollout may outlive this outage, and its end is in the history either way.
                 }

@@ -3,7 +3,9 @@ using Cronos;
 
 namespace Etcd.Client.Hosting;
 
-/// <summary>Notices expressions written for Quartz, which numbers the weekdays from Sunday = 1. Cronos, like Unix cron, has Sunday = 0 or 7.</summary>
+/// <summary>
+/// Detects expressions written for Quartz, where Sunday is 1. In Cronos, as in Unix cron, Sunday is 0 or 7.
+/// </summary>
 internal static partial class QuartzWeekdays
 {
     private static readonly string[] Names = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"];
@@ -12,10 +14,12 @@ internal static partial class QuartzWeekdays
     [GeneratedRegex("(?<![#/0-9])0*([0-7])")]
     private static partial Regex DayNumber { get; }
 
-    /// <summary>A warning if a valid expression looks like Quartz's, and has other weekdays there; else null.</summary>
+    /// <summary>
+    /// Returns a warning if a valid expression looks like Quartz syntax and means other weekdays there, or null.
+    /// </summary>
     public static string? FindMismatch(string[] fields)
     {
-        // Quartz requires the seconds, and '?' as the day of month beside a weekday. It has no weekday 0.
+        // Quartz requires a seconds field, and '?' as the day of month if a weekday is given. It has no weekday 0.
         if (fields is not [_, _, _, "?", _, var weekdays] || DayNumber.Matches(weekdays).Any(static day => day.Groups[1].Value == "0"))
             return null;
         string named = DayNumber.Replace(weekdays, static day => Names[day.Groups[1].Value[0] - '1']);

@@ -1,96 +1,139 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>Which run starts next, and which occurrences are skipped.</summary>
+/// <summary>Decides which run starts next, and which occurrences are skipped.</summary>
 internal sealed partial class SchedulePlanner
 {
-    // Bounds the runs that a hung job piles up, and with them the state's size.
+    // Limits the runs that pile up behind a hung job, and with them the size of the state.
     private const int OverlappingRunsMax = 32;
 
-    // A run that a fast clock dates further ahead would stay the newest in the history.
+    // A trigger that a fast clock dated further ahead than this would remain the newest entry of the history.
     private static readonly TimeSpan TriggerAheadMax = TimeSpan.FromMinutes(1);
 
     private int RunsMax => options.Overlap == EtcdOverlapPolicy.Allow ? OverlappingRunsMax : 1;
 
+    /// <summary>Takes the first that applies: a repeat, a due occurrence, or a trigger.</summary>
     private ScheduleDecision Advance(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
     {
-        bool isBusy = facts.Keys.Runs.Count >= RunsMax;
-        bool mayStart = !isBusy && facts.Jobs < RunsMax;
-        if (mayStart && !stored.IsPaused && stored.State.Repeats is [var repeat, .. var later])
-        {
-            // Attempts are ordered by their start, whatever the clocks say.
-            EtcdScheduleRun again = NewRun(repeat.Occurrence, Times.Max(facts.Now, repeat.Started.AddTicks(1)));
-            return new(facts.Memory)
-            {
-                Write = stored with { State = stored.State with { Repeats = later } },
-                Claim = again with { IsTriggered = repeat.IsTriggered, IsRepeat = repeat.IsRepeat },
-            };
-        }
+        if (MayStart(facts) && !stored.IsPaused && stored.State.Repeats is [var repeat, .. var remaining])
+            return ClaimRepeat(facts, stored, repeat, remaining);
 
-        bool isTriggered = mayStart && facts.Keys.Trigger is not null;
-        // To a fast clock, the future looks missed. So a missed occurrence waits for a TTL, in which instances that restart or reconnect can outvote it.
-        bool isDue = facts.Memory.MissedSince is { } since ? facts.Uptime - since >= options.TimeToLive : stored.State.Next <= agreed;
-        // A waiting occurrence lets a trigger go first, or a job that is always behind would starve it.
-        if (isDue && !(isTriggered && options.Overlap == EtcdOverlapPolicy.Wait))
-            return TakeOccurrence(facts, stored, agreed, isBusy, mayStart);
-        return isTriggered ? TakeTrigger(facts, stored) : new(facts.Memory);
+        bool canTakeTrigger = MayStart(facts) && facts.Keys.Trigger is not null;
+        // Under the Wait policy a trigger goes first. Otherwise a job that is always behind would starve it.
+        bool isTriggerFirst = canTakeTrigger && options.Overlap == EtcdOverlapPolicy.Wait;
+        if (IsOccurrenceDue(facts, stored, agreed) && !isTriggerFirst)
+            return TakeOccurrence(facts, stored, agreed);
+        return canTakeTrigger ? ClaimTrigger(facts, stored) : DoNothing(facts);
     }
 
-    private ScheduleDecision TakeTrigger(ScheduleFacts facts, StoredSchedule stored)
+    private bool IsAtRunLimit(ScheduleFacts facts) => facts.Keys.Runs.Count >= RunsMax;
+
+    private bool MayStart(ScheduleFacts facts) => !IsAtRunLimit(facts) && facts.Jobs < RunsMax;
+
+    // To a fast clock, future occurrences look missed. A missed occurrence therefore waits for one TTL, during which
+    // instances that restart or reconnect can outvote that clock.
+    private bool IsOccurrenceDue(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed) =>
+        facts.Memory.MissedSince is { } missedSince
+            ? facts.Uptime - missedSince >= options.TimeToLive
+            : stored.State.Next <= agreed;
+
+    private ScheduleDecision ClaimRepeat(
+        ScheduleFacts facts, StoredSchedule stored, EtcdScheduleRun repeat, EtcdScheduleRun[] remaining)
     {
-        DateTimeOffset time = facts.Keys.Trigger?.Time is { } requested && requested - facts.Now <= TriggerAheadMax ? requested : facts.Now;
-        EtcdScheduleRun run = NewRun(time, facts.Now) with { IsTriggered = true, IsRepeat = facts.Keys.Trigger is { IsRestored: true } };
-        // The time identifies the run, and a clock can be coarse.
+        // Attempts are ordered by their start time, so this one must start after the last even if clocks differ.
+        EtcdScheduleRun run = NewRun(repeat.Occurrence, Times.Max(facts.Now, repeat.Started.AddTicks(1)));
+        return new(facts.Memory)
+        {
+            Write = stored with { State = stored.State with { Repeats = remaining } },
+            Claim = run with { IsTriggered = repeat.IsTriggered, IsRepeat = repeat.IsRepeat },
+        };
+    }
+
+    private ScheduleDecision ClaimTrigger(ScheduleFacts facts, StoredSchedule stored)
+    {
+        DateTimeOffset requested = facts.Keys.Trigger?.Time ?? facts.Now;
+        DateTimeOffset time = requested - facts.Now <= TriggerAheadMax ? requested : facts.Now;
+        bool isRestored = facts.Keys.Trigger is { IsRestored: true };
+        EtcdScheduleRun run = NewRun(time, facts.Now) with { IsTriggered = true, IsRepeat = isRestored };
+
+        // The time identifies the run, and a coarse clock can give two triggers the same time.
         while (stored.History.Concat(stored.Unfinished).Any(other => StoredSchedule.IsSameOccurrence(other, run)))
             run = run with { Occurrence = run.Occurrence.AddTicks(1) };
         return new(facts.Memory) { Write = stored, Claim = run, TakesTrigger = true };
     }
 
-    private ScheduleDecision TakeOccurrence(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed, bool isBusy, bool mayStart)
+    /// <summary>Skips the occurrences that are due, or claims the latest of them.</summary>
+    private ScheduleDecision TakeOccurrence(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
     {
         DateTimeOffset first = stored.Local(stored.State.Next, timetable);
         DateTimeOffset latest = timetable.Latest(first, agreed);
         if (stored.IsPaused)
-            return Skip(facts, stored, first, latest, "paused");
+            return Skip(facts, stored, first, latest, SkipReasons.Paused);
         if (stored.Pause?.Ended >= first)
-            return Skip(facts, stored, first, timetable.Latest(first, Times.Min(agreed, stored.Pause.Ended)), "paused");
-        if (isBusy && options.Overlap != EtcdOverlapPolicy.Wait)
-            return Skip(facts, stored, first, latest, "overlap");
+        {
+            DateTimeOffset lastPaused = timetable.Latest(first, Times.Min(agreed, stored.Pause.Ended));
+            return Skip(facts, stored, first, lastPaused, SkipReasons.Paused);
+        }
+
+        if (IsAtRunLimit(facts) && options.Overlap != EtcdOverlapPolicy.Wait)
+            return Skip(facts, stored, first, latest, SkipReasons.Overlap);
         if (options.Missed == EtcdMissedPolicy.Skip && IsMissed(agreed - latest, facts.Memory))
-            return Skip(facts, stored, first, latest, "missed");
-        if (!mayStart)
-            return new(facts.Memory);
-        ScheduleDecision earlier = latest == first ? new(facts.Memory) : Skip(facts, stored, first, timetable.Latest(first, latest.AddTicks(-1)), "missed");
-        return earlier with { Write = (earlier.Write ?? stored).Past(latest, timetable), Claim = NewRun(latest, facts.Now) };
+            return Skip(facts, stored, first, latest, SkipReasons.Missed);
+        return MayStart(facts) ? ClaimLatest(facts, stored, first, latest) : DoNothing(facts);
     }
 
-    private ScheduleDecision Skip(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset first, DateTimeOffset last, string reason)
+    /// <summary>Claims the latest due occurrence, and records the earlier ones as missed.</summary>
+    private ScheduleDecision ClaimLatest(
+        ScheduleFacts facts, StoredSchedule stored, DateTimeOffset first, DateTimeOffset latest)
     {
-        // What was due before a restore may have run.
-        bool isUnknown = first <= stored.Summary.Restored;
-        DateTimeOffset until = isUnknown && stored.Summary.Restored < last ? timetable.Latest(first, stored.Summary.Restored.Value) : last;
-        EtcdScheduleRun span = NewSpan(first, until, isUnknown ? Restored : reason, facts.Now);
-        stored = stored.WithSpan(span).Past(until, timetable).Normalized();
-        ScheduleDecision rest = timetable.Following(until) is var next && next <= last
+        ScheduleDecision skipped = latest == first
+            ? DoNothing(facts)
+            : Skip(facts, stored, first, timetable.Latest(first, latest.AddTicks(-1)), SkipReasons.Missed);
+        StoredSchedule advanced = (skipped.Write ?? stored).AdvancedPast(latest, timetable);
+        return skipped with { Write = advanced, Claim = NewRun(latest, facts.Now) };
+    }
+
+    /// <summary>
+    /// Records a range of occurrences as skipped. Those that were due before a restore may have run, so they get a
+    /// span of their own with an unknown result.
+    /// </summary>
+    private ScheduleDecision Skip(
+        ScheduleFacts facts, StoredSchedule stored, DateTimeOffset first, DateTimeOffset last, string reason)
+    {
+        DateTimeOffset? restored = stored.Summary.Restored;
+        bool startsBeforeRestore = first <= restored;
+        DateTimeOffset until = startsBeforeRestore && restored < last ? timetable.Latest(first, restored.Value) : last;
+        EtcdScheduleRun span = NewSpan(first, until, startsBeforeRestore ? SkipReasons.Restored : reason, facts.Now);
+        stored = stored.WithSpan(span).AdvancedPast(until, timetable).Normalized();
+
+        DateTimeOffset next = timetable.Following(until);
+        ScheduleDecision rest = next <= last
             ? Skip(facts, stored, next, last, reason)
             : new(facts.Memory) { Write = stored };
         return rest with { Outcomes = [span, .. rest.Outcomes] };
     }
 
-    // Only for a while, because the better instance may be dead or stuck.
-    private ScheduleDecision? YieldIfFailing(ScheduleFacts facts, StoredSchedule stored, TimeSpan since)
+    /// <summary>
+    /// Whether to leave a run to an instance with fewer failures. The wait is limited, because that instance may be
+    /// dead or stuck.
+    /// </summary>
+    private bool ShouldYield(ScheduleFacts facts, StoredSchedule stored, TimeSpan yieldingSince)
     {
         int penalty = stored.PenaltyOf(options.Instance, facts.Memory.Joined);
-        bool hasBetter = facts.Keys.Members.Any(member => member.Schedule == timetable.Text && stored.PenaltyOf(member.Instance, member.Joined) < penalty);
-        TimeSpan waited = facts.Uptime - since;
-        return hasBetter && waited < options.TimeToLive && waited < options.MissedAfter / 2 ? new(facts.Memory with { YieldingSince = since }) : null;
+        bool hasHealthierInstance = facts.Keys.Members.Any(member =>
+            member.Schedule == timetable.Text && stored.PenaltyOf(member.Instance, member.Joined) < penalty);
+        TimeSpan waited = facts.Uptime - yieldingSince;
+        return hasHealthierInstance && waited < options.TimeToLive && waited < options.MissedAfter / 2;
     }
 
-    private EtcdScheduleRun NewRun(DateTimeOffset occurrence, DateTimeOffset now) => new(occurrence.ToUniversalTime(), options.Instance, now);
+    private EtcdScheduleRun NewRun(DateTimeOffset occurrence, DateTimeOffset now) =>
+        new(occurrence.ToUniversalTime(), options.Instance, now);
 
-    private EtcdScheduleRun NewSpan(DateTimeOffset first, DateTimeOffset last, string reason, DateTimeOffset now) => NewRun(first, now) with
-    {
-        Result = reason == Restored ? EtcdRunResult.Unknown : EtcdRunResult.Skipped,
-        SkippedUntil = last.ToUniversalTime(),
-        SkipReason = reason,
-    };
+    /// <summary>Creates a span: one history entry for consecutive occurrences that were not run.</summary>
+    private EtcdScheduleRun NewSpan(DateTimeOffset first, DateTimeOffset last, string reason, DateTimeOffset now) =>
+        NewRun(first, now) with
+        {
+            Result = reason == SkipReasons.Restored ? EtcdRunResult.Unknown : EtcdRunResult.Skipped,
+            SkippedUntil = last.ToUniversalTime(),
+            SkipReason = reason,
+        };
 }

@@ -1,110 +1,146 @@
 namespace Etcd.Client.Hosting;
 
-/// <summary>Puts back what a restore, a rollback or a deletion took from the store, and adds the runs of version 0.2.0 to the history.</summary>
+/// <summary>Recovers what a restore, a rollback or a deletion has removed from the store.</summary>
 internal sealed partial class SchedulePlanner
 {
-    private const string Restored = "restored";
-
+    /// <returns>The schedule as it should be stored, and whether the store has lost any of it.</returns>
     private (StoredSchedule Schedule, bool IsRepair) Recover(ScheduleFacts facts, StoredSchedule stored)
     {
-        // Deleting the state is how an operator takes back a future that a fast clock has claimed.
-        StoredSchedule? known = facts.Memory.Known?.State.Last - facts.Now > options.MissedAfter ? null : facts.Memory.Known;
         if (facts.Keys.State is null)
-        {
-            stored = stored with
-            {
-                History = [.. stored.History.Where(run => (run.SkippedUntil ?? run.Occurrence) <= facts.Now)],
-                Summary = new(Times.Min(facts.Now, stored.Summary.Since), stored.Summary.LastSuccess > facts.Now ? null : stored.Summary.LastSuccess),
-            };
-            stored = stored.WithNext(timetable.After(facts.Now));
-        }
+            stored = RestartFrom(facts.Now, stored);
+        stored = ImportLegacyResult(stored);
 
-        // Version 0.2.0 records its results only in the state.
-        if (stored.State.LastRun is { } last)
-            stored = stored.WithOutcome(last.Ended is null ? last with { Result = EtcdRunResult.Unknown } : last, timetable).Normalized();
-        (stored, bool isRepair) = known is null ? (stored, false) : Merge(facts, stored, known);
-        // An operator's fast clock must not prolong the pause.
-        if (stored.Pause?.Ended > facts.Now)
-            stored = stored with { Pause = stored.Pause with { Ended = facts.Now } };
+        // An operator undoes the claims of a fast clock by deleting the state, so those must not be written back.
+        bool isRepair = false;
+        if (facts.Memory.Known is { } known && !IsClaimedByFastClock(known, facts.Now))
+            (stored, isRepair) = Merge(facts, stored, known);
+        stored = ClampPauseEnd(stored, facts.Now);
 
-        // A live restore keeps the keys of the runs in progress.
+        // A live restore rewinds the state, but keeps the keys of the runs in progress.
         foreach ((string key, EtcdScheduleRun run) in facts.Keys.Runs.OrderBy(static entry => entry.Value.Occurrence))
         {
-            if (!stored.State.Running.ContainsKey(key))
-                (stored, isRepair) = (Including(stored, run, facts.Now).WithRunning(key, run), true);
+            if (stored.State.Running.ContainsKey(key))
+                continue;
+            stored = AdvancePastLostRun(stored, run, facts.Now).WithRunning(key, run);
+            isRepair = true;
         }
 
         return (stored.Normalized(), isRepair);
     }
 
+    /// <summary>Starts a schedule that has no state, and drops whatever its other keys say about the future.</summary>
+    private StoredSchedule RestartFrom(DateTimeOffset now, StoredSchedule stored)
+    {
+        DateTimeOffset? lastSuccess = stored.Summary.LastSuccess > now ? null : stored.Summary.LastSuccess;
+        StoredSchedule restarted = stored with
+        {
+            History = [.. stored.History.Where(run => LastOccurrenceOf(run) <= now)],
+            Summary = new(Times.Min(now, stored.Summary.Since), lastSuccess),
+        };
+        return restarted.WithNext(timetable.After(now));
+    }
+
+    // An operator's fast clock must not prolong the pause.
+    private static StoredSchedule ClampPauseEnd(StoredSchedule stored, DateTimeOffset now) =>
+        stored.Pause?.Ended > now ? stored with { Pause = stored.Pause with { Ended = now } } : stored;
+
+    /// <summary>Combines the stored schedule with the remembered one. The state comes from whichever is newer.</summary>
     private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
     {
-        StoredSchedule merged = known.History.Aggregate(stored, Remember).Normalized();
-        // Only a restore takes the last result back, and then the uncopied results are lost too. The history has finer results than the state.
-        EtcdScheduleRun? last = stored.State.LastRun;
-        bool hasOlderResult = last != known.State.LastRun && (last is null || known.History.Any(run => run with { Result = last.Result } == last));
-        bool lacksOutcomes = merged.History.Except(stored.History).Except(hasOlderResult ? [] : facts.Memory.Uncopied)
+        StoredSchedule combined = known.History.Aggregate(stored, MergeOutcome).Normalized();
+        bool hasLostOutcomes = combined.History.Except(stored.History)
+            .Except(UnwrittenLegacyResults(facts.Memory, stored, known))
             .Any(static run => run.Result != EtcdRunResult.Unknown);
-        int order = Nullable.Compare(known.State.Last, stored.State.Last);
-        bool isRewound = order > 0 || (order == 0 && (lacksOutcomes || facts.Keys.State is null));
+        bool isRewound = IsRewound(facts, stored, known, hasLostOutcomes);
         (StoredSchedule newer, StoredSchedule older) = isRewound ? (known, stored) : (stored, known);
-        merged = newer with
+
+        DateTimeOffset? lastSuccess = Enumerable.Max([combined.Summary.LastSuccess, known.Summary.LastSuccess]);
+        bool hasLostPauseRequest = known.Pause?.Serial > (stored.Pause?.Serial ?? 0);
+        StoredSchedule merged = newer with
         {
-            History = merged.History,
-            Summary = newer.Summary with { LastSuccess = Enumerable.Max([merged.Summary.LastSuccess, known.Summary.LastSuccess]) },
-            Pause = known.Pause?.Serial > (stored.Pause?.Serial ?? 0) ? known.Pause : stored.Pause,
+            History = combined.History,
+            Summary = newer.Summary with { LastSuccess = lastSuccess },
+            Pause = hasLostPauseRequest ? known.Pause : stored.Pause,
         };
+        merged = DropEndedClaims(facts, merged, stored);
+        merged = RecordLostClaims(facts, merged, older);
+        return (merged, isRewound || hasLostOutcomes || hasLostPauseRequest);
+    }
 
-        // Version 0.2.0 finishes runs while the repair is pending, and would repeat one that is put back.
-        foreach ((string key, EtcdScheduleRun run) in merged.State.Running.Where(entry => !facts.Keys.Runs.ContainsKey(entry.Key)))
+    private static bool IsRewound(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known, bool hasLostOutcomes) =>
+        known.State.Last == stored.State.Last
+            ? hasLostOutcomes || facts.Keys.State is null
+            : Nullable.Compare(known.State.Last, stored.State.Last) > 0;
+
+    /// <summary>Removes the claims of runs that have ended, which would be repeated if they were written back.</summary>
+    private static StoredSchedule DropEndedClaims(ScheduleFacts facts, StoredSchedule merged, StoredSchedule stored)
+    {
+        foreach ((string key, EtcdScheduleRun run) in OrphanedRuns(facts, merged))
         {
-            if (merged.OutcomeOf(run) is not { } ended || ended.Started != run.Started)
+            if (merged.OutcomeOf(run) is not { } outcome || outcome.Started != run.Started)
                 continue;
-            bool hasJustEnded = ended == last && !stored.State.Running.ContainsKey(key);
-            if (hasJustEnded)
-            {
-                IEnumerable<EtcdScheduleRun> repeats = (stored.State.Repeats ?? []).Where(repeat => StoredSchedule.IsSameOccurrence(repeat, run));
-                merged = merged with { State = merged.State with { LastRun = last, Repeats = [.. (merged.State.Repeats ?? []).Union(repeats)] } };
-            }
-
-            if (hasJustEnded || ended.Result is not (EtcdRunResult.Interrupted or EtcdRunResult.Unknown))
+            if (WasEndedByLegacyInstance(stored, key, outcome))
+                merged = AdoptLegacyEnd(merged, stored, run).WithoutRunning(key);
+            else if (!WasCutShort(outcome))
                 merged = merged.WithoutRunning(key);
         }
 
-        // No claim may vanish without an outcome.
+        return merged;
+    }
+
+    /// <summary>Records an unknown result for claims that only the older state has, so that no claim just vanishes.</summary>
+    private StoredSchedule RecordLostClaims(ScheduleFacts facts, StoredSchedule merged, StoredSchedule older)
+    {
         foreach (EtcdScheduleRun run in older.Unfinished)
         {
-            if (merged.OutcomeOf(run) is null && !merged.Unfinished.Concat(facts.Keys.Runs.Values).Any(other => StoredSchedule.IsSameOccurrence(other, run)))
+            bool isStillUnfinished = merged.Unfinished.Concat(facts.Keys.Runs.Values)
+                .Any(other => StoredSchedule.IsSameOccurrence(other, run));
+            if (merged.OutcomeOf(run) is null && !isStillUnfinished)
                 merged = merged.WithOutcome(run with { Result = EtcdRunResult.Unknown }, timetable);
         }
 
-        return (merged, isRewound || lacksOutcomes || merged.Pause != stored.Pause);
+        return merged;
     }
 
-    private StoredSchedule Remember(StoredSchedule stored, EtcdScheduleRun outcome)
+    private StoredSchedule MergeOutcome(StoredSchedule stored, EtcdScheduleRun outcome) =>
+        outcome.SkippedUntil is { } until ? MergeSpan(stored, outcome, until) : stored.WithOutcome(outcome, timetable);
+
+    private StoredSchedule MergeSpan(StoredSchedule stored, EtcdScheduleRun span, DateTimeOffset until)
     {
-        if (outcome.SkippedUntil is not { } until)
-            return stored.WithOutcome(outcome, timetable);
-        EtcdScheduleRun[] within = [.. stored.History.Where(other =>
-            !other.IsTriggered && other.Occurrence <= until && (other.SkippedUntil ?? other.Occurrence) >= outcome.Occurrence)];
-        if (within.All(other => other.SkippedUntil < until && other with { SkippedUntil = until } == outcome))
-            return stored.Replacing(null, [outcome]);
+        EtcdScheduleRun[] overlapping = [.. stored.History.Where(Overlaps)];
+        if (overlapping.All(IsShorterCopy))
+            return stored.Replacing(null, [span]);
 
-        // Others have recorded a part of the span in their own way.
-        DateTimeOffset recorded = within[^1].SkippedUntil ?? within[^1].Occurrence;
-        return recorded >= until
-            ? stored
-            : stored.Replacing(null, [outcome with { Occurrence = Times.Min(timetable.After(recorded), until).ToUniversalTime() }]);
+        // Other instances have recorded a part of the span differently, so only the remainder is added.
+        DateTimeOffset recordedUntil = LastOccurrenceOf(overlapping[^1]);
+        if (recordedUntil >= until)
+            return stored;
+        DateTimeOffset first = Times.Min(timetable.After(recordedUntil), until).ToUniversalTime();
+        return stored.Replacing(null, [span with { Occurrence = first }]);
+
+        bool Overlaps(EtcdScheduleRun other) =>
+            !other.IsTriggered && other.Occurrence <= until && LastOccurrenceOf(other) >= span.Occurrence;
+
+        bool IsShorterCopy(EtcdScheduleRun other) =>
+            other.SkippedUntil < until && other with { SkippedUntil = until } == span;
     }
 
-    /// <summary>Moves the state past a run that it has lost. What became of the occurrences before that is unknown.</summary>
-    private StoredSchedule Including(StoredSchedule stored, EtcdScheduleRun run, DateTimeOffset now)
+    private static DateTimeOffset LastOccurrenceOf(EtcdScheduleRun outcome) => outcome.SkippedUntil ?? outcome.Occurrence;
+
+    /// <summary>Moves the state past a run that it has lost. The occurrences before that run get an unknown result.</summary>
+    private StoredSchedule AdvancePastLostRun(StoredSchedule stored, EtcdScheduleRun run, DateTimeOffset now)
     {
         if (run.IsTriggered || run.Occurrence <= stored.State.Last)
             return stored;
+
         DateTimeOffset first = stored.Local(stored.State.Next, timetable);
         if (first < run.Occurrence)
-            stored = stored.WithSpan(NewSpan(first, timetable.Latest(first, run.Occurrence.AddTicks(-1)), Restored, now));
-        return (stored with { State = stored.State with { Schedule = timetable.Text } }).Past(timetable.Local(run.Occurrence), timetable);
+        {
+            DateTimeOffset lastBeforeRun = timetable.Latest(first, run.Occurrence.AddTicks(-1));
+            stored = stored.WithSpan(NewSpan(first, lastBeforeRun, SkipReasons.Restored, now));
+        }
+
+        stored = stored with { State = stored.State with { Schedule = timetable.Text } };
+        return stored.AdvancedPast(timetable.Local(run.Occurrence), timetable);
     }
 }

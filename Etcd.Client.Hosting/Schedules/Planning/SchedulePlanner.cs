@@ -1,75 +1,155 @@
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// Makes all decisions of a schedule, as a pure function of its keys, the time and what the instance remembers. Every write that moves the state past
-/// an occurrence claims it or records it as skipped, and every write that ends a claim records its outcome or passes it on.
-/// etcd has no clock that clients can read, so the instances vote: an occurrence is due once most of them have written that they reached it.
+/// Makes all decisions of a schedule, as a pure function of its keys, the time and what the instance remembers.
+/// Every write that moves the state past an occurrence either claims it or records it as skipped. Every write that
+/// ends a claim either records its outcome or queues it for another instance.
 /// </summary>
+/// <remarks>
+/// etcd has no clock that clients can read, so the instances vote: each writes its time into its member key, and an
+/// occurrence is due once a majority has reached it. That time is called the agreed time.
+/// </remarks>
 internal sealed partial class SchedulePlanner(Timetable timetable, EtcdScheduleOptions options, ScheduleKeys keys)
 {
     public ScheduleDecision Decide(ScheduleFacts facts)
     {
-        ScheduleDecision settling = Settle(facts);
-        if (!settling.IsSettled || !facts.MayWork)
-            return settling;
+        ScheduleDecision reconciled = Reconcile(facts);
+        if (!reconciled.IsSettled || !facts.MayWork)
+            return reconciled;
 
-        (ScheduleMemory memory, StoredSchedule stored) = (settling.Memory, settling.Memory.Known!);
-        (DateTimeOffset now, DateTimeOffset next, ScheduleMember[] members) = (facts.Now, stored.State.Next, facts.Keys.Members);
-        // After an outage, the other voters may not be back yet.
-        if (facts.Keys.Self is null)
-            memory = memory with { MissedSince = null };
-        else if (now >= next && now - next <= options.MissedAfter && facts.Jobs == 0 && facts.Keys.Runs.Count == 0)
-            memory = memory with { Awaited = next };
-        if (NeedsVote(facts.Keys.Self, next, now))
-            return new(memory) { Vote = new(options.Instance, timetable.Text, now, memory.Joined) };
+        StoredSchedule stored = reconciled.Memory.Known!;
+        facts = facts with { Memory = TrackReadiness(facts, reconciled.Memory, stored.State.Next) };
+        if (NeedsVote(facts.Keys.Self, stored.State.Next, facts.Now))
+            return new(facts.Memory) { Vote = new(options.Instance, timetable.Text, facts.Now, facts.Memory.Joined) };
 
-        DateTimeOffset agreed = AgreedTime(members, now);
-        // During a deployment, the timetable in effect applies while any instance has it. Following both would run the job at the times of both.
-        string ruling = members.FirstOrDefault(member => member.Schedule == stored.State.Schedule, members[0]).Schedule;
-        memory = memory with { MissedSince = IsMissed(agreed - next, memory) ? memory.MissedSince ?? facts.Uptime : null };
-        facts = facts with { Memory = memory with { Concern = FindConcern(memory, members, ruling, agreed, now), YieldingSince = null } };
-        if (ruling != timetable.Text)
-            return new(facts.Memory);
+        DateTimeOffset agreed = AgreedTime(facts.Keys.Members, facts.Now);
+        string effective = EffectiveTimetable(facts.Keys.Members, stored);
+        TimeSpan yieldingSince = facts.Memory.YieldingSince ?? facts.Uptime;
+        facts = facts with { Memory = TrackMissed(facts, stored, agreed) };
+        string? concern = FindConcern(facts, stored, effective, agreed);
+        facts = facts with { Memory = facts.Memory with { Concern = concern, YieldingSince = null } };
+        if (effective != timetable.Text)
+            return DoNothing(facts);
+
+        ScheduleDecision decision = ChooseWrite(facts, stored, agreed);
+        return decision.Claim is not null && ShouldYield(facts, stored, yieldingSince)
+            ? new(facts.Memory with { YieldingSince = yieldingSince })
+            : decision;
+    }
+
+    private ScheduleDecision ChooseWrite(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
+    {
         if (ExpireTrigger(facts, stored, agreed) is { } expiry)
             return expiry;
-        if (stored.State.Schedule != timetable.Text)
+        if (!HasOwnTimetable(stored))
             return Redefine(facts, stored, agreed);
-
-        ScheduleDecision decision = CorrectNext(facts, stored) ?? RecordCrash(facts, stored) ?? Advance(facts, stored, agreed);
-        return decision.Claim is null ? decision : YieldIfFailing(facts, stored, memory.YieldingSince ?? facts.Uptime) ?? decision;
+        return CorrectNext(facts, stored) ?? RecordCrash(facts, stored) ?? Advance(facts, stored, agreed);
     }
 
-    /// <summary>The latest time that this instance and more than half of all have reached.</summary>
-    private static DateTimeOffset AgreedTime(ScheduleMember[] members, DateTimeOffset now) =>
-        Times.Min(now, members.Select(static member => member.Reached).OrderDescending().ElementAt(members.Length / 2));
+    private static ScheduleDecision DoNothing(ScheduleFacts facts) => new(facts.Memory);
 
-    // While an occurrence waits, the vote is kept fresh, so that its lateness and any later occurrences show. A clock that was set back withdraws it.
-    private bool NeedsVote(ScheduleMember? self, DateTimeOffset next, DateTimeOffset now) => self is not { Reached: var reached } || reached > now
-        || (now >= next && (reached < next || timetable.After(reached) <= now || now - reached > options.MissedAfter / 2));
+    private bool HasOwnTimetable(StoredSchedule stored) => stored.State.Schedule == timetable.Text;
 
-    // A dead instance keeps its vote until its lease expires. Waiting for that must not make an occurrence count as missed.
-    private bool IsMissed(TimeSpan lateness, ScheduleMemory memory) =>
-        lateness - (memory.Awaited == memory.Known!.State.Next ? 2 * options.TimeToLive : default) > options.MissedAfter;
-
-    private string? FindConcern(ScheduleMemory memory, ScheduleMember[] members, string ruling, DateTimeOffset agreed, DateTimeOffset now)
+    /// <summary>Remembers whether this instance was ready in time for the next occurrence.</summary>
+    private ScheduleMemory TrackReadiness(ScheduleFacts facts, ScheduleMemory memory, DateTimeOffset next)
     {
-        ScheduleState state = memory.Known!.State;
-        if (memory.Known.IsPaused && members.FirstOrDefault(static member => member.Version == 0) is { } outdated)
-            return $"It is paused, but {outdated.Instance} runs version 0.2.0 and ignores that.";
-        if (ruling != timetable.Text)
-            return $"This instance has {timetable.Text}, but {ruling} applies until the older instances have stopped.";
-        if (state.Schedule != timetable.Text && agreed >= Times.Min(now, state.Next))
-            return null;
-        if (state.Last - now > options.MissedAfter)
-            return $"An occurrence in the future has been claimed. If this instance's clock is right, delete the key {keys.State}.";
-        if (now - state.Next - options.TimeToLive > options.MissedAfter && agreed < state.Next)
-            return "The next occurrence is overdue, but most instances have not reached it. Check their clocks and logs.";
-        if (state.Running.Count > 0 && now - state.Next > options.MissedAfter && options.Overlap == EtcdOverlapPolicy.Wait)
-            return "The next occurrence is overdue, because the previous run has not ended.";
-        if (memory.MissedSince is not null)
-            return $"Occurrences were missed. The policy applies after {options.TimeToLive}, unless other instances' clocks disagree.";
-        if (state.Schedule == timetable.Text && memory.Known.Local(state.Next, timetable).Offset != timetable.Local(state.Next).Offset)
-            return $"The next occurrence was set with other rules for {timetable.Zone.Id}. Give all instances the same time zone data.";
-        return null;
+        // The member key was lost in an outage. The other voters may not be back yet, so the wait for them restarts.
+        if (facts.Keys.Self is null)
+            return memory with { MissedSince = null };
+
+        bool isOnTime = facts.Now >= next && facts.Now - next <= options.MissedAfter;
+        bool isIdle = facts.Jobs == 0 && facts.Keys.Runs.Count == 0;
+        return isOnTime && isIdle ? memory with { ReadyFor = next } : memory;
     }
+
+    private bool NeedsVote(ScheduleMember? self, DateTimeOffset next, DateTimeOffset now)
+    {
+        if (self is null)
+            return true;
+        bool wasClockSetBack = self.Reached > now;
+        if (wasClockSetBack)
+            return true;
+        if (now < next)
+            return false;
+
+        // While an occurrence waits, the vote is refreshed, so that the agreed time shows how late it is.
+        bool hasPassedOccurrence = self.Reached < next || timetable.After(self.Reached) <= now;
+        bool isStale = now - self.Reached > options.MissedAfter / 2;
+        return hasPassedOccurrence || isStale;
+    }
+
+    /// <summary>Returns the latest time that this instance and a majority of all instances have reached.</summary>
+    private static DateTimeOffset AgreedTime(ScheduleMember[] members, DateTimeOffset now)
+    {
+        IEnumerable<DateTimeOffset> votes = members.Select(static member => member.Reached).OrderDescending();
+        return Times.Min(now, votes.ElementAt(members.Length / 2));
+    }
+
+    /// <summary>
+    /// Returns the stored timetable while any instance still has it, and otherwise that of the oldest instance.
+    /// Following two timetables during a deployment would run the job at the times of both.
+    /// </summary>
+    private static string EffectiveTimetable(ScheduleMember[] members, StoredSchedule stored) =>
+        members.FirstOrDefault(member => member.Schedule == stored.State.Schedule, members[0]).Schedule;
+
+    private ScheduleMemory TrackMissed(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
+    {
+        bool isMissed = IsMissed(agreed - stored.State.Next, facts.Memory);
+        return facts.Memory with { MissedSince = isMissed ? facts.Memory.MissedSince ?? facts.Uptime : null };
+    }
+
+    private bool IsMissed(TimeSpan lateness, ScheduleMemory memory)
+    {
+        // A dead instance keeps its vote until its lease expires. That wait must not make an occurrence missed.
+        bool wasReady = memory.ReadyFor == memory.Known!.State.Next;
+        TimeSpan allowance = wasReady ? 2 * options.TimeToLive : TimeSpan.Zero;
+        return lateness - allowance > options.MissedAfter;
+    }
+
+    /// <summary>Returns the most important warning for the operator, or null if there is none.</summary>
+    private string? FindConcern(ScheduleFacts facts, StoredSchedule stored, string effective, DateTimeOffset agreed)
+    {
+        if (FindLegacyInstanceConcern(facts.Keys.Members, stored) is { } legacy)
+            return legacy;
+        if (effective != timetable.Text)
+            return $"This instance has {timetable.Text}, but {effective} applies until the older instances have stopped.";
+
+        bool isAboutToRedefine = !HasOwnTimetable(stored) && agreed >= Times.Min(facts.Now, stored.State.Next);
+        return isAboutToRedefine ? null : FindTimingConcern(facts, stored, agreed);
+    }
+
+    private string? FindTimingConcern(ScheduleFacts facts, StoredSchedule stored, DateTimeOffset agreed)
+    {
+        ScheduleState state = stored.State;
+        TimeSpan lateness = facts.Now - state.Next;
+        bool lacksMajority = lateness - options.TimeToLive > options.MissedAfter && agreed < state.Next;
+        bool waitsForRun = state.Running.Count > 0 && options.Overlap == EtcdOverlapPolicy.Wait;
+
+        if (IsClaimedByFastClock(stored, facts.Now))
+        {
+            return "An occurrence in the future has been claimed. "
+                + $"If this instance's clock is right, delete the key {keys.State}.";
+        }
+
+        if (lacksMajority)
+            return "The next occurrence is overdue, but most instances have not reached it. Check their clocks and logs.";
+        if (waitsForRun && lateness > options.MissedAfter)
+            return "The next occurrence is overdue, because the previous run has not ended.";
+        if (facts.Memory.MissedSince is not null)
+        {
+            return "Occurrences were missed. "
+                + $"The policy applies after {options.TimeToLive}, unless other instances' clocks disagree.";
+        }
+
+        return HasOwnTimetable(stored) && HasOtherZoneRules(stored)
+            ? $"The next occurrence was set with other rules for {timetable.Zone.Id}. "
+                + "Give all instances the same time zone data."
+            : null;
+    }
+
+    private bool IsClaimedByFastClock(StoredSchedule? stored, DateTimeOffset now) =>
+        stored?.State.Last - now > options.MissedAfter;
+
+    private bool HasOtherZoneRules(StoredSchedule stored) =>
+        stored.Local(stored.State.Next, timetable).Offset != timetable.Local(stored.State.Next).Offset;
 }

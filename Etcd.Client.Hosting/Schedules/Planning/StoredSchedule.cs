@@ -20,7 +20,7 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
     /// <summary>The recorded run of the same occurrence.</summary>
     public EtcdScheduleRun? OutcomeOf(EtcdScheduleRun run) => History.FirstOrDefault(other => other.SkippedUntil is null && IsSameOccurrence(other, run));
 
-    /// <summary>An occurrence in local time, by the time zone rules of the instance that computed it.</summary>
+    /// <summary>Converts an occurrence to local time, with the time zone rules of the instance that computed it.</summary>
     public DateTimeOffset Local(DateTimeOffset time, Timetable timetable) =>
         Summary.Last == time ? Summary.Last.Value : Summary.Next == time ? Summary.Next.Value : timetable.Local(time);
 
@@ -35,7 +35,10 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
         .TakeWhile(run => run.Instance != instance || run.Result is not (EtcdRunResult.Failed or EtcdRunResult.TimedOut))
         .Count(static run => run.Result == EtcdRunResult.Succeeded);
 
-    /// <summary>Its failures, and the crashes that it has not lived through: a process that the job kills may return under any name.</summary>
+    /// <summary>
+    /// Counts an instance's failures, plus the crashes from before it joined. Those count because a process that the
+    /// job has killed may come back under another name.
+    /// </summary>
     public int PenaltyOf(string instance, DateTimeOffset? joined) =>
         FailuresOf(instance, joined) + History.Count(run => run is { Result: EtcdRunResult.Unknown, SkippedUntil: null } && run.Started < joined);
 
@@ -43,7 +46,7 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
         this with { State = State with { Next = next.ToUniversalTime() }, Summary = Summary with { Next = next } };
 
     /// <summary>Marks all occurrences up to this one, which is in local time, as claimed or skipped.</summary>
-    public StoredSchedule Past(DateTimeOffset last, Timetable timetable) =>
+    public StoredSchedule AdvancedPast(DateTimeOffset last, Timetable timetable) =>
         (this with { State = State with { Last = last.ToUniversalTime() }, Summary = Summary with { Last = last } }).WithNext(timetable.Following(last));
 
     public StoredSchedule WithRunning(string key, EtcdScheduleRun run) => this with { State = State with { Running = new(State.Running) { [key] = run } } };
@@ -53,7 +56,9 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
 
     public StoredSchedule WithRepeat(EtcdScheduleRun run) => this with { State = State with { Repeats = [.. State.Repeats ?? [], run] } };
 
-    /// <summary>Records a span after the state's Last. It shares the record of a span that it continues.</summary>
+    /// <summary>
+    /// Records skipped occurrences after the state's Last. If they continue a span, that span is extended.
+    /// </summary>
     public StoredSchedule WithSpan(EtcdScheduleRun span)
     {
         EtcdScheduleRun? before = History.LastOrDefault(other => other.SkipReason == span.SkipReason && other.SkippedUntil == State.Last);
@@ -63,14 +68,17 @@ internal sealed record StoredSchedule(ScheduleState State, ScheduleSummary Summa
         };
     }
 
-    /// <summary>Records a run. The order in which instances do so does not matter, so they never undo each other's writes.</summary>
+    /// <summary>
+    /// Records the outcome of a run. The result does not depend on the order of the calls, so instances never undo each
+    /// other's writes.
+    /// </summary>
     /// <returns>This object if the occurrence has an outcome that takes precedence.</returns>
     public StoredSchedule WithOutcome(EtcdScheduleRun run, Timetable timetable)
     {
         if (OutcomeOf(run) is { } known)
             return Precedence(run).CompareTo(Precedence(known)) > 0 ? Replacing(known, [run]) : this;
 
-        // After a restore, an instance that did not know of the run may have skipped it.
+        // After a restore, an instance that did not know of the run may have skipped it. That span is split.
         EtcdScheduleRun? span = History.FirstOrDefault(other => !run.IsTriggered && other.Occurrence <= run.Occurrence && run.Occurrence <= other.SkippedUntil);
         List<EtcdScheduleRun> parts = [run];
         if (span?.Occurrence < run.Occurrence)

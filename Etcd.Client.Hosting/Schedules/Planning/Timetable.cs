@@ -3,13 +3,13 @@ using Cronos;
 namespace Etcd.Client.Hosting;
 
 /// <summary>The occurrences of a cron expression or an interval, in local time.</summary>
-/// <param name="Text">Equal for equal timetables, and shown to operators.</param>
+/// <param name="Text">The text that operators see. Two timetables are equal if their texts are.</param>
 /// <param name="Zone">The time zone in which jobs see their occurrence.</param>
-/// <param name="After">The first occurrence after a time; the greatest time if there is none.</param>
-/// <param name="IsHourly">Whether all hours are alike.</param>
+/// <param name="After">Returns the first occurrence after a time, or the maximum value if there is none.</param>
+/// <param name="IsHourly">Whether the occurrences are the same in every hour.</param>
 internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOffset, DateTimeOffset> After, bool IsHourly = true)
 {
-    /// <summary>Why the expression may not mean what its author intended; null if there is no such sign.</summary>
+    /// <summary>A warning that the expression may not mean what its author intended, or null.</summary>
     public string? Warning { get; private init; }
 
     public static Timetable OfCron(string cron, TimeZoneInfo zone)
@@ -46,8 +46,8 @@ internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOf
     public DateTimeOffset Local(DateTimeOffset time) => TimeZoneInfo.ConvertTime(time, Zone);
 
     /// <summary>
-    /// The occurrence after one that any instance has computed. If that instance has other rules for the zone, the same local time may still be ahead
-    /// here, and is not another occurrence.
+    /// Returns the occurrence after one that another instance may have computed. If that instance has other rules for
+    /// the time zone, the same local time may still be ahead on this one. It must not count as a second occurrence.
     /// </summary>
     public DateTimeOffset Following(DateTimeOffset occurrence)
     {
@@ -55,7 +55,10 @@ internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOf
         return After(IsHourly || shift <= TimeSpan.Zero ? occurrence : occurrence + shift);
     }
 
-    /// <summary>The latest occurrence up to a time, or <paramref name="first"/> if there is none after that. It bisects, as years may be missed.</summary>
+    /// <summary>
+    /// Returns the latest occurrence up to a time, or <paramref name="first"/> if there is none after it. This is a
+    /// binary search, because years of occurrences may have been missed.
+    /// </summary>
     public DateTimeOffset Latest(DateTimeOffset first, DateTimeOffset until)
     {
         // Invariant: there is no occurrence after "end" up to "until".

@@ -3,16 +3,17 @@ using Cronos;
 namespace Etcd.Client.Hosting;
 
 /// <summary>
-/// A cron expression in a time zone. It follows Cronos: a skipped time occurs at the change, and a repeated one occurs once, unless the expression
-/// is periodic. But it asks the zone only for the offsets of instants. Cronos asks which local times are invalid or ambiguous, which .NET gets wrong
-/// with negative daylight saving, as in Europe/Dublin.
+/// Evaluates a cron expression in a time zone, with the rules of Cronos: a local time that daylight saving skips occurs
+/// at the transition, and a repeated one occurs once unless the expression is periodic.
+/// Unlike Cronos, it asks the zone only for the UTC offsets of instants. Cronos asks which local times are invalid
+/// or ambiguous, and .NET gets that wrong for negative daylight saving, as in Europe/Dublin.
 /// </summary>
-/// <param name="expression">Is evaluated on local times, as if they were UTC.</param>
-/// <param name="zone">Changes its offset at most once a day, by a day at most.</param>
+/// <param name="expression">The expression. It is evaluated on local times as if they were UTC.</param>
+/// <param name="zone">The zone. Its offset is assumed to change at most once a day, by at most a day.</param>
 /// <param name="isPeriodic">Whether the seconds, minutes or hours have a wildcard, range or step.</param>
 internal sealed class ZonedCron(CronExpression expression, TimeZoneInfo zone, bool isPeriodic)
 {
-    /// <summary>The first occurrence after a time; the greatest time if there is none.</summary>
+    /// <summary>Returns the first occurrence after a time, or the maximum value if there is none.</summary>
     public DateTimeOffset After(DateTimeOffset time)
     {
         // Invariant: nothing occurs after "time" and before "from", which only grows.
@@ -35,7 +36,7 @@ internal sealed class ZonedCron(CronExpression expression, TimeZoneInfo zone, bo
         }
     }
 
-    /// <summary>The first second up to <paramref name="until"/> that has another offset.</summary>
+    /// <summary>Returns the first second up to <paramref name="until"/> that has a different offset, or null.</summary>
     private DateTime? FindChange(DateTime from, DateTime until)
     {
         TimeSpan offset = zone.GetUtcOffset(from);

@@ -5,25 +5,28 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Asks providers to validate a candidate, and keeps their verdicts. A request is a put that they watch, so checks may overwrite each other.
-/// Providers that take no requests, as in release 0.2.0, get a rollout's candidate without canaries, if its key is free and writable.
+/// Asks providers to validate a candidate, and collects their verdicts. A request is a put to a key that they watch,
+/// so concurrent checks may overwrite each other's requests.
 /// </summary>
 internal sealed class CheckSession(
     IEtcdKv kv, EtcdLeaseId lease, Candidate candidate, Func<IEnumerable<string>, IEnumerable<string>> scopesOf, TimeSpan timeout)
 {
     private readonly EtcdPutOptions _leased = new() { Lease = lease };
 
-    // By service too: all services learn each other's providers from the candidates of shared layers.
+    // The key includes the service, because the candidates of shared layers reveal provider IDs to other services.
     private readonly Dictionary<(string Service, string Provider), CheckVerdict> _verdicts = [];
     private readonly HashSet<string> _offered = [];
     private TimeSpan _nextRequest;
 
-    /// <summary>What keeps providers that take no requests from checking; null if nothing does.</summary>
-    public EtcdSettingsFailure? Hindrance { get; private set; }
+    /// <summary>What keeps providers that do not support check requests from checking, or null.</summary>
+    public EtcdSettingsFailure? Blocker { get; private set; }
 
     public bool HasVerdictOf(FleetInstance instance) => instance.Providers.All(provider => _verdicts.ContainsKey((instance.Service, provider)));
 
-    /// <summary>Asks, and now and then again: a provider misses a request while it starts, reconnects or lags.</summary>
+    /// <summary>
+    /// Sends the request, and repeats it periodically, because a provider misses it while starting, reconnecting or
+    /// lagging.
+    /// </summary>
     /// <exception cref="EtcdConfigurationException">A permission is missing, or the candidate is too large.</exception>
     public async Task AskAsync(
         IEnumerable<EtcdInstanceReport> reports, IEnumerable<string> unprovenScopes, TimeSpan waited, CancellationToken cancellation)
@@ -39,7 +42,7 @@ internal sealed class CheckSession(
                 _nextRequest = waited + (waited < candidate.Patience / 4 ? candidate.Interval : candidate.Patience / 2);
             }
 
-            if (Hindrance != EtcdSettingsFailure.Denied && Scopes(takesRequests: false).Except(_offered).ToArray() is [_, ..] added)
+            if (Blocker != EtcdSettingsFailure.Denied && Scopes(takesRequests: false).Except(_offered).ToArray() is [_, ..] added)
                 await OfferAsync(added, cancellation).ConfigureAwait(false);
         }
         catch (EtcdException e) when (SettingsWriter.LimitExceededBy(e) is { } limit)
@@ -70,12 +73,12 @@ internal sealed class CheckSession(
     private string? ObstacleOf(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
     {
         const string Cause = "release 0.2.0, or no permission to read checks";
-        if (Hindrance == EtcdSettingsFailure.Denied)
+        if (Blocker == EtcdSettingsFailure.Denied)
             return $"{Cause}, so only an editor can ask";
-        // Another check soon makes way, but a rollout does not.
+        // Another check releases the candidate key soon, but a rollout does not.
         if ((waited <= timeout && waited <= candidate.Patience) || (part.Id is null && _offered.IsSupersetOf(scopesOf(report.Layers))))
             return null;
-        Hindrance = EtcdSettingsFailure.Busy;
+        Blocker = EtcdSettingsFailure.Busy;
         return $"{Cause}, and busy with a rollout";
     }
 
@@ -100,7 +103,8 @@ internal sealed class CheckSession(
         }
         catch (Exception e) when (e is EtcdConfigurationException || (e is EtcdException failure && SettingsWriter.LimitExceededBy(failure) is not null))
         {
-            // Any service can claim such a scope, so a refusal must not fail the check. It warns that those instances have not responded.
+            // Any service can claim such a scope, so a refusal must not fail the check. The driver warns about those
+            // instances instead.
         }
     }
 
@@ -115,7 +119,7 @@ internal sealed class CheckSession(
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
         {
-            Hindrance = EtcdSettingsFailure.Denied;
+            Blocker = EtcdSettingsFailure.Denied;
         }
     }
 

@@ -11,42 +11,54 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public IEnumerable<string> Layers => reports.SelectMany(static r => r.Layers);
 
-    public IReadOnlyList<RolloutReport> Parts { get; } = [.. reports.Select(static r => r.Rollout).OfType<RolloutReport>()];
+    public IReadOnlyList<RolloutReport> RolloutReports { get; } = [.. reports.Select(static r => r.Rollout).OfType<RolloutReport>()];
 
-    public IEnumerable<string> Providers => Parts.Select(static part => part.Provider);
+    public IEnumerable<string> Providers => RolloutReports.Select(static part => part.Provider);
 
-    public string? Obstacle => Parts.Count < reports.Count ? "earlier release" : Parts.Select(static p => p.Obstacle).FirstOrDefault(static o => o is not null);
+    public string? Obstacle => PredatesRollouts
+        ? "earlier release"
+        : RolloutReports.Select(static p => p.Obstacle).FirstOrDefault(static o => o is not null);
 
-    /// <summary>Whether it claims another service's keys, and has not responded to the candidate. Until it does, it is outside.</summary>
-    public bool IsUnproven => Parts.Any(static part => part.Provider.Length == 0 && part.Obstacle is not null);
+    /// <summary>
+    /// Whether the instance claims to read another service's keys, but has not proved that by responding to the
+    /// candidate. It does not take part until it does.
+    /// </summary>
+    public bool IsUnproven => RolloutReports.Any(static part => part.Provider.Length == 0 && part.Obstacle is not null);
 
-    public bool IsInAnotherRollout => Parts.Any(part => part.Id is not null && part.Id != rollout);
+    public bool IsInAnotherRollout => RolloutReports.Any(part => part.Id is not null && part.Id != rollout);
 
-    public string? Refusal => Parts.FirstOrDefault(part => part.Id == rollout && part.State == CandidateState.Refused) is { } part ? part.Reason ?? "" : null;
+    public string? Refusal =>
+        RolloutReports.FirstOrDefault(part => part.Id == rollout && part.State == CandidateState.Refused) is { } part
+            ? part.Reason ?? ""
+            : null;
 
     public EtcdRolloutRole Role => Refusal is not null ? EtcdRolloutRole.Refused
         : Health?.State == CandidateState.Running ? EtcdRolloutRole.Canary
         : Obstacle is not null ? EtcdRolloutRole.Outside
-        : Parts.Any(part => part.Id != rollout) ? EtcdRolloutRole.Pending
+        : RolloutReports.Any(part => part.Id != rollout) ? EtcdRolloutRole.Pending
         : EtcdRolloutRole.Current;
 
-    /// <summary>The providers of one process report the same health, so one speaks for it.</summary>
-    public RolloutReport? Health => field ??= Parts.Where(part => part.Id == rollout).MinBy(static part => part.State != CandidateState.Running);
+    /// <summary>The report with the instance's health. All providers of a process report the same health.</summary>
+    public RolloutReport? Health =>
+        field ??= RolloutReports.Where(part => part.Id == rollout).MinBy(static part => part.State != CandidateState.Running);
 
     public bool WasUnhealthy => Health?.WasUnhealthy == true || reports.Any(static r => (r.Reason ?? r.Problem) is not null);
 
     public Calls Calls => Calls.Sum(
-        Health?.Signals.Where(static s => s.Key != SignalNames.SlowHttp).Select(s => Role == EtcdRolloutRole.Canary ? s.Value.Candidate : s.Value.Current) ?? []);
+        Health?.Signals.Where(static s => s.Key != SignalNames.SlowHttp)
+            .Select(s => Role == EtcdRolloutRole.Canary ? s.Value.Candidate : s.Value.Current) ?? []);
 
-    /// <summary>Whether the candidate changes a value that it sees.</summary>
-    public bool IsAffected => Parts.Any(static part => !part.IsUnaffected);
+    /// <summary>Whether the candidate changes a value that the instance uses.</summary>
+    public bool IsAffected => RolloutReports.Any(static part => !part.IsUnaffected);
 
     /// <summary>Whether it runs release 0.2.0, which reports only 5xx, requests that hang, its own signals and health checks.</summary>
-    public bool IsOlder => Health is { Details: null };
+    public bool IsLegacy => Health is { Details: null };
 
-    public bool IsStopping => Parts.Any(static part => part.IsStopping);
+    private bool PredatesRollouts => RolloutReports.Count < reports.Count;
 
-    /// <summary>What a key of the candidate does here. The instance must read the key.</summary>
+    public bool IsStopping => RolloutReports.Any(static part => part.IsStopping);
+
+    /// <summary>Returns the effect of a candidate's key on this instance, which must read that key.</summary>
     public EtcdSettingEffect EffectOf(string key) => reports.Where(report => report.Reads(key))
         .Select(report => report.Rollout?.Untried is { } untried
             ? untried.GetValueOrDefault(key, untried.GetValueOrDefault("", EtcdSettingEffect.InEffect))
@@ -79,7 +91,8 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public override string ToString() => $"{Service} {Name}";
 
-    // The ID is random, so only who may read the candidate can repeat it. Nothing else of an unproven report is believed, not even its provider.
+    // The rollout's ID is random, so repeating it proves permission to read the candidate. Nothing else in an unproven
+    // report is trusted, not even its provider ID.
     private static EtcdInstanceReport WithProof(EtcdInstanceReport report, string rollout, IReadOnlyList<string> keys)
     {
         if (rollout.Length > 0 && report.Rollout?.Id == rollout)
@@ -91,7 +104,8 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         return report with { Rollout = new("") { Process = report.Rollout?.Process, Obstacle = obstacle } };
     }
 
-    // Whatever it says about the rollout, it has seen only a part of the candidate.
+    // A provider that may not read one of the changed layers has seen only a part of the candidate, so its verdict is
+    // ignored.
     private static EtcdInstanceReport WithObstacle(EtcdInstanceReport report, IReadOnlyList<string> keys) => report.Rollout is { } part
         && part.DeniedLayers?.FirstOrDefault(layer => layer is [.., '/'] && keys.Any(key => RolloutKeys.Covers(layer, key))) is { } denied
             ? report with { Rollout = new(part.Provider) { Process = part.Process, Obstacle = $"no permission to read '{RolloutKeys.Mirror(denied)}'" } }

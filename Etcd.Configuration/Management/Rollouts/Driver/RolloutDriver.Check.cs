@@ -20,11 +20,11 @@ internal sealed partial class RolloutDriver
         EtcdSession lease = await client.Leases.CreateSessionAsync(options.Patience, cancellation).ConfigureAwait(false);
         await using (lease.ConfigureAwait(false))
         {
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(lease.LostToken, cancellation);
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(lease.LostToken, cancellation);
             var candidate = new Candidate(_progress.Id, "", CandidateChanges()) { Interval = options.Interval, Patience = options.Patience };
             try
             {
-                await CollectVerdictsAsync(new(client.Kv, lease.LeaseId, candidate, ScopesOf, options.CheckTimeout), reports, either.Token).ConfigureAwait(false);
+                await CollectVerdictsAsync(new(client.Kv, lease.LeaseId, candidate, ScopesOf, options.CheckTimeout), reports, linked.Token).ConfigureAwait(false);
                 return End(_progress with { Phase = EtcdRolloutPhase.Checked });
             }
             catch (Exception e) when (e is RolloutFailedException or EtcdSettingsConflictException or EtcdException or OperationCanceledException)
@@ -50,9 +50,9 @@ internal sealed partial class RolloutDriver
                 _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
                 waited += TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(start).Ticks, options.Patience.Ticks / 4));
                 _fleet = FleetInstance.Of(check.WithVerdicts(reports, waited), _progress.Id, _progress.Keys);
-                Tell();
+                ReportProgress();
             }
-            catch (EtcdException e) when (IsPassing(e))
+            catch (EtcdException e) when (IsTransient(e))
             {
                 // An outage does not count against the instances. The lease bounds it.
                 await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
@@ -63,26 +63,26 @@ internal sealed partial class RolloutDriver
         string[] missed =
         [
             .. asked.Where(i => !check.HasVerdictOf(i)).GroupBy(i => obstacles[i.Providers.First()].FirstOrDefault() ?? "stopped reporting")
-                .Select(static group => $"{Names(group)} did not check the candidate ({group.Key})."),
+                .Select(static group => $"{ListNames(group)} did not check the candidate ({group.Key})."),
         ];
         if (!Participants.Any())
-            throw new RolloutFailedException(string.Join(' ', ["No instance is left.", .. missed]), check.Hindrance ?? EtcdSettingsFailure.NoInstances);
+            throw new RolloutFailedException(string.Join(' ', ["No instance is left.", .. missed]), check.Blocker ?? EtcdSettingsFailure.NoInstances);
         foreach (string text in missed)
-            Say($"Warning: {text}");
+            AddEvent($"Warning: {text}");
         WarnOfOutsiders(_fleet.Where(static i => i.IsUnproven));
-        Say($"{Instances(Participants.Count())} accepted the candidate.");
+        AddEvent($"{CountInstances(Participants.Count())} accepted the candidate.");
     }
 
     /// <exception cref="RolloutFailedException">An instance rejects the candidate, or the time is up.</exception>
     private bool HasAllVerdicts(TimeSpan waited)
     {
-        if (_fleet.FirstOrDefault(static i => i.Refusal is not null) is { } refuser)
-            throw new RolloutFailedException($"{refuser} rejected the candidate: {refuser.Refusal}", EtcdSettingsFailure.Rejected);
+        if (_fleet.FirstOrDefault(static i => i.Refusal is not null) is { } rejecting)
+            throw new RolloutFailedException($"{rejecting} rejected the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Rejected);
         FleetInstance[] pending = [.. _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending)];
         if (pending.Length > 0 && waited > options.CheckTimeout)
         {
             throw new RolloutFailedException(
-                $"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
+                $"{ListNames(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
         }
 
         return pending.Length == 0 && !AwaitsProof(waited);

@@ -3,14 +3,14 @@ using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>The check and the stages.</summary>
+/// <summary>Runs a rollout's validation phase and its stages.</summary>
 internal sealed partial class RolloutDriver
 {
     // With more canaries the interval grows, which bounds the load on etcd.
     private const int ReportsPerInterval = 250;
     private const int UntriedShown = 20;
 
-    private readonly Canaries _canaries = new();
+    private readonly CanarySet _canaries = new();
     private Dictionary<string, RolloutReport>? _baselines;
     private (EtcdRolloutProgress? Progress, Candidate? Candidate) _published;
     private Candidate? _template;
@@ -21,8 +21,13 @@ internal sealed partial class RolloutDriver
 
     private IEnumerable<FleetInstance> Chosen => _fleet.Where(_canaries.Has);
 
-    private Candidate Template() =>
-        _template ??= new(_progress.Id, "", []) { Canaries = _canaries.Providers, Controls = [.. _canaries.Controls], Interval = Interval, Patience = Patience };
+    private Candidate Template() => _template ??= new(_progress.Id, "", [])
+    {
+        Canaries = _canaries.Providers,
+        Controls = [.. _canaries.Controls],
+        Interval = Interval,
+        Patience = Patience,
+    };
 
     private async Task CheckAsync(CancellationToken cancellation)
     {
@@ -32,35 +37,48 @@ internal sealed partial class RolloutDriver
             FleetInstance[] pending = [.. _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending)];
             // Reports of a rollout that has just ended take a moment to clear.
             if (waited > options.Patience / 2 && pending.Where(static i => i.IsInAnotherRollout).ToArray() is [_, ..] busy)
-                throw new RolloutFailedException($"Another rollout is in progress on {Names(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
+            {
+                throw new RolloutFailedException(
+                    $"Another rollout is in progress on {ListNames(busy)}. An instance takes part in one at a time.",
+                    EtcdSettingsFailure.Busy);
+            }
+
             if (waited > options.CheckTimeout)
-                throw new RolloutFailedException($"{Names(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
+            {
+                throw new RolloutFailedException(
+                    $"{ListNames(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.",
+                    EtcdSettingsFailure.Timeout);
+            }
+
             waited += await PollAsync(cancellation).ConfigureAwait(false);
         }
 
         if (!Participants.Any())
             throw new RolloutFailedException("All instances have stopped during the check.", EtcdSettingsFailure.NoInstances);
         WarnOfOutsiders(_fleet.Where(static i => i.IsUnproven));
-        Say($"{Instances(Participants.Count())} accepted the candidate.");
+        AddEvent($"{CountInstances(Participants.Count())} accepted the candidate.");
     }
 
     private async Task RunStageAsync(int stage, CancellationToken cancellation)
     {
         if (_baselines is null)
             WarnOfUnknownEffects();
-        _baselines ??= Participants.SelectMany(static i => i.Parts).DistinctBy(static part => part.Provider).ToDictionary(static part => part.Provider);
+        _baselines ??= Participants.SelectMany(static i => i.RolloutReports)
+            .DistinctBy(static part => part.Provider).ToDictionary(static part => part.Provider);
         string name = $"Stage {stage} of {options.Stages.Count} ({options.Stages[stage - 1]})";
         if (Choose(stage, replaces: false) is [_, ..] added)
         {
             _progress = _progress with { Phase = EtcdRolloutPhase.Baking, Stage = stage, BakesUntil = null };
-            Say($"{name}: {Chosen.Count()} of {Instances(Participants.Count(static i => i.IsAffected))} run the candidate. New: {Names(added)}.");
+            string affected = CountInstances(Participants.Count(static i => i.IsAffected));
+            AddEvent($"{name}: {Chosen.Count()} of {affected} run the candidate. New: {ListNames(added)}.");
             Dictionary<string, StageJudge> judges = await BakeAsync(stage, cancellation).ConfigureAwait(false);
             WarnOfWeakEvidence(stage, judges);
-            Say($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {Calls.Sum(judges.Values.Select(static judge => judge.Calls))} calls failed in this stage.");
+            var calls = Calls.Sum(judges.Values.Select(static judge => judge.Calls));
+            AddEvent($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {calls} calls failed in this stage.");
         }
         else
         {
-            Say($"{name} adds no instance, and is skipped.");
+            AddEvent($"{name} adds no instance, and is skipped.");
         }
     }
 
@@ -79,11 +97,11 @@ internal sealed partial class RolloutDriver
         Dictionary<string, StageJudge> judges = [];
         Dictionary<string, long>? seen = null;
         long? start = null;
-        bool hasSaidDoubt = false;
+        bool hasReportedDoubt = false;
         for (TimeSpan observed = default; ;)
         {
-            foreach (IGrouping<string, FleetInstance> service in Chosen.GroupBy(static i => i.Service).Where(service => !judges.ContainsKey(service.Key)))
-                judges[service.Key] = new StageJudge(service.Key, service.Where(static i => i.Role == EtcdRolloutRole.Canary), _baselines!, options);
+            foreach (string service in Chosen.Select(static i => i.Service).Where(service => !judges.ContainsKey(service)))
+                judges[service] = new StageJudge(service, RunningCanariesOf(service), _baselines!, options);
 
             TimeSpan waited = await PollAsync(cancellation).ConfigureAwait(false);
             observed += waited;
@@ -94,26 +112,31 @@ internal sealed partial class RolloutDriver
             if (start is { } began && (clock.GetElapsedTime(began) >= options.Bake || IsPromoted(stage)))
                 seen ??= _canaries.Samples;
 
-            // A canary that has just crashed still has its report. The next sample may have been on its way, but not the one after it.
+            // A canary that has just crashed still has a report, and one more sample may be in flight. A second sample
+            // proves that it is alive.
             bool hasBaked = seen is not null && _canaries.Samples.All(c => c.Value >= seen[c.Key] + 2);
             foreach ((string service, StageJudge judge) in judges)
-            {
-                FleetInstance[] canaries = [.. Chosen.Where(i => i.Service == service && i.Role == EtcdRolloutRole.Canary)];
-                FleetInstance[] controls =
-                    [.. _fleet.Where(i => i.Service == service && i is { Role: EtcdRolloutRole.Current, IsStopping: false } && i.Providers.Any(_canaries.Controls.Contains))];
-                judge.Observe(observed, canaries, controls, hasBaked);
-            }
+                judge.Observe(observed, RunningCanariesOf(service), ControlsOf(service), hasBaked);
 
-            _progress = _progress with { Doubt = judges.Values.Select(static judge => judge.Doubt?.Text).FirstOrDefault(static doubt => doubt is not null) };
+            _progress = _progress with { Doubt = judges.Values.Select(static judge => judge.Doubt?.Text).OfType<string>().FirstOrDefault() };
             if (!hasBaked)
                 continue;
             if (_progress.Doubt is not { } open)
                 return judges;
-            if (!hasSaidDoubt)
-                Say($"Stage {stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open}");
-            hasSaidDoubt = true;
+            if (!hasReportedDoubt)
+                AddEvent($"Stage {stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open}");
+            hasReportedDoubt = true;
         }
     }
+
+    private FleetInstance[] RunningCanariesOf(string service) =>
+        [.. Chosen.Where(i => i.Service == service && i.Role == EtcdRolloutRole.Canary)];
+
+    private FleetInstance[] ControlsOf(string service) =>
+    [
+        .. _fleet.Where(i => i.Service == service && i is { Role: EtcdRolloutRole.Current, IsStopping: false })
+            .Where(i => i.Providers.Any(_canaries.Controls.Contains)),
+    ];
 
     /// <returns>Whether there are new canaries, for which the bake begins again.</returns>
     private bool ReplaceStopped(int stage, TimeSpan waited)
@@ -123,18 +146,24 @@ internal sealed partial class RolloutDriver
 
         FleetInstance[] added = Choose(stage, replaces: true);
         if (stopped.Find(gone => Chosen.All(i => i.Service != gone.Service)) is { } last)
-            throw new RolloutFailedException($"{last} stopped while it ran the candidate, and no other instance can take its place.", EtcdSettingsFailure.Inconclusive);
-        Say($"{Names(stopped)} shut down.{(added.Length == 0 ? "" : $" The stage begins again with {Names(added)}.")}");
+        {
+            throw new RolloutFailedException(
+                $"{last} stopped while it ran the candidate, and no other instance can take its place.",
+                EtcdSettingsFailure.Inconclusive);
+        }
+
+        AddEvent($"{ListNames(stopped)} shut down.{(added.Length == 0 ? "" : $" The stage begins again with {ListNames(added)}.")}");
         return added.Length > 0;
     }
 
     private void WarnOfUnknownEffects()
     {
-        IEnumerable<string> known = Signal.Effects.Concat(Participants.SelectMany(static i => i.Parts).SelectMany(static part => part.Signals.Keys));
+        IEnumerable<string> known =
+            Signal.Effects.Concat(Participants.SelectMany(static i => i.RolloutReports).SelectMany(static part => part.Signals.Keys));
         foreach (string effect in options.ExpectedEffects.Except(known, StringComparer.OrdinalIgnoreCase))
-            Say($"Warning: no instance reports a signal '{effect}'. The other effects are {string.Join(", ", Signal.Effects)}.");
+            AddEvent($"Warning: no instance reports a signal '{effect}'. The other effects are {string.Join(", ", Signal.Effects)}.");
         if (options.ExpectedEffects.Count > 0)
-            Say($"Expected, and not judged: {string.Join(", ", options.ExpectedEffects)}.");
+            AddEvent($"Expected, and not judged: {string.Join(", ", options.ExpectedEffects)}.");
     }
 
     private void WarnOfWeakEvidence(int stage, Dictionary<string, StageJudge> judges)
@@ -142,34 +171,39 @@ internal sealed partial class RolloutDriver
         foreach ((string service, StageJudge judge) in judges)
         {
             if (judge.Calls.Total == 0)
-                Say($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
+                AddEvent($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
             else if (judge.Calls.FailureRate >= 0.5)
-                Say($"Warning: {judge.Calls} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
+                AddEvent($"Warning: {judge.Calls} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
             if (judge.LacksReference)
-                Say($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
+                AddEvent($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
         }
 
-        if (Chosen.Where(static i => i.IsOlder).ToArray() is [_, ..] older)
-            Say($"Warning: release 0.2.0 on {Names(older)} reports only 5xx, requests that hang, its own signals and health checks.");
+        if (Chosen.Where(static i => i.IsLegacy).ToArray() is [_, ..] older)
+            AddEvent($"Warning: release 0.2.0 on {ListNames(older)} reports only 5xx, requests that hang, its own signals and health checks.");
     }
 
-    private void NameUntried()
+    private void ReportUntriedChanges()
     {
         if (options.CallsMin > 0 && _canaries.Count == 0)
-            throw new RolloutFailedException($"No instance has run the candidate, and {options.CallsMin} calls are required.", EtcdSettingsFailure.Inconclusive);
-        if (Untried.Work(Participants).ToArray() is [_, ..] work)
-            Say($"Warning: no canary has run {string.Join(", ", work)}.");
-        if (Untried.Keys(_progress.Keys, [.. Participants]).ToArray() is not [_, ..] keys)
+        {
+            throw new RolloutFailedException(
+                $"No instance has run the candidate, and {options.CallsMin} calls are required.",
+                EtcdSettingsFailure.Inconclusive);
+        }
+
+        if (UntriedChanges.Work(Participants).ToArray() is [_, ..] work)
+            AddEvent($"Warning: no canary has run {string.Join(", ", work)}.");
+        if (UntriedChanges.Keys(_progress.Keys, [.. Participants]).ToArray() is not [_, ..] keys)
             return;
 
         string names = string.Join(", ", keys.Take(UntriedShown)) + (keys.Length > UntriedShown ? $" and {keys.Length - UntriedShown} more" : "");
         if (options.RequiresAllKeysTried)
             throw new RolloutFailedException($"No stage could try {names}.", EtcdSettingsFailure.Untried);
-        Say($"Warning: no stage could try {names}.");
+        AddEvent($"Warning: no stage could try {names}.");
     }
 
-    /// <summary>Publishes what is new, waits, and reads the reports. The lease bounds how long it retries.</summary>
-    /// <returns>The time that counts against the instances: none of an outage.</returns>
+    /// <summary>Publishes any changes, waits, and reads the reports. Retries end when the lease is lost.</summary>
+    /// <returns>The time that counts toward the instances' timeouts. It is zero during an outage.</returns>
     /// <exception cref="RolloutFailedException">An instance refuses the candidate, or the rollout was aborted.</exception>
     /// <exception cref="EtcdSettingsConflictException">One of the keys was changed.</exception>
     private async Task<TimeSpan> PollAsync(CancellationToken cancellation)
@@ -179,32 +213,37 @@ internal sealed partial class RolloutDriver
         {
             // An instance that has started since may read another layer.
             bool isNew = _published.Candidate != Template() || Scopes.Except(_session.Scopes).Any();
-            if (isNew || _published.Progress?.Events != _progress.Events || (_published.Progress.BakesUntil, _published.Progress.Doubt) != (_progress.BakesUntil, _progress.Doubt))
+            bool hasProgressed = _published.Progress?.Events != _progress.Events
+                || (_published.Progress.BakesUntil, _published.Progress.Doubt) != (_progress.BakesUntil, _progress.Doubt);
+            if (isNew || hasProgressed)
             {
-                Tell();
+                ReportProgress();
                 await _session.PublishAsync(_progress, isNew ? Template() : null, Scopes, null, cancellation).ConfigureAwait(false);
                 _published = (_progress, Template());
             }
 
             await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
             IReadOnlyList<EtcdInstanceReport> reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
-            // After the reports: if these show no other cause, a canary went back for its own reasons.
-            (bool isOn, _promotion) = await _session.ReadAsync(cancellation).ConfigureAwait(false);
-            if (!isOn)
+            // Read the status after the reports. If the rollout is still active, a canary that dropped the candidate
+            // did so on its own.
+            (bool isActive, _promotion) = await _session.ReadAsync(cancellation).ConfigureAwait(false);
+            if (!isActive)
                 throw new RolloutFailedException(RolloutRecords.DriverGone, EtcdSettingsFailure.Unavailable);
             _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
             _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         }
-        catch (EtcdException e) when (IsPassing(e))
+        catch (EtcdException e) when (IsTransient(e))
         {
             await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
             return TimeSpan.Zero;
         }
 
-        Tell();
+        ReportProgress();
         var waited = TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(start).Ticks, Patience.Ticks / 4));
-        return _fleet.FirstOrDefault(static i => i.Refusal is not null) is not { } refuser ? waited
-            : _canaries.Has(refuser) ? throw new RolloutFailedException($"{refuser} dropped the candidate: {refuser.Refusal}", EtcdSettingsFailure.Unhealthy)
-            : throw new RolloutFailedException($"{refuser} rejected the candidate: {refuser.Refusal}", EtcdSettingsFailure.Rejected);
+        if (_fleet.FirstOrDefault(static i => i.Refusal is not null) is not { } rejecting)
+            return waited;
+        throw _canaries.Has(rejecting)
+            ? new RolloutFailedException($"{rejecting} dropped the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Unhealthy)
+            : new RolloutFailedException($"{rejecting} rejected the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Rejected);
     }
 }

@@ -3,7 +3,10 @@ using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>Runs one rollout or check from its start to its end. It fails safe: whatever stops it, the lease ends and the candidates with it.</summary>
+/// <summary>
+/// Runs one rollout or check from start to end. It fails safe: if it stops for any reason, its lease expires, which
+/// deletes the candidates.
+/// </summary>
 /// <param name="client">The client.</param>
 /// <param name="store">The store of the plan's prefix.</param>
 /// <param name="options">The options; without stages, it only checks.</param>
@@ -25,8 +28,10 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private IEnumerable<string> Scopes => ScopesOf(Participants.SelectMany(static i => i.Layers)).Union(UnprovenScopes);
 
-    // Another service proves that it reads these settings by responding, so it needs the candidate. A false report must not multiply its size.
-    private IEnumerable<string> UnprovenScopes => ScopesOf(_fleet.Where(static i => i.IsUnproven).SelectMany(static i => i.Layers)).Take(UnprovenScopesMax);
+    // Another service proves that it reads these settings by responding, so it needs the candidate. The limit keeps
+    // false reports from multiplying the size of the transaction.
+    private IEnumerable<string> UnprovenScopes =>
+        ScopesOf(_fleet.Where(static i => i.IsUnproven).SelectMany(static i => i.Layers)).Take(UnprovenScopesMax);
 
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
@@ -47,7 +52,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         {
             // Going back to the stored settings needs no stages.
             foreach (string warning in (await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false)).Warnings.Except(plan.Warnings))
-                Say($"Warning: {warning}");
+                AddEvent($"Warning: {warning}");
             return End(await JudgeStoredAsync(now, store.Counted(reports), cancellation).ConfigureAwait(false));
         }
 
@@ -65,53 +70,67 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         }
     }
 
-    private static string Names(IEnumerable<object> all) =>
+    private static string ListNames(IEnumerable<object> all) =>
         string.Join(", ", all.Take(NamesShown)) + (all.Count() - NamesShown is > 0 and int more ? $" and {more} more" : "");
 
-    private static string Instances(int count) => count == 1 ? "1 instance" : $"{count} instances";
+    private static string CountInstances(int count) => count == 1 ? "1 instance" : $"{count} instances";
 
-    public static bool IsPassing(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
+    public static bool IsTransient(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
 
-    /// <summary>The previous file ends a rollout even if it has changes of its own, because another setting was edited meanwhile.</summary>
+    /// <summary>
+    /// Aborts the rollouts that a plan reverts, even if the plan also changes other settings. That happens when the
+    /// previous file is imported after another setting was edited.
+    /// </summary>
     private async Task EndSupersededAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
     {
-        // A plan that is out of date fails, and must end nothing.
+        // This throws if the plan is out of date, before any rollout is aborted.
         plan.ChangesFor((await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false)).Settings);
         foreach (EtcdRunningRollout rollout in (await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Where(plan.Ends))
         {
-            if (rollout.Prefix is { } prefix && !rollout.Changes.IntersectBy(plan.Changes.Select(static c => c.Key), static c => c.Key, StringComparer.OrdinalIgnoreCase).Any()
-                && await new EtcdSettingsStore(client, prefix, clock).AbortRolloutAsync(author, "a later import keeps the stored values", rollout.Progress.Id, cancellation).ConfigureAwait(false))
-            {
-                Say($"Warning: {rollout} was ended, and its instances go back.");
-            }
+            bool changesSameKeys = rollout.Changes
+                .IntersectBy(plan.Changes.Select(static c => c.Key), static c => c.Key, StringComparer.OrdinalIgnoreCase).Any();
+            if (rollout.Prefix is not { } prefix || changesSameKeys)
+                continue;
+
+            const string Reason = "a later import keeps the stored values";
+            var owner = new EtcdSettingsStore(client, prefix, clock);
+            if (await owner.AbortRolloutAsync(author, Reason, rollout.Progress.Id, cancellation).ConfigureAwait(false))
+                AddEvent($"Warning: {rollout} was ended, and its instances go back.");
         }
     }
 
     // Each layer gets only the changes that it may read.
     private IEnumerable<string> ScopesOf(IEnumerable<string> layers) => layers.Distinct()
-        .Where(layer => _progress.Keys.Any(key => RolloutKeys.Covers(layer, key))).Select(layer => layer.Length > _prefix.Length ? layer : _prefix).Distinct();
+        .Where(layer => _progress.Keys.Any(key => RolloutKeys.Covers(layer, key)))
+        .Select(layer => layer.Length > _prefix.Length ? layer : _prefix).Distinct();
 
-    private CandidateChange[] CandidateChanges() => [.. _plan.Changes.Select(c => new CandidateChange(c.Key, c.NewValue, _plan.Basis.ModRevisionOf(c.Key)))];
+    private CandidateChange[] CandidateChanges() =>
+        [.. _plan.Changes.Select(c => new CandidateChange(c.Key, c.NewValue, _plan.Basis.ModRevisionOf(c.Key)))];
 
     /// <summary>A plan without changes is already stored, so the reports tell whether it is accepted.</summary>
     private async Task<EtcdRolloutProgress> JudgeStoredAsync(FolderSnapshot stored, EtcdInstanceReport[] reports, CancellationToken cancellation)
     {
-        Say("No setting changes.");
+        AddEvent("No setting changes.");
         if (reports.Length == 0)
-            Say($"Warning: no instance{store.Reports.OfServices} reports that it reads '{_prefix}', so nothing was checked.");
+            AddEvent($"Warning: no instance{store.Reports.OfServices} reports that it reads '{_prefix}', so nothing was checked.");
         if (store.Reports.Gap is { } gap)
-            Say(gap);
+            AddEvent(gap);
         foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(static r => r.RejectedRevision is not null).GroupBy(static r => r.RejectedRevision!.Value))
         {
             // A report may be older than the fix.
             string[] changed = [.. await store.KeysChangedAsync(group.Key, stored, cancellation).ConfigureAwait(false)];
-            if (group.FirstOrDefault(report => !changed.Any(report.Reads)) is { } refuser)
-                return RolloutRecords.Aborted(_progress, $"{refuser.Service} {refuser.Instance} rejects the stored settings: {refuser.Reason}", EtcdSettingsFailure.Rejected);
+            if (group.FirstOrDefault(report => !changed.Any(report.Reads)) is { } rejecting)
+            {
+                string reason = $"{rejecting.Service} {rejecting.Instance} rejects the stored settings: {rejecting.Reason}";
+                return RolloutRecords.Aborted(_progress, reason, EtcdSettingsFailure.Rejected);
+            }
         }
 
         if (reports.FirstOrDefault(static report => report.Problem is not null) is { } failing)
-            Say($"Warning: the options of {failing.Service} {failing.Instance} fail with the stored settings: {failing.Problem}");
-        return options.Stages.Count == 0 ? _progress with { Phase = EtcdRolloutPhase.Checked } : _progress with { Phase = EtcdRolloutPhase.Committed, Revision = stored.Revision };
+            AddEvent($"Warning: the options of {failing.Service} {failing.Instance} fail with the stored settings: {failing.Problem}");
+        return options.Stages.Count == 0
+            ? _progress with { Phase = EtcdRolloutPhase.Checked }
+            : _progress with { Phase = EtcdRolloutPhase.Committed, Revision = stored.Revision };
     }
 
     private void DescribeFleet()
@@ -130,25 +149,26 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
         WarnOfOutsiders(_fleet.Where(static i => !i.IsUnproven));
         if (_progress.Keys.Where(key => !Participants.DistinctBy(static i => string.Join('\n', i.Layers)).Any(i => i.Reads(key))).ToArray() is [_, ..] unread)
-            Say($"Warning: no instance that takes part reads {Names(unread)}.");
-        Say($"Checking on {Instances(Participants.Count())} of {Names(Participants.Select(static i => i.Service).Distinct())}. "
+            AddEvent($"Warning: no instance that takes part reads {ListNames(unread)}.");
+        AddEvent($"Checking on {CountInstances(Participants.Count())} of {ListNames(Participants.Select(static i => i.Service).Distinct())}. "
             + "Instances that do not report are invisible, and get the change when it is committed.");
         if (store.Reports.Gap is { } gap)
-            Say(gap);
-        Tell();
+            AddEvent(gap);
+        ReportProgress();
     }
 
     private static IEnumerable<string> DescribeOutsiders(IEnumerable<FleetInstance> fleet) =>
         fleet.Where(static i => i.Role == EtcdRolloutRole.Outside).GroupBy(static i => (i.Service, i.Obstacle))
-            .Select(static group => $"{Instances(group.Count())} of {group.Key.Service} cannot take part ({group.Key.Obstacle}).");
+            .Select(static group => $"{CountInstances(group.Count())} of {group.Key.Service} cannot take part ({group.Key.Obstacle}).");
 
     private void WarnOfOutsiders(IEnumerable<FleetInstance> fleet)
     {
         foreach (string outsider in DescribeOutsiders(fleet))
-            Say($"Warning: {outsider} The commit reaches such instances unchecked.");
+            AddEvent($"Warning: {outsider} The commit reaches such instances unchecked.");
     }
 
-    // An honest reader of another service's layer gets time to respond, but a false one can only delay the check.
+    // A real reader of another service's layer gets time to respond. A false claim can delay the check, but not fail
+    // it.
     private bool AwaitsProof(TimeSpan waited) =>
         waited < options.Patience / 2 && waited < options.CheckTimeout && _fleet.Any(static i => i.IsUnproven);
 
@@ -171,18 +191,18 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private async Task<EtcdRolloutProgress> DriveAsync(CancellationToken lost, CancellationToken cancellation)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, cancellation);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(lost, cancellation);
         EtcdRolloutProgress end;
         bool mayHaveCommitted = false;
         try
         {
-            await CheckAsync(either.Token).ConfigureAwait(false);
+            await CheckAsync(linked.Token).ConfigureAwait(false);
             for (int stage = 1; stage <= options.Stages.Count && _promotion != RolloutKeys.PromoteAll; stage++)
-                await RunStageAsync(stage, either.Token).ConfigureAwait(false);
+                await RunStageAsync(stage, linked.Token).ConfigureAwait(false);
             if (options.Stages.Count > 0)
-                NameUntried();
+                ReportUntriedChanges();
             mayHaveCommitted = true;
-            end = await CommitAsync(either.Token).ConfigureAwait(false);
+            end = await CommitAsync(linked.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -204,7 +224,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private static string ReasonOf(Exception failure, CancellationToken cancellation) => failure switch
     {
         OperationCanceledException => cancellation.IsCancellationRequested ? "The command was interrupted." : RolloutRecords.DriverGone,
-        EtcdSettingsConflictException conflict => $"Someone changed {Names(conflict.Keys)} meanwhile.",
+        EtcdSettingsConflictException conflict => $"Someone changed {ListNames(conflict.Keys)} meanwhile.",
         RolloutFailedException or EtcdConfigurationException or EtcdException => failure.Message,
         _ => $"The command failed with {FailureCause.Of(failure)}.",
     };
@@ -229,15 +249,17 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
                     _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);
                 return RolloutRecords.Committed(_progress, result.Revision);
             }
-            catch (EtcdException e) when (IsPassing(e))
+            catch (EtcdException e) when (IsTransient(e))
             {
-                // It cannot commit twice. If it has, the next attempt fails, and the history tells.
+                // Retrying is safe. If the commit was applied, the next attempt fails, and the history shows the
+                // outcome.
                 await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
             }
         }
     }
 
-    // The history has the last word: another terminal may have aborted first, or a commit without a response may have succeeded.
+    // The history decides the outcome: another command may have aborted first, or a commit without a response may have
+    // succeeded.
     private async Task<EtcdRolloutProgress> AbortAsync(string reason, EtcdSettingsFailure failure, bool mayHaveCommitted)
     {
         using var limit = new CancellationTokenSource(options.Patience, clock);
@@ -249,7 +271,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
                     ? RolloutRecords.Aborted(_progress, reason, failure)
                     : RolloutRecords.EndOf(_progress, await store.GetHistoryAsync(limit.Token).ConfigureAwait(false), reason, failure);
             }
-            catch (EtcdException e) when (IsPassing(e))
+            catch (EtcdException e) when (IsTransient(e))
             {
                 await Task.Delay(options.Interval / 2, clock, limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -268,13 +290,13 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private EtcdRolloutProgress End(EtcdRolloutProgress end)
     {
         _progress = end;
-        Tell();
+        ReportProgress();
         return _progress;
     }
 
-    private void Say(string text) => _progress = _progress with { Events = [.. _progress.Events, text] };
+    private void AddEvent(string text) => _progress = _progress with { Events = [.. _progress.Events, text] };
 
-    private void Tell()
+    private void ReportProgress()
     {
         _progress = _progress with { Instances = [.. _fleet.Select(static i => i.Describe())] };
         options.OnProgress?.Invoke(_progress);

@@ -10,13 +10,13 @@ namespace Etcd.Configuration.Management;
 /// <param name="Scopes">The scopes of its candidates.</param>
 internal sealed record RolloutStatus(EtcdRolloutProgress Progress, IReadOnlyList<string> Scopes);
 
-/// <summary>How rollouts end, and what they leave in the history. The driver and other terminals share this.</summary>
+/// <summary>Ends rollouts and records them in the history. Both the driver and other commands use this.</summary>
 internal static class RolloutRecords
 {
     public const string DriverGone = "The command was killed, or lost contact with etcd.";
     public const string Busy = "Another rollout of these settings is in progress. Wait for it, or abort it. A killed one ends within seconds.";
 
-    private const string Unrecorded = "The command was killed or lost contact with etcd, or the rollout was aborted while etcd refused writes.";
+    private const string UnrecordedReason = "The command was killed or lost contact with etcd, or the rollout was aborted while etcd refused writes.";
     private const int RecordsMax = 20;
     private const int BytesMax = 1024 * 1024;
 
@@ -30,11 +30,14 @@ internal static class RolloutRecords
         select (pair.Key, entry with
         {
             Revision = pair.Value.CreateRevision,
-            AbortReason = entry.AbortReason ?? Unrecorded,
+            AbortReason = entry.AbortReason ?? UnrecordedReason,
             Failure = entry.AbortReason is null ? EtcdSettingsFailure.Unavailable : entry.Failure,
         });
 
-    /// <summary>Makes room for one more record. They have their own limit, so that failed attempts never push out a change.</summary>
+    /// <summary>
+    /// Deletes old records to make room for a new one. Records have their own limit, so aborted rollouts never displace
+    /// a change.
+    /// </summary>
     public static IEnumerable<EtcdOp> Expire(FolderSnapshot history)
     {
         long bytes = 0;
@@ -47,15 +50,19 @@ internal static class RolloutRecords
         RolloutKeys.Record(prefix, record.RolloutId!), JsonSerializer.SerializeToUtf8Bytes(record, SettingsJson.Stored.EtcdSettingsHistoryEntry));
 
     public static IEnumerable<EtcdOp> Clear(string prefix, IEnumerable<string> scopes) =>
-        scopes.Select(RolloutKeys.Candidate).Append(RolloutKeys.Promotion(prefix)).Append(RolloutKeys.Status(prefix)).Select(static key => (EtcdOp)EtcdOp.Delete(key));
+        scopes.Select(RolloutKeys.Candidate).Append(RolloutKeys.Promotion(prefix)).Append(RolloutKeys.Status(prefix))
+            .Select(static key => (EtcdOp)EtcdOp.Delete(key));
 
     public static async Task<(EtcdKeyValue Item, RolloutStatus Status)?> ReadStatusAsync(IEtcdKv kv, string prefix, CancellationToken cancellation) =>
         await kv.GetAsync(RolloutKeys.Status(prefix), null, cancellation).ConfigureAwait(false) is { } item
-        && StoredJson.TryRead(item, SettingsJson.Stored.RolloutStatus) is { } status && status.Scopes.All(static scope => scope is not null && RolloutKeys.HasMirror(scope))
+        && StoredJson.TryRead(item, SettingsJson.Stored.RolloutStatus) is { } status
+        && status.Scopes.All(static scope => scope is not null && RolloutKeys.HasMirror(scope))
             ? (item, status)
             : null;
 
-    /// <summary>Ends a rollout in one transaction, which excludes its commit. It needs no driver.</summary>
+    /// <summary>
+    /// Aborts a rollout in one transaction, after which it cannot be committed. This works without its driver.
+    /// </summary>
     /// <returns>False if it had already ended.</returns>
     public static async Task<bool> AbortAsync(IEtcdKv kv, string prefix, string id, string reason, EtcdSettingsFailure failure, CancellationToken cancellation)
     {
@@ -67,7 +74,8 @@ internal static class RolloutRecords
             EtcdOp[] record = mayWrite && StoredJson.TryRead(stored, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry
                 ? [Put(prefix, entry with { AbortReason = reason, Failure = failure, RolloutId = id })]
                 : [];
-            EtcdTxn abort = new EtcdTxn().If(EtcdCompare.ModRevision(item.Key).EqualTo(item.ModRevision)).Then(SettingsWriter.Nest([.. record, .. Clear(prefix, status.Scopes)]));
+            EtcdTxn abort = new EtcdTxn().If(EtcdCompare.ModRevision(item.Key).EqualTo(item.ModRevision))
+                .Then(SettingsWriter.Nest([.. record, .. Clear(prefix, status.Scopes)]));
             try
             {
                 if ((await kv.CommitAsync(abort, null, cancellation).ConfigureAwait(false)).Succeeded)
@@ -75,7 +83,7 @@ internal static class RolloutRecords
             }
             catch (EtcdException e) when (mayWrite && (e.ErrorId == EtcdErrorId.NoSpace || e.Limit is not null))
             {
-                // Deletes are still accepted, and going back matters more than its reason.
+                // Deletes are still accepted, and rolling back matters more than recording the reason.
                 mayWrite = false;
             }
         }

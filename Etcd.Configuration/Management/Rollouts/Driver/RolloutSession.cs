@@ -5,7 +5,7 @@ using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>The rollout must end without a commit.</summary>
+/// <summary>Thrown when a rollout must be aborted.</summary>
 internal sealed class RolloutFailedException(string reason, EtcdSettingsFailure failure = EtcdSettingsFailure.Other) : Exception(reason)
 {
     public EtcdSettingsFailure Failure { get; } = failure;
@@ -22,7 +22,7 @@ internal sealed class RolloutSession(IEtcdKv kv, string prefix, EtcdLeaseId leas
     /// <summary>The scopes that have a candidate. They only grow.</summary>
     public List<string> Scopes { get; } = [];
 
-    private EtcdCompare IsOwn => EtcdCompare.Lease(RolloutKeys.Status(prefix)).EqualTo(lease.Value);
+    private EtcdCompare OwnsStatus => EtcdCompare.Lease(RolloutKeys.Status(prefix)).EqualTo(lease.Value);
 
     /// <summary>Publishes the status and the candidates, and with the first call the record.</summary>
     /// <param name="progress">The progress.</param>
@@ -42,12 +42,14 @@ internal sealed class RolloutSession(IEtcdKv kv, string prefix, EtcdLeaseId leas
             .. opening ?? [],
             EtcdOp.Put(RolloutKeys.Status(prefix), JsonSerializer.SerializeToUtf8Bytes(new(progress, all), SettingsJson.Stored.RolloutStatus), _leased),
         ];
+        EtcdCompare statusCondition = opening is null ? OwnsStatus : EtcdCompare.NotExists(RolloutKeys.Status(prefix));
         EtcdTxn txn = new EtcdTxn()
-            .If([opening is null ? IsOwn : EtcdCompare.NotExists(RolloutKeys.Status(prefix)), .. added.Select(static s => EtcdCompare.NotExists(RolloutKeys.Candidate(s)))])
+            .If([statusCondition, .. added.Select(static s => EtcdCompare.NotExists(RolloutKeys.Candidate(s)))])
             .Then(SettingsWriter.Nest(operations));
         try
         {
-            if (!(await kv.CommitAsync(txn, null, cancellation).ConfigureAwait(false)).Succeeded && !await HasPublishedAsync(added, cancellation).ConfigureAwait(false))
+            if (!(await kv.CommitAsync(txn, null, cancellation).ConfigureAwait(false)).Succeeded
+                && !await HasPublishedAsync(added, cancellation).ConfigureAwait(false))
             {
                 throw opening is null && added.Length == 0
                     ? new RolloutFailedException(RolloutRecords.DriverGone, EtcdSettingsFailure.Unavailable)
@@ -68,29 +70,31 @@ internal sealed class RolloutSession(IEtcdKv kv, string prefix, EtcdLeaseId leas
         Scopes.AddRange(added);
     }
 
-    /// <summary>Whether the rollout is still on, and what another terminal has asked to promote.</summary>
-    public async Task<(bool IsOn, string? Promotion)> ReadAsync(CancellationToken cancellation)
+    /// <summary>
+    /// Returns whether the rollout is still active, and which stage another command has asked to promote.
+    /// </summary>
+    public async Task<(bool IsActive, string? Promotion)> ReadAsync(CancellationToken cancellation)
     {
         var promotion = EtcdOp.Get(RolloutKeys.Promotion(prefix));
-        EtcdTxnResult result = await kv.CommitAsync(new EtcdTxn().If(IsOwn).Then(promotion), null, cancellation).ConfigureAwait(false);
+        EtcdTxnResult result = await kv.CommitAsync(new EtcdTxn().If(OwnsStatus).Then(promotion), null, cancellation).ConfigureAwait(false);
         return (result.Succeeded, result.Succeeded && result.ResultOf(promotion).Items is [var item] ? item.Value.ToString() : null);
     }
 
-    /// <summary>What the commit adds to the transaction of the settings.</summary>
+    /// <summary>Adds the operations that end the rollout to the transaction that writes the settings.</summary>
     /// <exception cref="RolloutFailedException">The rollout has ended.</exception>
     public SettingsWrite Commit(string id, SettingsWrite settings, HistorySnapshot history) =>
         history.Stored.Items.GetValueOrDefault(RolloutKeys.Status(prefix))?.Lease == lease
             ? settings with
             {
                 Others = [.. settings.Others, EtcdOp.Delete(RolloutKeys.Record(prefix, id)), .. RolloutRecords.Clear(prefix, Scopes)],
-                Conditions = [IsOwn],
+                Conditions = [OwnsStatus],
                 RolloutId = id,
             }
             : throw new RolloutFailedException(RolloutRecords.DriverGone, EtcdSettingsFailure.Unavailable);
 
     // An earlier attempt may have succeeded without a response.
     private async Task<bool> HasPublishedAsync(string[] added, CancellationToken cancellation) => added.Length > 0 && (await kv.CommitAsync(
-        new EtcdTxn().If([IsOwn, .. added.Select(s => EtcdCompare.Lease(RolloutKeys.Candidate(s)).EqualTo(lease.Value))]), null, cancellation).ConfigureAwait(false)).Succeeded;
+        new EtcdTxn().If([OwnsStatus, .. added.Select(s => EtcdCompare.Lease(RolloutKeys.Candidate(s)).EqualTo(lease.Value))]), null, cancellation).ConfigureAwait(false)).Succeeded;
 
     private EtcdOp<EtcdPutResult> PutOf(Candidate candidate, string scope) =>
         EtcdOp.Put(RolloutKeys.Candidate(scope), (candidate with { Changes = changes }).ToJson(scope), _leased);

@@ -3,7 +3,7 @@ using Etcd.Configuration.Formats;
 namespace Etcd.Configuration.Management;
 
 /// <summary>One way in which calls can go wrong, and how to read it from a report.</summary>
-/// <param name="Title">The calls, for people.</param>
+/// <param name="Title">The name of the calls in messages.</param>
 /// <param name="Effect">Its name in <see cref="EtcdRolloutOptions.ExpectedEffects"/>.</param>
 /// <param name="Read">Reads the calls, of which those that went wrong count as failed.</param>
 internal sealed record Signal(string Title, string Effect, Func<RolloutReport, SignalReport> Read)
@@ -19,7 +19,8 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
     [
         ShareOfRequests(SignalNames.Refused, "got 4xx", SignalNames.Refused),
         ShareOfRequests(SignalNames.Redirected, "were redirected", SignalNames.Redirected),
-        // The reference has half the limit, so that a latency close to a limit cannot cross it by a hair.
+        // The baseline uses half the limit, so that a latency just below a limit does not count when it barely crosses
+        // it.
         .. SignalNames.SlowerThan.Skip(1).Zip(SignalNames.SlowerThan, static (limit, half) => ShareOfRequests(Latency, $"took over {limit.Name}", limit.Name) with
         {
             ReadReference = Share(half.Name),
@@ -31,7 +32,7 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
         new("Attempts to connect", SignalNames.Connections, Detail(SignalNames.Connections)) { IsError = false, NeedsBaseline = true },
     ];
 
-    /// <summary>Reads what it is compared with.</summary>
+    /// <summary>Reads the baseline that the signal is compared with.</summary>
     public Func<RolloutReport, SignalReport> ReadReference { get; init; } = Read;
 
     /// <summary>Its key in <see cref="RolloutReport.Work"/>, if it has one.</summary>
@@ -39,13 +40,18 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
 
     public string Verb { get; init; } = "failed";
 
-    /// <summary>False for what a healthy service does too, so that only a lasting jump counts.</summary>
+    /// <summary>
+    /// False for outcomes that a healthy service has too, such as redirects. Only a lasting jump in those counts.
+    /// </summary>
     public bool IsError { get; init; } = true;
 
-    /// <summary>Whether it may be normal for all calls of a service.</summary>
+    /// <summary>
+    /// Whether it may be normal for all of a service's calls to go wrong in this way, so that only a comparison can
+    /// tell.
+    /// </summary>
     public bool NeedsBaseline { get; init; }
 
-    /// <summary>Whether its calls are the service's traffic, and not another view of it.</summary>
+    /// <summary>Whether its calls count as the service's traffic. Other signals count the same calls again.</summary>
     public bool IsTraffic { get; init; }
 
     public static IEnumerable<Signal> Of(IReadOnlyList<RolloutReport> reports) =>

@@ -3,8 +3,9 @@ using Etcd.Configuration.Formats;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Decides whether one service's canaries fail more calls because of the candidate. They must be worse than their own past, so that a known
-/// fault blocks no fix, and worse than the controls, so that a shared outage is not blamed on it.
+/// Decides whether one service's canaries fail more calls because of the candidate. They must do worse than before, so
+/// that an existing fault does not block its fix, and worse than the controls, so that a shared outage is not blamed on
+/// the candidate.
 /// </summary>
 /// <param name="failuresMin">Fewer failures than this are not significant, unless they are most of the calls.</param>
 internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
@@ -13,12 +14,13 @@ internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
     private const double ExcessMin = 0.01;
     private const int FailuresMin = 3;
 
-    // Failures come in bursts, so one bad moment aborts nothing by itself.
+    // Failures come in bursts, so it takes several bad windows (strikes) to abort.
     private const int StrikesMax = 3;
 
-    private const int RestMin = 20;
+    private const int RemainingCallsMin = 20;
 
-    // A healthy window forgives a strike. It then starts anew, so that it does not dilute a fault that begins late.
+    // A healthy window removes a strike. The window then restarts, so that its calls do not dilute a fault that begins
+    // later.
     private const int WindowCallsMin = 100;
     private const int WindowSamplesMax = 20;
     private const int CleanWindowSamplesMax = 4;
@@ -48,16 +50,24 @@ internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
         return _strikes >= StrikesMax ? Evidence(before) : null;
     }
 
-    /// <returns>The evidence, if the stage as a whole was worse, even without its worst moment, unless that was nearly all of it.</returns>
-    public string? Conclude(Calls before) =>
-        IsWorse(_stage.Canaries - _worstSample is { Total: >= RestMin } rest ? rest : _stage.Canaries, _stage.Controls, before) ? Evidence(before) : null;
+    /// <returns>
+    /// The evidence, if the whole stage was worse. The worst sample is ignored, unless it has nearly all of the calls.
+    /// </returns>
+    public string? Conclude(Calls before)
+    {
+        Calls remaining = _stage.Canaries - _worstSample;
+        Calls judged = remaining.Total >= RemainingCallsMin ? remaining : _stage.Canaries;
+        return IsWorse(judged, _stage.Controls, before) ? Evidence(before) : null;
+    }
 
     private static bool IsHigher(Calls canaries, Calls controls, Calls before) =>
         canaries.Exceeds(Math.Max(before.FailureRate, controls.FailureRate), RatioMin, ExcessMin);
 
-    private bool IsWorse(Calls canaries, Calls controls, Calls before) => canaries.Failed >= (canaries.FailureRate >= 0.5 ? FailuresMin : failuresMin)
+    private bool IsWorse(Calls canaries, Calls controls, Calls before) =>
+        canaries.Failed >= (canaries.FailureRate >= 0.5 ? FailuresMin : failuresMin)
         && IsHigher(canaries, controls, before) && canaries.DiffersFrom(before + controls);
 
     private string Evidence(Calls before) =>
-        $"{_stage.Canaries} failed with the candidate, against {before} before" + (_stage.Controls.Total == 0 ? "" : $" and {_stage.Controls} on unchanged instances");
+        $"{_stage.Canaries} failed with the candidate, against {before} before"
+        + (_stage.Controls.Total == 0 ? "" : $" and {_stage.Controls} on unchanged instances");
 }

@@ -2,35 +2,30 @@ using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 
-/// <summary>Something that keeps a stage from passing, and ends the rollout if it lasts.</summary>
-/// <param name="Text">What was seen.</param>
-/// <param name="Effect">The expected effect that would accept it; null for none.</param>
-/// <param name="IsAttributed">Whether the candidate is its likely cause.</param>
-internal sealed record Doubt(string Text, string? Effect = null, bool IsAttributed = false);
-
 /// <summary>
-/// Finds what has become worse in one signal since the rollout began, on any instance. That the unchanged ones fail too is no excuse: a
-/// candidate can lock an account or overload a database for all.
+/// Detects that one signal has become worse since the rollout began, on any instance. Failures on unchanged instances
+/// count too, because a candidate can lock an account or overload a database for everyone.
 /// </summary>
 internal sealed class SignalTrend(Signal signal)
 {
     private const int BaselineMin = 5;
     private const double Jump = 0.1;
     private const double ErrorJump = 0.02;
+    private const double LargeJump = 0.5;
 
-    // Among few calls, nothing is significant. This share of errors still needs an explanation.
+    // With few calls, no difference is statistically significant. Jumps of these sizes still keep a stage from passing.
     private const double QuietJump = 0.2;
     private const double QuietSymptomJump = 0.8;
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
 
     private readonly Queue<(TimeSpan At, Calls Canaries, Calls Controls)> _recent = new();
-    private readonly Sum _canaries = new();
-    private readonly Sum _controls = new();
+    private readonly CallTotals _canaries = new();
+    private readonly CallTotals _controls = new();
 
     public Calls Canaries => _canaries.All;
 
-    /// <summary>Whether the last <see cref="Find"/> had calls with the candidate, and too few without it.</summary>
+    /// <summary>Whether the last <see cref="FindDoubt"/> saw calls with the candidate, but too few without it.</summary>
     public bool LacksReference { get; private set; }
 
     /// <summary>Adds the calls since the previous sample.</summary>
@@ -43,45 +38,97 @@ internal sealed class SignalTrend(Signal signal)
             _recent.Dequeue();
     }
 
-    /// <param name="subject">Whose calls these are.</param>
+    /// <summary>Looks for a jump in the last few seconds, and then for one in the whole stage.</summary>
+    /// <param name="subject">The name for the canaries in messages.</param>
     /// <param name="before">The calls of the canaries and of the controls before the rollout.</param>
-    /// <param name="hasBaked">Whether the stage is about to end, so that it is also judged as a whole.</param>
-    /// <param name="repaired">The share of requests that no longer fail. The past does not tell what is normal for those.</param>
-    public Doubt? Find(string subject, (Calls Canaries, Calls Controls) before, bool hasBaked, double repaired)
+    /// <param name="hasBaked">Whether the stage is about to end, so that a smaller jump counts.</param>
+    /// <param name="fixedShare">The share of requests that no longer fail. There is no baseline for those.</param>
+    public Doubt? FindDoubt(string subject, (Calls Canaries, Calls Controls) before, bool hasBaked, double fixedShare)
     {
-        Calls all = before.Canaries + before.Controls;
-        bool isKnown = all.Total >= BaselineMin;
-        LacksReference = _canaries.All.Total > 0 && (all + _controls.All).Total < BaselineMin;
-        return Compare(Calls.Sum(_recent.Select(static s => s.Canaries)), Calls.Sum(_recent.Select(static s => s.Controls)), signal.IsError ? ErrorJump : Jump, isFinal: false)
-            ?? Compare(_canaries.WithoutSpikes, _controls.WithoutSpikes, hasBaked ? Jump : 0.5, hasBaked);
+        var baseline = new Baseline(before.Canaries, before.Controls);
+        LacksReference = _canaries.All.Total > 0 && (baseline.All + _controls.All).Total < BaselineMin;
 
-        Doubt? Compare(Calls canaries, Calls controls, double jump, bool isFinal)
-        {
-            // Without a past, the controls tell what is normal, unless they look harmed too. Without those either, only errors are never normal.
-            Calls reference = isKnown || signal.IsError || (!signal.NeedsBaseline && _controls.All.FailureRate >= 0.5) ? all : all + _controls.All;
-            if (reference.Total < BaselineMin && !signal.IsError)
-                jump = signal.NeedsBaseline ? double.PositiveInfinity : 0.5;
-            else if (!isKnown && signal.Effect == Signal.Latency)
-                jump = 0.5;
-            jump += signal.IsError ? 0 : repaired;
+        var recentCanaries = Calls.Sum(_recent.Select(static sample => sample.Canaries));
+        var recentControls = Calls.Sum(_recent.Select(static sample => sample.Controls));
+        return Compare(recentCanaries, recentControls, signal.IsError ? ErrorJump : Jump, isFinal: false)
+            ?? Compare(_canaries.WithoutSpikes, _controls.WithoutSpikes, hasBaked ? Jump : LargeJump, hasBaked);
 
-            bool IsNew(Calls now, Calls own) => Math.Max(own.FailureRate, reference.FailureRate) is var usual
-                && ((now.Exceeds(usual, 2, jump) && now.Failed >= (signal.IsTraffic ? 3 : 5) && now.DiffersFrom(reference))
-                    || (isFinal && (signal.IsTraffic ? now.Exceeds(usual, 2, QuietJump) : now.Failed >= 3 && now.Exceeds(usual, 2, Math.Max(jump, QuietSymptomJump)))));
-
-            // The baseline spans a minute, so it understates a fault that began just before its fix.
-            bool helps = controls.Exceeds(canaries.FailureRate, 1.5, 0.01) && canaries.Total > 0;
-            bool isWorse = IsNew(canaries, before.Canaries)
-                ? !(helps && controls.DiffersFrom(canaries) && (!isKnown || all.FailureRate >= Math.Max(0.01, canaries.FailureRate / 10)))
-                : isKnown && IsNew(controls, before.Controls) && !(helps && all.FailureRate >= canaries.FailureRate + 0.01);
-            return !isWorse ? null : new Doubt(
-                $"{signal.Title} of {subject}: {canaries} {signal.Verb} with the candidate, against {all} before{(controls.Total == 0 ? "" : $" and {controls} on unchanged instances")}.",
-                signal.Effect,
-                canaries.Exceeds(controls.FailureRate, 2, Jump) && canaries.DiffersFrom(all + controls));
-        }
+        Doubt? Compare(Calls canaries, Calls controls, double jump, bool isFinal) =>
+            IsWorse(canaries, controls, baseline, ThresholdFor(baseline, jump, fixedShare, isFinal))
+                ? CreateDoubt(subject, canaries, controls, baseline.All)
+                : null;
     }
 
-    private sealed class Sum
+    private Threshold ThresholdFor(Baseline baseline, double jump, double fixedShare, bool isFinal)
+    {
+        if (!baseline.IsKnown && signal.Effect == Signal.Latency)
+            jump = LargeJump;
+
+        // Errors are never normal, so they need no reference.
+        if (signal.IsError)
+            return new(baseline.All, jump, isFinal);
+
+        // Without a baseline, the controls show what is normal, unless they seem to be affected too.
+        bool areControlsAffected = !signal.NeedsBaseline && _controls.All.FailureRate >= 0.5;
+        Calls reference = baseline.IsKnown || areControlsAffected ? baseline.All : baseline.All + _controls.All;
+        if (reference.Total < BaselineMin)
+            jump = signal.NeedsBaseline ? double.PositiveInfinity : LargeJump;
+        return new(reference, jump + fixedShare, isFinal);
+    }
+
+    private bool IsWorse(Calls canaries, Calls controls, Baseline baseline, Threshold threshold)
+    {
+        // The baseline spans a minute, so it understates a fault that began just before its fix. That fault must not
+        // block the fix, which shows in canaries that do better than the controls.
+        bool doCanariesBetter = canaries.Total > 0 && controls.Exceeds(canaries.FailureRate, 1.5, 0.01);
+        double pastRate = baseline.All.FailureRate;
+        if (HasJumped(canaries, baseline.Canaries, threshold))
+        {
+            bool mayPredateRollout = !baseline.IsKnown || pastRate >= Math.Max(0.01, canaries.FailureRate / 10);
+            bool isPartialFix = doCanariesBetter && controls.DiffersFrom(canaries) && mayPredateRollout;
+            return !isPartialFix;
+        }
+
+        bool isFix = doCanariesBetter && pastRate >= canaries.FailureRate + 0.01;
+        return baseline.IsKnown && HasJumped(controls, baseline.Controls, threshold) && !isFix;
+    }
+
+    private bool HasJumped(Calls now, Calls before, Threshold threshold)
+    {
+        double usual = Math.Max(before.FailureRate, threshold.Reference.FailureRate);
+        bool hasEnoughFailures = now.Failed >= (signal.IsTraffic ? 3 : 5);
+        if (hasEnoughFailures && now.Exceeds(usual, 2, threshold.Jump) && now.DiffersFrom(threshold.Reference))
+            return true;
+        if (!threshold.IsFinal)
+            return false;
+
+        return signal.IsTraffic
+            ? now.Exceeds(usual, 2, QuietJump)
+            : now.Failed >= 3 && now.Exceeds(usual, 2, Math.Max(threshold.Jump, QuietSymptomJump));
+    }
+
+    private Doubt CreateDoubt(string subject, Calls canaries, Calls controls, Calls before)
+    {
+        string unchanged = controls.Total == 0 ? "" : $" and {controls} on unchanged instances";
+        string evidence = $"{canaries} {signal.Verb} with the candidate, against {before} before{unchanged}";
+        bool isAttributed = canaries.Exceeds(controls.FailureRate, 2, Jump) && canaries.DiffersFrom(before + controls);
+        return new Doubt($"{signal.Title} of {subject}: {evidence}.", signal.Effect, isAttributed);
+    }
+
+    /// <summary>The calls before the rollout.</summary>
+    private readonly record struct Baseline(Calls Canaries, Calls Controls)
+    {
+        public Calls All => Canaries + Controls;
+
+        public bool IsKnown => All.Total >= BaselineMin;
+    }
+
+    /// <param name="Reference">The calls that show what is normal.</param>
+    /// <param name="Jump">The margin by which the failure rate must exceed twice the normal one.</param>
+    /// <param name="IsFinal">Whether a large jump counts even if it is not statistically significant.</param>
+    private readonly record struct Threshold(Calls Reference, double Jump, bool IsFinal);
+
+    private sealed class CallTotals
     {
         private const int SpikesMax = 30;
 

@@ -1,7 +1,7 @@
 namespace Etcd.Configuration.Management;
 
-/// <summary>Finds what the stages of a rollout could not try.</summary>
-internal static class Untried
+/// <summary>Finds the changed keys and the background work that no canary of a rollout has exercised.</summary>
+internal static class UntriedChanges
 {
     /// <summary>Each key with the reason, such as <c>config/Limit (orders has not read it)</c>.</summary>
     public static IEnumerable<string> Keys(IEnumerable<string> keys, IReadOnlyList<FleetInstance> participants)
@@ -39,7 +39,8 @@ internal static class Untried
     {
         EtcdSettingEffect[] seen = [.. service.Where(static i => i.Role == EtcdRolloutRole.Canary).Select(i => i.EffectOf(key))];
         EtcdSettingEffect[] ranked = [EtcdSettingEffect.NeedsRestart, EtcdSettingEffect.InEffect, EtcdSettingEffect.Unknown, EtcdSettingEffect.NotRead];
-        // The commit also reaches instances that override less than the canaries do. One whose values stay the same has nothing to try.
+        // The commit also reaches instances that override fewer keys than the canaries do. A service whose values stay
+        // the same has nothing to try.
         return ranked.Where(effect => seen.Contains(effect)).DefaultIfEmpty(
             service.All(i => i.EffectOf(key) == EtcdSettingEffect.Overridden) ? EtcdSettingEffect.Overridden
             : service.Any(static i => i.IsAffected) ? EtcdSettingEffect.Unknown
