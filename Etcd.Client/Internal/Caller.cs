@@ -385,7 +385,7 @@ internal sealed class Caller
     // share the overloaded leader.
     private Task BackOffAsync(CallState state, EtcdException refusal, CancellationToken cancellation)
     {
-        TimeSpan pause = (refusal.RetryAfter ?? TimeSpan.Zero) + Backoff.Jittered(_options.Retry, _options.TimeProvider, state.Pauses++);
+        TimeSpan pause = (refusal.RetryAfter ?? TimeSpan.Zero) + NextBackoff(state);
         state.IsOutOfTime = pause >= state.Deadline - Now;
         return state.IsOutOfTime ? throw refusal : Task.Delay(pause, _options.TimeProvider.ForRetries, cancellation);
     }
@@ -395,10 +395,12 @@ internal sealed class Caller
     {
         if (_pool.HasUntried(state.Tried) || state.LastFailure is { Advice: RetryAdvice.AfterPause })
             return TimeSpan.Zero;
-        TimeSpan pause = Backoff.Jittered(_options.Retry, _options.TimeProvider, state.Pauses++);
+        TimeSpan pause = NextBackoff(state);
         TimeSpan left = state.Deadline - Now;
         return left <= TimeSpan.Zero ? TimeSpan.Zero : pause < left ? pause : left;
     }
+
+    private TimeSpan NextBackoff(CallState state) => Backoff.Of(_options.Retry).JitteredAfter(++state.Pauses, _options.TimeProvider);
 
     private static CallState StateOf(ResilienceContext context) =>
         context.Properties.GetValue(CallState.Key, null!);

@@ -283,14 +283,14 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 
     private async Task RunAsync()
     {
-        var backoff = new Backoff(_connection.Options.Retry, _time);
+        var retry = new RetryTimer(_connection.Options.Retry, _time);
         while (!MayRest())
         {
-            if (await RunSessionAsync(backoff).ConfigureAwait(false) is not { } failure)
+            if (await RunSessionAsync(retry).ConfigureAwait(false) is not { } failure)
                 continue;
             Telemetry.Reconnected(Operation);
-            if (!backoff.TrySkip(failure, _connection.Pool.Count))
-                await backoff.WaitAsync(LongestPause(), _connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!retry.TrySkip(failure, _connection.Pool.Count))
+                await retry.WaitAsync(LongestPause(), _connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -313,7 +313,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 
     /// <summary>Runs one call until it ends.</summary>
     /// <returns>Why the call failed; null if this hub closed it.</returns>
-    private async Task<EtcdException?> RunSessionAsync(Backoff backoff)
+    private async Task<EtcdException?> RunSessionAsync(RetryTimer retry)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(_connection.Ending);
         Endpoint? endpoint = null;
@@ -333,7 +333,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             {
                 _connection.Caller.NoteSuccess(endpoint, hasLeader: true);
                 _tried.Clear();
-                backoff.Reset();
+                retry.Reset();
                 Take(call.ResponseStream.Current);
             }
 

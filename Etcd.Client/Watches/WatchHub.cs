@@ -144,10 +144,10 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
 
     private async Task RunAsync()
     {
-        var backoff = new Backoff(connection.Options.Retry, connection.Time);
+        var retry = new RetryTimer(connection.Options.Retry, connection.Time);
         while (!MayRest())
         {
-            if (await RunSessionAsync(backoff).ConfigureAwait(false) is not { } failure)
+            if (await RunSessionAsync(retry).ConfigureAwait(false) is not { } failure)
                 continue;
             if (!MayGoOn(failure))
             {
@@ -163,8 +163,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             }
 
             Telemetry.Reconnected(Operation);
-            if (!backoff.TrySkip(failure, connection.Pool.Count))
-                await backoff.WaitAsync(connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!retry.TrySkip(failure, connection.Pool.Count))
+                await retry.WaitAsync(connection.Ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -188,7 +188,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     }
 
     /// <summary>Runs one call until it ends; returns null if no substream needs it any more, or there is a newer token.</summary>
-    private async Task<EtcdException?> RunSessionAsync(Backoff backoff)
+    private async Task<EtcdException?> RunSessionAsync(RetryTimer retry)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(connection.Ending);
         Endpoint? endpoint = null;
@@ -209,7 +209,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
                 connection.Caller.NoteSuccess(endpoint, hasLeader: requireLeader);
                 _refusing.Clear();
                 _tried.Clear();
-                backoff.Reset();
+                retry.Reset();
                 Take(session, call.ResponseStream.Current, endpoint.Address.Text);
             }
 
@@ -398,7 +398,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
 
     private async Task AskAsync(WatchSession session, CancellationToken ending)
     {
-        var backoff = new Backoff(connection.Options.Retry, connection.Time);
+        var retry = new RetryTimer(connection.Options.Retry, connection.Time);
         // Take the known revisions before asking: events that arrive meanwhile may be newer than the response.
         (Substream Substream, long Known)[] doubted = Settle(session, [], default);
         while (doubted.Length != 0 && !ending.IsCancellationRequested)
@@ -412,7 +412,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             }
             catch (EtcdException)
             {
-                await backoff.WaitAsync(ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await retry.WaitAsync(ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 doubted = Settle(session, [], default);
             }
             catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

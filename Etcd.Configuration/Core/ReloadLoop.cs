@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Threading.Channels;
+using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
@@ -409,7 +410,7 @@ internal sealed class ReloadLoop(
         if (State.Rejection is not { IsRetryable: true } || !options.ReloadOnChange || _isRetryScheduled)
             return;
         _isRetryScheduled = true;
-        _ = port.SendLaterAsync(new ReloadEvent.RetryDue(), Backoff.After(++_retries), stopping);
+        _ = port.SendLaterAsync(new ReloadEvent.RetryDue(), Backoff.Default.After(++_retries), stopping);
     }
 
     private void Announce()

@@ -57,7 +57,7 @@ internal sealed class StoreLoader(
     {
         for (int failures = 0; ; failures = port.State.RefreshFailure is null ? 0 : failures + 1)
         {
-            TimeSpan delay = failures == 0 || Backoff.After(failures) > interval ? interval : Backoff.After(failures);
+            TimeSpan delay = failures == 0 || Backoff.Default.After(failures) > interval ? interval : Backoff.Default.After(failures);
             await Task.Delay(delay, options.TimeProvider, cancellation).ConfigureAwait(false);
             if (port.State.Settings.View is not { } view)
                 continue;

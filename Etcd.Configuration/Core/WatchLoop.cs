@@ -165,14 +165,14 @@ internal sealed class WatchLoop(
         {
             // Run the callback on another thread, so that it cannot stop the watch loop by never returning.
             TimeSpan pause = askForPause is null
-                ? Backoff.After(failures)
+                ? Backoff.Default.After(failures)
                 : await Task.Run(() => askForPause(failure, failures), cancellation).WaitAsync(TimeSpan.FromMinutes(1), cancellation).ConfigureAwait(false);
             return pause < TimeSpan.Zero ? TimeSpan.Zero : pause > LongestPauseAskedFor ? LongestPauseAskedFor : pause;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
         {
             ConfigurationLog.ListenerFailed(log, e);
-            return Backoff.After(failures);
+            return Backoff.Default.After(failures);
         }
     }
 }

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Etcd.Client;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
+using Polly;
 
 namespace Etcd.Configuration;
 
@@ -114,6 +115,10 @@ public sealed partial class EtcdSettingsStore
     public async IAsyncEnumerable<EtcdRolloutProgress> WatchRolloutAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         EtcdRolloutProgress? last = null;
+        long readStarted = 0;
+        // The rollout may outlive an outage, and its end is in the history either way.
+        ResiliencePipeline retry = TransientErrors.CreateRetry(
+            WatchInterval, _clock, () => last is not null && _clock.GetElapsedTime(readStarted) < WatchPatience);
         while (await ReadAsync(GetRolloutProgressAsync).ConfigureAwait(false) is { } progress && progress.Id == (last ?? progress).Id)
         {
             yield return last = progress;
@@ -125,17 +130,8 @@ public sealed partial class EtcdSettingsStore
 
         async Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> read)
         {
-            for (long start = _clock.GetTimestamp(); ; await Task.Delay(WatchInterval, _clock, cancellationToken).ConfigureAwait(false))
-            {
-                try
-                {
-                    return await read(cancellationToken).ConfigureAwait(false);
-                }
-                catch (EtcdException e) when (last is not null && RolloutDriver.IsTransient(e) && _clock.GetElapsedTime(start) < WatchPatience)
-                {
-                    // The rollout may outlive this outage, and its end is in the history either way.
-                }
-            }
+            readStarted = _clock.GetTimestamp();
+            return await retry.ExecuteAsync(token => new ValueTask<T>(read(token)), cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -90,7 +90,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
         using Activity unrecorded = new Activity("etcd.configuration.ask").Start();
         for (int attempt = 1; ; attempt++)
         {
-            await Task.Delay(Backoff.After(attempt), clock, cancellation).ConfigureAwait(false);
+            await Task.Delay(Backoff.Default.After(attempt), clock, cancellation).ConfigureAwait(false);
             try
             {
                 await client.Kv.CountAsync(range, null, cancellation).ConfigureAwait(false);

@@ -154,7 +154,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
                     Refusal = e is EtcdAuthException ? $"{Telemetry.MessageWithoutKeys(e)} for {_source.User}" : null;
                     if (++failures == 1)
                         ConfigurationLog.ReportFailed(_log, _key, Refusal ?? e.Message);
-                    await Task.Delay(Backoff.After(failures), _source.TimeProvider, cancellation).ConfigureAwait(false);
+                    await Task.Delay(Backoff.Default.After(failures), _source.TimeProvider, cancellation).ConfigureAwait(false);
                 }
             }
         }

@@ -1,5 +1,4 @@
 using Etcd.Client;
-using Etcd.Configuration.Reading;
 
 namespace Etcd.Configuration.Rollouts;
 
@@ -25,7 +24,7 @@ internal static class RetriedWatch
                 onFailure(e);
             }
 
-            await Task.Delay(Backoff.After(failures), clock, cancellation).ConfigureAwait(false);
+            await Task.Delay(Backoff.Default.After(failures), clock, cancellation).ConfigureAwait(false);
         }
     }
 }

@@ -88,7 +88,7 @@ internal sealed class RolloutParticipant(
                 await RefuseAsync("It lost contact with etcd, and went back to the current settings.", cancellation).ConfigureAwait(false);
 
             reporter.Report(_report);
-            TimeSpan pause = _isSampled ? _candidate!.Interval : failures > 0 ? Backoff.After(failures) : Timeout.InfiniteTimeSpan;
+            TimeSpan pause = _isSampled ? _candidate!.Interval : failures > 0 ? Backoff.Default.After(failures) : Timeout.InfiniteTimeSpan;
             await _feed.WaitAsync(pause, cancellation).ConfigureAwait(false);
         }
     }

@@ -52,7 +52,7 @@ internal sealed class KeyMonitor : IDisposable
 
     private async Task UntilGoneAsync(CancellationToken cancellation)
     {
-        var backoff = new Backoff(_session.Retry, _session.Time);
+        var retry = new RetryTimer(_session.Retry, _session.Time);
         while (await ReadAsync(cancellation).ConfigureAwait(false) is { } seen)
         {
             try
@@ -63,7 +63,7 @@ internal sealed class KeyMonitor : IDisposable
             catch (EtcdException)
             {
                 // Compacted, restored or refused: only a read can tell. If watches keep failing, this amounts to polling.
-                await backoff.WaitAsync(RetryDelayMax, cancellation).ConfigureAwait(false);
+                await retry.WaitAsync(RetryDelayMax, cancellation).ConfigureAwait(false);
             }
         }
     }
@@ -71,7 +71,7 @@ internal sealed class KeyMonitor : IDisposable
     // A refusal, such as a missing permission, is tolerated for one TTL, like an outage.
     private async Task<EtcdHeader?> ReadAsync(CancellationToken cancellation)
     {
-        var backoff = new Backoff(_session.Retry, _session.Time);
+        var retry = new RetryTimer(_session.Retry, _session.Time);
         long started = _session.Time.GetTimestamp();
         while (true)
         {
@@ -81,7 +81,7 @@ internal sealed class KeyMonitor : IDisposable
             }
             catch (EtcdException e) when (e.IsTransient || _session.Time.GetElapsedTime(started) < _session.TimeToLive)
             {
-                await backoff.WaitAsync(RetryDelayMax, cancellation).ConfigureAwait(false);
+                await retry.WaitAsync(RetryDelayMax, cancellation).ConfigureAwait(false);
             }
         }
     }

@@ -281,14 +281,14 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
     // TTL.
     private async Task RemoveLaterAsync()
     {
-        var backoff = new Backoff(session.Retry, session.Time);
+        var retry = new RetryTimer(session.Retry, session.Time);
         bool isLogged = false;
         while (!await TryRemoveAsync(null, WaitingSuccessor).ConfigureAwait(false))
         {
             if (!isLogged)
                 ClientLog.ReleaseFailed(session.Log, session.LeaseId);
             isLogged = true;
-            await backoff.WaitAsync(session.ClientEnding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await retry.WaitAsync(session.ClientEnding).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await OnRemovedAsync().ConfigureAwait(false);
@@ -361,7 +361,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
         {
             using var limit = new CancellationTokenSource(LatestCreate, session.Time);
             using var watching = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, session.LostToken);
-            var backoff = new Backoff(session.Retry, session.Time);
+            var retry = new RetryTimer(session.Retry, session.Time);
             while (true)
             {
                 bool isLast = limit.IsCancellationRequested;
@@ -377,7 +377,7 @@ internal sealed class LineKey(EtcdSession session, EtcdKey key, LocalLocks.Hold?
                 }
                 catch (EtcdException e) when (!isLast || e.IsTransient)
                 {
-                    await backoff.WaitAsync(session.LostToken).ConfigureAwait(false);
+                    await retry.WaitAsync(session.LostToken).ConfigureAwait(false);
                 }
             }
         }

@@ -98,7 +98,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
 
     private async Task RunAsync()
     {
-        var backoff = new Backoff(connection.Options.Retry, connection.Time);
+        var retry = new RetryTimer(connection.Options.Retry, connection.Time);
         bool isFailing = false;
         try
         {
@@ -114,7 +114,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
                         ClientLog.LineUnreadable(connection.Log, e.Message);
                     isFailing = true;
                     // The waiters' sessions decide how long an outage may last.
-                    await backoff.WaitAsync(RetryDelayMax, _closing.Token).ConfigureAwait(false);
+                    await retry.WaitAsync(RetryDelayMax, _closing.Token).ConfigureAwait(false);
                 }
             }
         }
@@ -125,7 +125,7 @@ internal sealed class LineWatch(Line line, EtcdConnection connection, TimeSpan l
 
         void OnConnected()
         {
-            backoff.Reset();
+            retry.Reset();
             isFailing = false;
         }
     }

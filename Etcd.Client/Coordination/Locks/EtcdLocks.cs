@@ -134,7 +134,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
 
     private async ValueTask<EtcdLock?> TakeInAnySessionAsync(Func<EtcdSession, LockCalls.Take> lockIn, LockTimeout timeout)
     {
-        var backoff = new Backoff(_retry, _time);
+        var retry = new RetryTimer(_retry, _time);
         string? limitLogged = null;
         while (true)
         {
@@ -156,7 +156,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
                 if (e.Limit is { } refusedBy && refusedBy != limitLogged)
                     ClientLog.LockRefused(_log, limitLogged = refusedBy, e.Message);
                 timeout.LastFailure = e;
-                await backoff.WaitAsync(timeout.Token).ConfigureAwait(false);
+                await retry.WaitAsync(timeout.Token).ConfigureAwait(false);
             }
         }
     }

@@ -52,7 +52,7 @@ internal sealed partial class RolloutDriver
                 _fleet = FleetInstance.Of(check.WithVerdicts(reports, waited), _progress.Id, _progress.Keys);
                 ReportProgress();
             }
-            catch (EtcdException e) when (IsTransient(e))
+            catch (EtcdException e) when (TransientErrors.Includes(e))
             {
                 // An outage does not count against the instances. The lease bounds it.
                 await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);

@@ -232,7 +232,7 @@ internal sealed partial class RolloutDriver
             _plan.ChangesFor(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
             _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         }
-        catch (EtcdException e) when (IsTransient(e))
+        catch (EtcdException e) when (TransientErrors.Includes(e))
         {
             await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
             return TimeSpan.Zero;

@@ -1,5 +1,6 @@
 using Etcd.Client;
 using Etcd.Configuration.Formats;
+using Polly;
 
 namespace Etcd.Configuration.Management;
 
@@ -23,6 +24,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private EtcdSettingsPlan _plan = null!;
     private RolloutSession _session = null!;
     private string? _promotion;
+
+    private ResiliencePipeline Retry => field ??= TransientErrors.CreateRetry(options.Interval / 2, clock);
 
     private IEnumerable<FleetInstance> Participants => _fleet.Where(static i => i.Role != EtcdRolloutRole.Outside);
 
@@ -74,8 +77,6 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         string.Join(", ", all.Take(NamesShown)) + (all.Count() - NamesShown is > 0 and int more ? $" and {more} more" : "");
 
     private static string CountInstances(int count) => count == 1 ? "1 instance" : $"{count} instances";
-
-    public static bool IsTransient(EtcdException e) => e is EtcdUnavailableException or EtcdTimeoutException or EtcdCompactedException || e.IsTransient;
 
     /// <summary>
     /// Aborts the rollouts that a plan reverts, even if the plan also changes other settings. That happens when the
@@ -202,7 +203,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             if (options.Stages.Count > 0)
                 ReportUntriedChanges();
             mayHaveCommitted = true;
-            end = await CommitAsync(linked.Token).ConfigureAwait(false);
+            end = await Retry.ExecuteAsync(CommitAsync, linked.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -236,26 +237,15 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         _ => EtcdConfigurationException.FailureOf(failure),
     };
 
-    private async Task<EtcdRolloutProgress> CommitAsync(CancellationToken cancellation)
+    // This is safe to retry. If the commit was applied, the next attempt fails, and the history shows the outcome.
+    private async ValueTask<EtcdRolloutProgress> CommitAsync(CancellationToken cancellation)
     {
-        while (true)
-        {
-            try
-            {
-                // An instance that cannot take part may have started meanwhile.
-                await store.ReviewAsync(_plan, isPreview: false, cancellation).ConfigureAwait(false);
-                EtcdSettingsResult result = await new SettingsWriter(client.Kv, _prefix, clock).WriteAsync(
-                    (now, history) => new(_session.Commit(_progress.Id, _plan.WriteFor(now, history), history)),
-                    _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);
-                return RolloutRecords.Committed(_progress, result.Revision);
-            }
-            catch (EtcdException e) when (IsTransient(e))
-            {
-                // Retrying is safe. If the commit was applied, the next attempt fails, and the history shows the
-                // outcome.
-                await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(false);
-            }
-        }
+        // An instance that cannot take part may have started meanwhile.
+        await store.ReviewAsync(_plan, isPreview: false, cancellation).ConfigureAwait(false);
+        EtcdSettingsResult result = await new SettingsWriter(client.Kv, _prefix, clock).WriteAsync(
+            (now, history) => new(_session.Commit(_progress.Id, _plan.WriteFor(now, history), history)),
+            _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);
+        return RolloutRecords.Committed(_progress, result.Revision);
     }
 
     // The history decides the outcome: another command may have aborted first, or a commit without a response may have
@@ -263,28 +253,22 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private async Task<EtcdRolloutProgress> AbortAsync(string reason, EtcdSettingsFailure failure, bool mayHaveCommitted)
     {
         using var limit = new CancellationTokenSource(options.Patience, clock);
-        while (true)
+        try
         {
-            try
-            {
-                return await RolloutRecords.AbortAsync(client.Kv, _prefix, _progress.Id, reason, failure, limit.Token).ConfigureAwait(false)
-                    ? RolloutRecords.Aborted(_progress, reason, failure)
-                    : RolloutRecords.EndOf(_progress, await store.GetHistoryAsync(limit.Token).ConfigureAwait(false), reason, failure);
-            }
-            catch (EtcdException e) when (IsTransient(e))
-            {
-                await Task.Delay(options.Interval / 2, clock, limit.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            catch (Exception e) when (e is EtcdException or EtcdConfigurationException or OperationCanceledException)
-            {
-                return mayHaveCommitted
-                    ? throw new EtcdConfigurationException($"It is unknown whether rollout {_progress.Id} was committed; the history will tell. {reason}", e)
-                    {
-                        Failure = EtcdSettingsFailure.Unavailable,
-                    }
-                    : RolloutRecords.Aborted(_progress, reason, failure);
-            }
+            return await Retry.ExecuteAsync(AttemptAsync, limit.Token).ConfigureAwait(false);
         }
+        catch (Exception e) when (e is EtcdException or EtcdConfigurationException or OperationCanceledException)
+        {
+            if (!mayHaveCommitted)
+                return RolloutRecords.Aborted(_progress, reason, failure);
+            string message = $"It is unknown whether rollout {_progress.Id} was committed; the history will tell. {reason}";
+            throw new EtcdConfigurationException(message, e) { Failure = EtcdSettingsFailure.Unavailable };
+        }
+
+        async ValueTask<EtcdRolloutProgress> AttemptAsync(CancellationToken cancellation) =>
+            await RolloutRecords.AbortAsync(client.Kv, _prefix, _progress.Id, reason, failure, cancellation).ConfigureAwait(false)
+                ? RolloutRecords.Aborted(_progress, reason, failure)
+                : RolloutRecords.EndOf(_progress, await store.GetHistoryAsync(cancellation).ConfigureAwait(false), reason, failure);
     }
 
     private EtcdRolloutProgress End(EtcdRolloutProgress end)

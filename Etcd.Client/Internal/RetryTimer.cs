@@ -2,8 +2,11 @@ using Etcd.Protocol.Testing;
 
 namespace Etcd.Client;
 
-/// <summary>Backoff for a stream that is reopened in a loop. Not safe for concurrent use.</summary>
-internal sealed class Backoff(EtcdRetryOptions options, TimeProvider time)
+/// <summary>
+/// Counts the consecutive failures of a long-running loop, such as one that reopens a stream, and waits for their
+/// <see cref="Backoff"/>. A Polly retry does not fit, since it cannot reset its count. Not safe for concurrent use.
+/// </summary>
+internal sealed class RetryTimer(EtcdRetryOptions options, TimeProvider time)
 {
     private int _failures;
     private int _skipped;
@@ -20,16 +23,7 @@ internal sealed class Backoff(EtcdRetryOptions options, TimeProvider time)
     /// <summary>Waits; each failure in a row doubles the delay, up to this maximum.</summary>
     public Task WaitAsync(TimeSpan longest, CancellationToken cancellation)
     {
-        TimeSpan pause = Jittered(options, time, _failures++);
+        TimeSpan pause = Backoff.Of(options).JitteredAfter(++_failures, time);
         return Task.Delay(pause < longest ? pause : longest, time.ForRetries, cancellation);
-    }
-
-    /// <summary>A random delay between half and all of a time that doubles with each failure, up to the maximum.</summary>
-    public static TimeSpan Jittered(EtcdRetryOptions options, TimeProvider time, int failures)
-    {
-        TimeSpan longest = options.BaseDelay * Math.Pow(2, Math.Min(failures, 20));
-        if (longest > options.MaxDelay)
-            longest = options.MaxDelay;
-        return longest * (0.5 + (time.Random.NextDouble() / 2));
     }
 }
