@@ -50,12 +50,13 @@ internal sealed record SavedSettings(long Revision, IDictionary<string, string?>
     /// <summary>The settings of format 1.</summary>
     public SettingsSnapshot ToSnapshot() => new(EtcdConfigurationOrigin.LastKnownGoodFile, Revision, Settings!);
 
-    /// <summary>
-    /// The sealed settings, and the names that they must be sealed for. Only release 0.2.0 saved values without checking their
-    /// names.
-    /// </summary>
+    /// <summary>The sealed settings, and the names that they must be sealed for, unless those were checked before saving.</summary>
     public (string Setting, string[]? Names)[] FindSealed() =>
-        [.. Settings!.Where(s => HasSealed ? EtcdSealingKey.IsSealed(s.Value) : SealedValue.OccursIn(s.Value)).Select(s => (s.Key, HasSealed ? null : new[] { s.Key }))];
+        HasSealed ? [.. Settings!.Where(s => EtcdSealingKey.IsSealed(s.Value)).Select(s => (s.Key, (string[]?)null))] : FindLegacySealed();
+
+    // Release 0.2.0 saved sealed values like any other text, without checking their names.
+    private (string Setting, string[]? Names)[] FindLegacySealed() =>
+        [.. Settings!.Where(s => SealedValue.OccursIn(s.Value)).Select(s => (s.Key, (string[]?)[s.Key]))];
 
     public void WriteContent(Utf8JsonWriter writer)
     {

@@ -7,7 +7,7 @@ namespace Etcd.Client.Hosting;
 internal sealed partial class SchedulePlanner
 {
     private static string? FindLegacyInstanceConcern(ScheduleMember[] members, StoredSchedule stored) =>
-        stored.IsPaused && members.FirstOrDefault(static member => member.Version == 0) is { } legacy
+        stored.IsPaused && members.FirstOrDefault(static member => member.IsLegacy) is { } legacy
             ? $"It is paused, but {legacy.Instance} runs version 0.2.0 and ignores that."
             : null;
 

@@ -23,8 +23,8 @@ internal sealed class ScheduleKeys(string name)
     // Writing all outcomes must fit into a transaction's 128 operations.
     public const int HistoryMax = 50;
 
-    // Marks a trigger that has no time, and whose run may already have happened before a restore.
-    public const string RestoredTrigger = "restored";
+    // Marks a trigger of release 0.2.0, which has no time, if its run may already have happened before a restore.
+    public const string RestoredLegacyTrigger = "restored";
 
     public string All { get; } = $"{Root}{WorkNames.Escape(name)}/";
 

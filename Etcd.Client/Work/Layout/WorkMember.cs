@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Etcd.Client;
 
 /// <summary>
@@ -10,6 +12,10 @@ internal record WorkMember
 
     /// <summary>Which stored formats and requests the instance understands.</summary>
     public int Version { get; init; }
+
+    /// <summary>Whether the instance runs release 0.2.0, which writes no version.</summary>
+    [JsonIgnore]
+    public bool IsLegacy => Version == 0;
 
     public string? Service { get; init; }
 

@@ -102,9 +102,11 @@ internal static class ManualEdits
         .DistinctBy(static last => last.Key).Where(static last => last.IsManual).Select(static last => last.Key)
         .Concat(history.UnrecordedKeys(plan.Basis)).Any(key => key.StartsWith(plan.Prefix, StringComparison.Ordinal) && plan.Decides(key));
 
-    // Entries from release 0.2.0 and earlier have no flag, so they are recognized by their default comments.
-    private static bool IsFromFile(EtcdSettingsHistoryEntry entry) =>
-        entry.IsFromFile ?? entry.Comment?.Split(' ') is ["Import", _, ..] or ["Seed", "from", ..];
+    private static bool IsFromFile(EtcdSettingsHistoryEntry entry) => entry.IsFromFile ?? HasLegacyImportComment(entry);
+
+    // Entries of release 0.2.0 and earlier have no such flag, so imports and seeds are recognized by their default comments.
+    private static bool HasLegacyImportComment(EtcdSettingsHistoryEntry entry) =>
+        entry.Comment?.Split(' ') is ["Import", _, ..] or ["Seed", "from", ..];
 
     private static ulong HashOfName(string name) => HashOf(name.ToUpperInvariant());
 

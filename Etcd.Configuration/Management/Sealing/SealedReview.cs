@@ -92,7 +92,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
                 yield return $"{change.Key} is sealed in a shared layer. Every service that reads it needs the private key; prefer the service's own layer.";
             foreach (IGrouping<string, EtcdInstanceReport> other in reports.Where(r => r.Claims(change.Key) && !r.Reads(change.Key)).GroupBy(static r => r.Service))
             {
-                string need = other.Any(static r => r.Sealing is null) ? "it uses the ciphertext until it is upgraded from 0.2.0" : "it needs the private key too";
+                bool hasLegacyInstance = other.Any(static r => r.Sealing is null);
+                string need = hasLegacyInstance ? "it uses the ciphertext until it is upgraded from 0.2.0" : "it needs the private key too";
                 yield return $"{other.Key} reports that it also reads {change.Key}, which belongs to another service. If so, {need}.";
             }
         }

@@ -8,18 +8,14 @@ namespace Etcd.Configuration.Management;
 /// Asks providers to validate a candidate, and collects their verdicts. A request is a put to a key that they watch,
 /// so concurrent checks may overwrite each other's requests.
 /// </summary>
-internal sealed class CheckSession(
+internal sealed partial class CheckSession(
     IEtcdKv kv, EtcdLeaseId lease, Candidate candidate, Func<IEnumerable<string>, IEnumerable<string>> scopesOf, TimeSpan timeout)
 {
     private readonly EtcdPutOptions _leased = new() { Lease = lease };
 
     // The key includes the service, because the candidates of shared layers reveal provider IDs to other services.
     private readonly Dictionary<(string Service, string Provider), CheckVerdict> _verdicts = [];
-    private readonly HashSet<string> _offered = [];
     private TimeSpan _nextRequest;
-
-    /// <summary>What keeps providers that do not support check requests from checking, or null.</summary>
-    public EtcdSettingsFailure? Blocker { get; private set; }
 
     public bool HasVerdictOf(FleetInstance instance) => instance.Providers.All(provider => _verdicts.ContainsKey((instance.Service, provider)));
 
@@ -34,7 +30,7 @@ internal sealed class CheckSession(
         EtcdInstanceReport[] able = [.. reports.Where(static report => report.Rollout is { Obstacle: null })];
         try
         {
-            if (waited >= _nextRequest && Scopes(takesRequests: true) is [_, ..] scopes)
+            if (waited >= _nextRequest && ScopesOf(able.Where(static report => !IsLegacy(report))) is [_, ..] scopes)
             {
                 await RequestAsync(scopes, cancellation).ConfigureAwait(false);
                 if (unprovenScopes.Except(scopes).ToArray() is [_, ..] others)
@@ -42,44 +38,31 @@ internal sealed class CheckSession(
                 _nextRequest = waited + (waited < candidate.Patience / 4 ? candidate.Interval : candidate.Patience / 2);
             }
 
-            if (Blocker != EtcdSettingsFailure.Denied && Scopes(takesRequests: false).Except(_offered).ToArray() is [_, ..] added)
-                await OfferAsync(added, cancellation).ConfigureAwait(false);
+            await OfferToLegacyProvidersAsync(able.Where(IsLegacy), cancellation).ConfigureAwait(false);
         }
         catch (EtcdException e) when (SettingsWriter.LimitExceededBy(e) is { } limit)
         {
             throw new EtcdConfigurationException($"The candidate exceeds {limit}. Check a smaller change.", e);
         }
-
-        string[] Scopes(bool takesRequests) => [.. scopesOf(able.Where(r => (r.Checks is not null) == takesRequests).SelectMany(static r => r.Layers))];
     }
 
     /// <summary>Notes the verdicts, and returns the reports as if this check were the providers' only rollout.</summary>
     public EtcdInstanceReport[] WithVerdicts(IEnumerable<EtcdInstanceReport> reports, TimeSpan waited) =>
         [.. reports.Select(report => report.Rollout is { } part ? report with { Rollout = PartOf(report, part, waited) } : report)];
 
+    private string[] ScopesOf(IEnumerable<EtcdInstanceReport> reports) => [.. scopesOf(reports.SelectMany(static r => r.Layers))];
+
     private RolloutReport PartOf(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
     {
         if (report.Checks?.FirstOrDefault(check => check?.Id == candidate.Id) is { } response)
             _verdicts[(report.Service, part.Provider)] = response;
-        else if (report.Checks is null && part.Id == candidate.Id)
-            _verdicts[(report.Service, part.Provider)] = new(candidate.Id, part.State == CandidateState.Refused ? part.Reason ?? "" : null);
+        else if (IsLegacy(report) && part.Id == candidate.Id)
+            _verdicts[(report.Service, part.Provider)] = LegacyVerdictOf(part);
 
         var blank = new RolloutReport(part.Provider) { Process = part.Process, DeniedLayers = part.DeniedLayers };
         return _verdicts.TryGetValue((report.Service, part.Provider), out CheckVerdict? verdict)
             ? blank with { Id = verdict.Id, State = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused, Reason = verdict.Refusal }
-            : blank with { Obstacle = part.Obstacle ?? (report.Checks is null ? ObstacleOf(report, part, waited) : null) };
-    }
-
-    private string? ObstacleOf(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
-    {
-        const string Cause = "release 0.2.0, or no permission to read checks";
-        if (Blocker == EtcdSettingsFailure.Denied)
-            return $"{Cause}, so only an editor can ask";
-        // Another check releases the candidate key soon, but a rollout does not.
-        if ((waited <= timeout && waited <= candidate.Patience) || (part.Id is null && _offered.IsSupersetOf(scopesOf(report.Layers))))
-            return null;
-        Blocker = EtcdSettingsFailure.Busy;
-        return $"{Cause}, and busy with a rollout";
+            : blank with { Obstacle = part.Obstacle ?? (IsLegacy(report) ? FindLegacyObstacle(report, part, waited) : null) };
     }
 
     private async Task RequestAsync(string[] scopes, CancellationToken cancellation)
@@ -105,21 +88,6 @@ internal sealed class CheckSession(
         {
             // Any service can claim such a scope, so a refusal must not fail the check. The driver warns about those
             // instances instead.
-        }
-    }
-
-    private async Task OfferAsync(string[] scopes, CancellationToken cancellation)
-    {
-        EtcdTxn offer = new EtcdTxn().If([.. scopes.Select(static scope => EtcdCompare.NotExists(RolloutKeys.Candidate(scope)))])
-            .Then(Puts(scopes, RolloutKeys.Candidate));
-        try
-        {
-            if ((await kv.CommitAsync(offer, null, cancellation).ConfigureAwait(false)).Succeeded)
-                _offered.UnionWith(scopes);
-        }
-        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied)
-        {
-            Blocker = EtcdSettingsFailure.Denied;
         }
     }
 

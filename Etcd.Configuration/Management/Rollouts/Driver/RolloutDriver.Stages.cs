@@ -178,8 +178,15 @@ internal sealed partial class RolloutDriver
                 AddEvent($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
         }
 
-        if (Chosen.Where(static i => i.IsLegacy).ToArray() is [_, ..] older)
-            AddEvent($"Warning: release 0.2.0 on {ListNames(older)} reports only 5xx, requests that hang, its own signals and health checks.");
+        WarnOfLegacyCanaries();
+    }
+
+    private void WarnOfLegacyCanaries()
+    {
+        if (Chosen.Where(static i => i.IsLegacy).ToArray() is not [_, ..] legacy)
+            return;
+        AddEvent($"Warning: release 0.2.0 on {ListNames(legacy)} reports only 5xx, requests that hang, "
+            + "its own signals and health checks.");
     }
 
     private void ReportUntriedChanges()
