@@ -1,5 +1,6 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using Etcd.Server.Tests.Architecture;
 using Etcd.TestKit;
 
@@ -85,11 +86,16 @@ public sealed partial class LayerTests
     private static Dictionary<string, string> ReadFolders()
     {
         string project = Path.Combine(Repository.Root, "Etcd.Configuration");
+        IEnumerable<(string File, string Location)> own = Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories)
+            .Select(file => (file, Path.GetRelativePath(project, file)));
+        IEnumerable<(string File, string Location)> linked = XDocument.Load(Path.Combine(project, "Etcd.Configuration.csproj"))
+            .Descendants("Compile")
+            .Select(item => (Path.Combine(project, item.Attribute("Include")!.Value), item.Attribute("Link")!.Value));
         var folders = (
-            from file in Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories)
-            let folder = Path.GetRelativePath(project, file).Split(Path.DirectorySeparatorChar) is [var first, _, ..] ? first : Root
+            from source in own.Concat(linked)
+            let folder = source.Location.Split('/', '\\') is [var first, _, ..] ? first : Root
             where folder is not ("bin" or "obj")
-            from match in Declaration.Matches(File.ReadAllText(file))
+            from match in Declaration.Matches(File.ReadAllText(source.File))
             select (match.Groups[1].Value, folder)).Distinct().ToDictionary();
 
         // A type that the scan misses would escape every rule.

@@ -6,7 +6,7 @@ namespace Etcd.Interop.Tests.Diagnosis;
 /// <summary>Goal: each finding is documented and has a test, and its advice links to pages that exist. Method: reading the sources.</summary>
 public sealed class FindingCodeTests
 {
-    private static readonly string Rules = Sources("packages/Etcd.Ctl/Diagnosis/Rules");
+    private static readonly string Rules = Sources("Shared/Diagnosis/Rules");
 
     [Fact]
     public void The_rules_the_manual_and_the_tests_have_the_same_codes()
