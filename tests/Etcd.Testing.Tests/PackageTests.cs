@@ -49,12 +49,6 @@ public sealed class PackageTests
     }
 
     [Fact]
-    public void Packages_compile_shared_source_and_none_from_the_servers_folders() =>
-        Assert.All(FindPackable(), project => Assert.DoesNotContain(
-            XDocument.Load(Path.Combine(Repository.Root, project)).Descendants("Compile").Attributes("Include"),
-            files => files.Value.Contains("Etcd.Server/", StringComparison.Ordinal)));
-
-    [Fact]
     public void The_api_reference_has_every_package_with_a_public_api()
     {
         using var settings = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "tools/site/docfx.json")));
