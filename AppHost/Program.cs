@@ -5,8 +5,8 @@ using AppHost.Terminal;
 using Microsoft.Extensions.Configuration;
 
 var arguments = AppHostArguments.Parse(args);
-if (arguments.Answer is { } answer)
-    return answer.Print();
+if (arguments.ExitMessage is { } exitMessage)
+    return exitMessage.Print();
 
 IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions
 {
@@ -35,7 +35,7 @@ if (builder.Configuration.GetValue<bool>("Etcd:Tls"))
 if (builder.Configuration["Etcd:Plaintext"] is { Length: > 0 } stage)
 {
     if (!Enum.TryParse(stage, ignoreCase: true, out EtcdPlaintext plaintext))
-        return Answer.Failure("Etcd:Plaintext must be refused, allowed or preferred.").Print();
+        return ExitMessage.Failure("Etcd:Plaintext must be refused, allowed or preferred.").Print();
 
     etcd.PublishWithTls(plaintext);
 }
@@ -60,5 +60,5 @@ try
 }
 catch (DistributedApplicationException e)
 {
-    return Answer.Failure(e.Message).Print();
+    return ExitMessage.Failure(e.Message).Print();
 }

@@ -19,7 +19,7 @@ namespace Etcd.Client;
 public sealed class EtcdClient : IEtcdClient, IDisposable
 {
     private readonly EtcdConnection _connection;
-    private readonly ClientView _view;
+    private readonly NamespacedClient _view;
 
     /// <summary>Creates a client from a connection string; see <see cref="EtcdClientOptions.Parse"/>.</summary>
     /// <exception cref="FormatException">The connection string is malformed.</exception>
@@ -36,7 +36,7 @@ public sealed class EtcdClient : IEtcdClient, IDisposable
     public EtcdClient(EtcdClientOptions options, ILoggerFactory? loggerFactory = null)
     {
         _connection = new EtcdConnection(options, loggerFactory);
-        _view = new ClientView(_connection, options.Namespace is { Length: > 0 } prefix ? prefix : default(EtcdKey));
+        _view = new NamespacedClient(_connection, options.Namespace is { Length: > 0 } prefix ? prefix : default(EtcdKey));
     }
 
     /// <inheritdoc/>
@@ -87,7 +87,7 @@ public sealed class EtcdClient : IEtcdClient, IDisposable
         try
         {
             TokenUsersResponse response =
-                await _connection.Caller.CallAsync(Methods.TokenUsers, new TokenUsersRequest(), null, cancellationToken).ConfigureAwait(false);
+                await _connection.CallExecutor.CallAsync(RpcMethods.TokenUsers, new TokenUsersRequest(), null, cancellationToken).ConfigureAwait(false);
             return [.. response.Users];
         }
         catch (EtcdException e) when (e.Code == StatusCode.Unimplemented)

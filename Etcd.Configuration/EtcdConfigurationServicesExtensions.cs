@@ -18,7 +18,7 @@ public static class EtcdConfigurationServicesExtensions
     public static IServiceCollection AddEtcdConfiguration(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostConnector>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostLifetimeService>());
         services.TryAddSingleton<EtcdRolloutSignals>();
         HostOptionsHook.AddIfNeeded(services);
         return services;
@@ -46,7 +46,7 @@ public static class EtcdConfigurationServicesExtensions
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(validate);
-        return services.ValidateEtcdConfiguration().AddSingleton(new ConfigurationHook(name, validate));
+        return services.ValidateEtcdConfiguration().AddSingleton(new ConfigurationValidator(name, validate));
     }
 
     /// <summary>Adds a health check that reports the settings' revision and age, and fails if they are not known to match etcd.</summary>

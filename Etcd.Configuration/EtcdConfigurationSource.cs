@@ -4,10 +4,10 @@ using System.Globalization;
 using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Configuration.Composition;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reloading;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Configuration;
@@ -251,7 +251,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         ArgumentNullException.ThrowIfNull(client);
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
         SelectedKeys[] selections = [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];
-        var reader = new StoreReader(client, Roots.Of(selections), LoadTimeout, TimeProvider) { MaySkip = root => Roots.IsOptional(root, selections) };
+        var reader = new StoreReader(client, RootRanges.Of(selections), LoadTimeout, TimeProvider) { MaySkip = root => RootRanges.IsOptional(root, selections) };
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
         ParsedValues parsed = await new AsyncParsers(selections, LoadTimeout, TimeProvider).ParseAsync(view, refreshes: false, keeps: true, cancellationToken)
             .ConfigureAwait(false);

@@ -27,7 +27,7 @@ internal enum MemberStep
 
 /// <summary>
 /// The environment of a member. The product provides threads, a disk and sockets (<see cref="Hosting.MemberThreads"/>); the simulator and the tests
-/// provide substitutes and run the same <see cref="EtcdMember"/>.
+/// provide substitutes and run the same <see cref="ServerMember"/>.
 /// </summary>
 internal interface IMemberHost
 {
@@ -38,7 +38,7 @@ internal interface IMemberHost
     ILogger Log { get; }
 
     /// <summary>Runs work that must not block its caller, such as completing the responses to clients.</summary>
-    ICompletions Completions { get; }
+    ICompletionScheduler CompletionScheduler { get; }
 
     /// <summary>Creates the connections to the other members. Nothing is sent before <see cref="IPeerConnections.Start"/>.</summary>
     /// <param name="self">The identity of this member.</param>
@@ -46,17 +46,17 @@ internal interface IMemberHost
     IPeerConnections Connect(PeerIdentity self, Action removed);
 
     /// <summary>Lets an observer inspect or wrap the dependencies of the node. Returns those that the node will use.</summary>
-    MemberParts Observe(MemberParts parts, RecoveredMember recovered) => parts;
+    NodeDependencies Observe(NodeDependencies dependencies, RecoveredMember recovered) => dependencies;
 
     /// <summary>Starts to run the member's steps and ticks.</summary>
-    void Start(EtcdMember member);
+    void Start(ServerMember member);
 
     /// <summary>Signals that a step has work. Any thread, also before <see cref="Start"/>.</summary>
     void Wake(MemberStep step);
 
     /// <summary>Runs work that may take many seconds, and that no request or step must wait for.</summary>
     /// <param name="work">The work. It must not throw.</param>
-    void RunLong(Action work) => Completions.Post(new WorkItem(work));
+    void RunLong(Action work) => CompletionScheduler.Post(new WorkItem(work));
 
     /// <summary>Completes when no step is running and none will run again.</summary>
     ValueTask StopAsync();

@@ -64,8 +64,8 @@ internal sealed record MemberSettings(ServerOptions Options, MemoryBudget Memory
         UnwrittenBytesMax = Math.Min(Memory.QueueBytes, 8 * Limits.CheckpointBytes),
     };
 
-    /// <inheritdoc cref="LifecycleParts.Rules"/>
-    public Func<ServerOptions, Facts, Decision> Rules { get; init; } = LifecycleRules.Decide;
+    /// <inheritdoc cref="LifecycleDependencies.Rules"/>
+    public Func<ServerOptions, LifecycleFacts, LifecycleDecision> Rules { get; init; } = LifecycleRules.Decide;
 
     /// <summary>The size that the quota is compared with; null for the size of the store.</summary>
     public IStoreSize? StoreSize { get; init; }

@@ -23,7 +23,7 @@ public sealed class EtcdTestClock : TimeProvider, IControlledClock
     private readonly TimerQueue _timers;
     private readonly ClockHolds _holds;
     private readonly CallCounter _calls = new();
-    private readonly BackgroundWork _background = new();
+    private readonly BackgroundWorkTracker _background = new();
     private readonly StrongBox<bool> _isAdvancing = new();
     private long _advances;
     private bool _isOfClient;

@@ -162,9 +162,9 @@ public sealed class EtcdTestCluster : IAsyncDisposable
     private async Task StartMembersAsync(int[] ports, int[] peerPorts, CancellationToken cancellation)
     {
         string token = Guid.NewGuid().ToString("N");
-        var dials = new PeerDials();
+        var dials = new PeerConnectionRegistry();
         _members = [.. ports.Select((_, i) => new EtcdTestServer(
-            _options with { DataDirectory = FolderOf(i) }, _certificates, new ClusterPlace(i, peerPorts, token, dials)))];
+            _options with { DataDirectory = FolderOf(i) }, _certificates, new ClusterMembership(i, peerPorts, token, dials)))];
         Array.ForEach(_members, member => member.Cluster = _members);
         // If one cannot start, the others would wait for it.
         using var failed = CancellationTokenSource.CreateLinkedTokenSource(cancellation);

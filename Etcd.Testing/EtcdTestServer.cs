@@ -29,7 +29,7 @@ public sealed class EtcdTestServer : IAsyncDisposable
     private const int ElectionMilliseconds = 500;
 
     private readonly EtcdTestServerOptions _options;
-    private readonly ClusterPlace? _place;
+    private readonly ClusterMembership? _membership;
     private readonly ILoggerFactory _logging;
     private readonly string _directory;
     private readonly string _token = Guid.NewGuid().ToString("N");
@@ -38,10 +38,10 @@ public sealed class EtcdTestServer : IAsyncDisposable
     private RunningMember? _running;
     private bool _disposed;
 
-    internal EtcdTestServer(EtcdTestServerOptions options, TestCertificates? certificates = null, ClusterPlace? place = null)
+    internal EtcdTestServer(EtcdTestServerOptions options, TestCertificates? certificates = null, ClusterMembership? membership = null)
     {
         _options = options;
-        _place = place;
+        _membership = membership;
         _directory = options.DataDirectory ?? Directory.CreateTempSubdirectory("etcd-test-").FullName;
         _certificates = certificates ?? CreateCertificates(options, _directory);
         _logging = CreateLogging(options);
@@ -65,7 +65,7 @@ public sealed class EtcdTestServer : IAsyncDisposable
     public bool IsRunning => _running is not null;
 
     /// <summary>The member, while the server runs and is neither paused nor partitioned.</summary>
-    internal Server.EtcdMember? ReachableMember => _running is { Faults.ReachesPeers: true } running ? running.Member : null;
+    internal Server.ServerMember? ReachableMember => _running is { Faults.ReachesPeers: true } running ? running.Member : null;
 
     /// <summary>All members, including this one.</summary>
     internal EtcdTestServer[] Cluster { get; set; }
@@ -152,7 +152,7 @@ public sealed class EtcdTestServer : IAsyncDisposable
     /// <exception cref="InvalidOperationException">The server is not running, or has no peers.</exception>
     public void Partition()
     {
-        if (_place is not { PeerPorts.Count: > 1 })
+        if (_membership is not { PeerPorts.Count: > 1 })
             throw new InvalidOperationException($"The server has no peers. Start an {nameof(EtcdTestCluster)} with several members.");
         Faults.PeerTraffic.Close();
     }
@@ -262,7 +262,7 @@ public sealed class EtcdTestServer : IAsyncDisposable
     {
         Port = port;
         _running = await RunningMember.StartAsync(
-            CreateServerOptions(), _place?.Dials, _options.TimeProvider, _logging, cancellation).ConfigureAwait(false);
+            CreateServerOptions(), _membership?.Dials, _options.TimeProvider, _logging, cancellation).ConfigureAwait(false);
     }
 
     private ServerOptions CreateServerOptions()
@@ -274,7 +274,7 @@ public sealed class EtcdTestServer : IAsyncDisposable
             ListenClientUrls = [url],
             AdvertiseClientUrls = [url],
             // A different token per server gives each cluster its own id, so that clients can tell them apart.
-            InitialClusterToken = _place?.Token ?? _token,
+            InitialClusterToken = _membership?.Token ?? _token,
             UnsafeNoFsync = true,
             BcryptCost = PasswordCost,
         };
@@ -289,12 +289,12 @@ public sealed class EtcdTestServer : IAsyncDisposable
             };
         }
 
-        return _place is not { } place ? options : options with
+        return _membership is not { } membership ? options : options with
         {
-            Name = place.Name,
-            InitialCluster = place.InitialCluster,
-            ListenPeerUrls = [EtcdUrl.Parse(place.PeerUrl)],
-            InitialAdvertisePeerUrls = [EtcdUrl.Parse(place.PeerUrl)],
+            Name = membership.Name,
+            InitialCluster = membership.InitialCluster,
+            ListenPeerUrls = [EtcdUrl.Parse(membership.PeerUrl)],
+            InitialAdvertisePeerUrls = [EtcdUrl.Parse(membership.PeerUrl)],
             HeartbeatMilliseconds = HeartbeatMilliseconds,
             ElectionMilliseconds = ElectionMilliseconds,
             RejoinAfterDataLoss = true,

@@ -19,7 +19,7 @@ internal sealed class RunningMember : IAsyncDisposable
         _running = Task.Run(() => ports.RunAsync(_stop.Token));
     }
 
-    public EtcdMember Member => _ports.Started.Result;
+    public ServerMember Member => _ports.Started.Result;
 
     public MemberFaults Faults { get; }
 
@@ -31,7 +31,7 @@ internal sealed class RunningMember : IAsyncDisposable
     /// <param name="cancellation">Cancels the start.</param>
     /// <exception cref="IOException">A port is in use.</exception>
     public static async Task<RunningMember> StartAsync(
-        ServerOptions options, PeerDials? dials, TimeProvider? leaseClock, ILoggerFactory logging, CancellationToken cancellation)
+        ServerOptions options, PeerConnectionRegistry? dials, TimeProvider? leaseClock, ILoggerFactory logging, CancellationToken cancellation)
     {
         bool hasPeers = dials is not null;
         var faults = new MemberFaults(dials);

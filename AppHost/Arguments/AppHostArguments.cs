@@ -30,17 +30,17 @@ internal sealed record AppHostArguments
     public string[] HostArguments { get; private init; } = [];
 
     /// <summary>If set, print this and start nothing: the help text or an error.</summary>
-    public Answer? Answer { get; private init; }
+    public ExitMessage? ExitMessage { get; private init; }
 
     public static AppHostArguments Parse(IReadOnlyList<string> args)
     {
         var parsed = new AppHostArguments();
-        for (int i = 0; i < args.Count && parsed.Answer is null; i++)
+        for (int i = 0; i < args.Count && parsed.ExitMessage is null; i++)
         {
             (string name, string? value) = Split(args[i]);
             parsed = name switch
             {
-                "--help" or "-h" or "-?" => parsed with { Answer = Answer.Help },
+                "--help" or "-h" or "-?" => parsed with { ExitMessage = ExitMessage.Help },
                 "--fresh" when value is null => parsed with { Fresh = true },
                 "--no-samples" when value is null => parsed with { Samples = false },
                 "--members" => parsed.WithMembers(value ?? Next(args, ref i)),
@@ -58,7 +58,7 @@ internal sealed record AppHostArguments
             };
         }
 
-        return parsed.PortBase + (2 * parsed.Members) - 1 > PortMax && parsed.Answer is null
+        return parsed.PortBase + (2 * parsed.Members) - 1 > PortMax && parsed.ExitMessage is null
             ? parsed.Refused($"--port-base {parsed.PortBase} is too high for {parsed.Members} members: the last port is {PortMax}")
             : parsed;
     }
@@ -97,5 +97,5 @@ internal sealed record AppHostArguments
             : Refused($"--cluster must be a name of letters, digits, '-' and '_', not '{value}'");
     }
 
-    private AppHostArguments Refused(string reason) => this with { Answer = Answer.Refusal(reason) };
+    private AppHostArguments Refused(string reason) => this with { ExitMessage = ExitMessage.Refusal(reason) };
 }

@@ -25,7 +25,7 @@ internal static class SampleExtensions
             .WithUrlForEndpoint("http", url => url.DisplayText = "page")
             .WithMemberFaults(cluster)
             .WithLinks();
-        PlainUrls.Use(shop.Resource);
+        EndpointUrlWorkaround.Use(shop.Resource);
 
         for (int i = 0; i < OrdersInstances; i++)
         {
@@ -34,7 +34,7 @@ internal static class SampleExtensions
                     $"orders-{i}", cluster, read: [], readWrite: ["customers/", "orders/", "outbox/"], locks: ["customers/"])
                 .WithIconName("Cart")
                 .WithServer();
-            PlainUrls.Use(orders.Resource);
+            EndpointUrlWorkaround.Use(orders.Resource);
         }
 
         for (int i = 0; i < SchedulerInstances; i++)

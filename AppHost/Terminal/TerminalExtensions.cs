@@ -11,7 +11,7 @@ internal static class TerminalExtensions
         builder.Services.AddSingleton<StatusLines>();
         // Start before the other services: Aspire's orchestrator finishes starting only when every resource has started, which may take a
         // typed command.
-        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService, Greeting>());
-        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService, TypedCommands>());
+        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService, StartupBanner>());
+        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService, ConsoleCommandReader>());
     }
 }

@@ -10,7 +10,7 @@ namespace Etcd.Client.Hosting;
 /// <param name="timeout">How long to wait for its first endpoints.</param>
 /// <param name="release">Called once, on disposal.</param>
 /// <param name="log">The log.</param>
-internal sealed class EtcdServiceEndpointProvider(FollowedService service, EndpointSelector selector, TimeSpan timeout, Action release, ILogger log)
+internal sealed class EtcdServiceEndpointProvider(WatchedService service, EndpointSelector selector, TimeSpan timeout, Action release, ILogger log)
     : IServiceEndpointProvider
 {
     private bool _isDisposed;
@@ -20,13 +20,13 @@ internal sealed class EtcdServiceEndpointProvider(FollowedService service, Endpo
         // Endpoints of an earlier provider take precedence.
         if (endpoints.Endpoints.Count != 0)
             return;
-        await service.Known.WaitAsync(timeout.ForTimer(), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await service.FirstRead.WaitAsync(timeout.ForTimer(), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         endpoints.AddChangeToken(service.Changed);
         IReadOnlyList<EtcdServiceEndpoint> all = service.Endpoints;
         foreach (ServiceEndpoint endpoint in selector.Select(all))
             endpoints.Endpoints.Add(endpoint);
-        if (!service.Known.IsCompleted)
+        if (!service.FirstRead.IsCompleted)
             HostingLog.DiscoveryTimedOut(log, service.Target, timeout);
         else if (all.Count != 0 && endpoints.Endpoints.Count == 0)
             HostingLog.NoSuitableEndpoint(log, service.Target, selector.ToString());

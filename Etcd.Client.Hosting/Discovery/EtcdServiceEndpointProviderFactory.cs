@@ -15,7 +15,7 @@ internal sealed class EtcdServiceEndpointProviderFactory(
     : IServiceEndpointProviderFactory, IDisposable
 {
     private readonly ILogger _log = loggers.CreateLogger("Etcd.Client.Hosting");
-    private readonly Dictionary<string, (FollowedService Service, int Providers)> _followed = [];
+    private readonly Dictionary<string, (WatchedService Service, int Providers)> _followed = [];
     private readonly Lock _gate = new();
 
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
@@ -32,18 +32,18 @@ internal sealed class EtcdServiceEndpointProviderFactory(
     {
         lock (_gate)
         {
-            foreach ((FollowedService service, _) in _followed.Values)
+            foreach ((WatchedService service, _) in _followed.Values)
                 service.Dispose();
         }
     }
 
-    private FollowedService Follow(string target)
+    private WatchedService Follow(string target)
     {
         lock (_gate)
         {
-            (FollowedService service, int providers) = _followed.TryGetValue(target, out (FollowedService, int) known)
+            (WatchedService service, int providers) = _followed.TryGetValue(target, out (WatchedService, int) known)
                 ? known
-                : (new FollowedService(new EtcdEndpointManager(client, target), _log), 0);
+                : (new WatchedService(new EtcdEndpointManager(client, target), _log), 0);
             _followed[target] = (service, providers + 1);
             return service;
         }
@@ -54,7 +54,7 @@ internal sealed class EtcdServiceEndpointProviderFactory(
     {
         lock (_gate)
         {
-            (FollowedService service, int providers) = _followed[target];
+            (WatchedService service, int providers) = _followed[target];
             _followed[target] = (service, providers - 1);
             if (providers == 1 && service.Endpoints.Count == 0 && _followed.Remove(target))
                 service.Dispose();

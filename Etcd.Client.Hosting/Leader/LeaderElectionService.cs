@@ -11,7 +11,7 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElection
 {
-    private static readonly TimeSpan Overtime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan ResignTimeout = TimeSpan.FromSeconds(2);
 
     private readonly LeaderServiceFactory[] _factories;
     private volatile EtcdLeadership? _leadership;
@@ -45,27 +45,27 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
     // have to wait for the lease to expire.
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
-        using var overtime = new CancellationTokenSource(Overtime, Time.ForDeadlines);
+        using var overtime = new CancellationTokenSource(ResignTimeout, Time.ForDeadlines);
         await base.StopAsync(cancellationToken.IsCancellationRequested ? overtime.Token : cancellationToken).ConfigureAwait(false);
     }
 
-    protected override async Task<bool> TakePartAsync(EtcdSession session)
+    protected override async Task<bool> ParticipateAsync(EtcdSession session)
     {
         // Other users of the shared lease may have kept a session that cannot be renewed. Wait until it recovers or is lost.
         while (session.Remaining <= Options.StopTimeout && !session.IsLost)
-            await Task.Delay(TickInterval, Time, Leaving).ConfigureAwait(false);
+            await Task.Delay(TickInterval, Time, ShuttingDown).ConfigureAwait(false);
         if (session.IsLost)
             return true;
         // Another user of the lease may have opened the session, so only a read proves that this election has recovered.
-        if (IsHindered)
-            await GetLeaderAsync(Leaving).ConfigureAwait(false);
+        if (IsFailing)
+            await GetLeaderAsync(ShuttingDown).ConfigureAwait(false);
         if (ReportSuccess())
             HostingLog.TakesPartAgain(Log, Name);
         using var ending = new CancellationTokenSource();
         Task following = FollowMembersAsync(session.LeaseId, ending.Token);
         try
         {
-            EtcdLeadership leadership = await new EtcdElection(session, Name).CampaignAsync(Options.Candidate, Leaving).ConfigureAwait(false);
+            EtcdLeadership leadership = await new EtcdElection(session, Name).CampaignAsync(Options.Candidate, ShuttingDown).ConfigureAwait(false);
             await using (leadership.ConfigureAwait(false))
                 return await LeadAsync(leadership).ConfigureAwait(false);
         }
@@ -154,14 +154,14 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
     // belongs to the application. The election also works without that key.
     private async Task FollowMembersAsync(EtcdLeaseId lease, CancellationToken ending)
     {
-        EtcdValue member = WorkJson.Write(Stamp(new WorkMember()), WorkJson.Default.WorkMember);
+        EtcdValue member = WorkJson.Write(WithServiceInfo(new WorkMember()), WorkJson.Default.WorkMember);
         string prefix = WorkMember.OfElection(Name);
         while (true)
         {
             try
             {
                 await Client.Kv.PutAsync(MemberKey(lease), member, new() { Lease = lease }, ending).ConfigureAwait(false);
-                await new WorkView(Gate, NoteClash).FollowAsync(Client, EtcdRange.Prefix(prefix), WaitAsync, ending).ConfigureAwait(false);
+                await new WorkView(Gate, CheckNameClash).FollowAsync(Client, EtcdRange.Prefix(prefix), WaitAsync, ending).ConfigureAwait(false);
             }
             catch (EtcdException e) when (e.Code == Grpc.Core.StatusCode.PermissionDenied)
             {

@@ -15,7 +15,7 @@ internal sealed class LeaderTerm : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _log;
     private readonly CancellationToken _ending;
-    private readonly List<Running> _running = [];
+    private readonly List<RunningService> _running = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenRegistration _link;
     private readonly TaskCompletionSource _callbacks = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -36,10 +36,10 @@ internal sealed class LeaderTerm : IDisposable
     public async Task<bool> RunAsync(IEnumerable<LeaderServiceFactory> factories)
     {
         var end = Task.Delay(Timeout.InfiniteTimeSpan, _ending);
-        List<Running> open = [];
+        List<RunningService> open = [];
         foreach (LeaderServiceFactory factory in factories.OrderBy(static factory => factory.Phase))
         {
-            var service = new Running(factory, _scope.ServiceProvider, _leadership, _stopping.Token);
+            var service = new RunningService(factory, _scope.ServiceProvider, _leadership, _stopping.Token);
             _running.Add(service);
             open.Add(service);
             using ITimer slow = After(_election.Options.TimeToLive, () => HostingLog.StartsSlowly(_log, service.Name, _election.Name, _election.Options.TimeToLive));
@@ -61,7 +61,7 @@ internal sealed class LeaderTerm : IDisposable
         if (!stopping.IsCompleted)
             HostingLog.StoppedTooLate(_log, _election.Name);
         await stopping.ConfigureAwait(false);
-        foreach (Running service in Enumerable.Reverse(_running).Where(static service => service.Work is not null))
+        foreach (RunningService service in Enumerable.Reverse(_running).Where(static service => service.Work is not null))
             await ReportStopAsync(service.Name, () => service.Work!.StoppedAsync(_leadership.LostToken)).ConfigureAwait(false);
         await ReportStopAsync("disposal", () => _scope.DisposeAsync().AsTask()).ConfigureAwait(false);
     }
@@ -90,7 +90,7 @@ internal sealed class LeaderTerm : IDisposable
     }
 
     /// <returns>False if a service has failed, true if the term has ended, and null if <paramref name="until"/> has succeeded first.</returns>
-    private async Task<bool?> WatchAsync(List<Running> open, Task end, Task until)
+    private async Task<bool?> WatchAsync(List<RunningService> open, Task end, Task until)
     {
         while (!until.IsCompletedSuccessfully)
         {
@@ -100,7 +100,7 @@ internal sealed class LeaderTerm : IDisposable
             // If a service failed to start, its Ended task reports the failure.
             if (until is { IsCompleted: true, IsCompletedSuccessfully: false })
                 await open[^1].Ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            foreach (Running service in open.Where(static service => service.Ended.IsCompleted).ToArray())
+            foreach (RunningService service in open.Where(static service => service.Ended.IsCompleted).ToArray())
             {
                 try
                 {
@@ -126,9 +126,9 @@ internal sealed class LeaderTerm : IDisposable
     }
 
     // A service may see the loss of the leadership, or the application's shutdown, before the term's own token fires.
-    private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost || _election.IsLeaving;
+    private bool IsEnding => _ending.IsCancellationRequested || _leadership.IsLost || _election.IsShuttingDown;
 
-    private async Task StopAsync(Running service)
+    private async Task StopAsync(RunningService service)
     {
         // A service's steps never overlap, so its StartedAsync must have ended too.
         await Task.WhenAll(_running.Where(step => step.Type == service.Type).Select(static step => step.Started))
@@ -158,9 +158,9 @@ internal sealed class LeaderTerm : IDisposable
         }
     }
 
-    private sealed class Running
+    private sealed class RunningService
     {
-        public Running(LeaderServiceFactory factory, IServiceProvider services, EtcdLeadership leadership, CancellationToken stopping)
+        public RunningService(LeaderServiceFactory factory, IServiceProvider services, EtcdLeadership leadership, CancellationToken stopping)
         {
             Type = factory.Type;
             Started = Task.Run(() => (Work = factory.Create(services)).StartAsync(leadership, stopping), CancellationToken.None);

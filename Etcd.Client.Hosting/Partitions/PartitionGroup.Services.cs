@@ -13,24 +13,24 @@ internal sealed partial class PartitionGroup
 
     private void Start(Slot slot, EtcdKeyValue key)
     {
-        Work work = Add(key, $"partition {slot.Name} of '{Name}'");
-        EtcdPartition partition = slot.Partition = new EtcdPartition(work, slot.Name, slot.Index, _slots.Length);
+        WorkItem workItem = Add(key, $"partition {slot.Name} of '{Name}'");
+        EtcdPartition partition = slot.Partition = new EtcdPartition(workItem, slot.Name, slot.Index, _slots.Length);
         // Each in a task of its own, since a service may block its thread.
-        work.Start(() => Task.WhenAll(_serviceTypes.Select(type => Task.Run(() => KeepRunningAsync(type, work, partition)))));
+        workItem.Start(() => Task.WhenAll(_serviceTypes.Select(type => Task.Run(() => KeepRunningAsync(type, workItem, partition)))));
     }
 
-    private async Task KeepRunningAsync(Type type, Work work, EtcdPartition partition)
+    private async Task KeepRunningAsync(Type type, WorkItem workItem, EtcdPartition partition)
     {
         int failures = 0;
         string? failure = null;
         TimeSpan shownFor = Options.TimeToLive;
-        while (!work.IsEnding)
+        while (!workItem.IsEnding)
         {
             long started = Time.GetTimestamp();
             Exception? error;
             CountRunning(1);
-            using (failure is null ? null : Time.CreateTimer(f => work.ClearFailure((string?)f), failure, shownFor, Timeout.InfiniteTimeSpan))
-                error = await RunOnceAsync(type, work, partition).ConfigureAwait(false);
+            using (failure is null ? null : Time.CreateTimer(f => workItem.ClearFailure((string?)f), failure, shownFor, Timeout.InfiniteTimeSpan))
+                error = await RunOnceAsync(type, workItem, partition).ConfigureAwait(false);
             CountRunning(-1);
             CountResult(error is null);
             if (error is null)
@@ -40,45 +40,45 @@ internal sealed partial class PartitionGroup
             failures = isInRow ? failures + 1 : 1;
             // Keep reporting the failure until the next attempt has run well past the point where this one failed.
             shownFor = TimeSpan.FromTicks(Math.Max(Options.TimeToLive.Ticks, isInRow ? 2 * Time.GetElapsedTime(started).Ticks : 0));
-            work.SetFailure(failure = $"{type.Name} failed with {error.GetType().Name}");
+            workItem.SetFailure(failure = $"{type.Name} failed with {error.GetType().Name}");
             _failures.Add(1, _tag);
-            WorkLog.ServiceFailed(Log, type.Name, work.Title, error);
+            WorkLog.ServiceFailed(Log, type.Name, workItem.Title, error);
             if (failures > _options.MaxRestarts)
-                GiveUp(work, _slots[partition.Index], failures);
+                GiveUp(workItem, _slots[partition.Index], failures);
 
             double seconds = Math.Min(Options.RetryDelay.TotalSeconds * Math.Pow(2, failures - 1), Options.TimeToLive.TotalSeconds);
-            await Task.Delay(TimeSpan.FromSeconds(seconds), Time, work.StoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(TimeSpan.FromSeconds(seconds), Time, workItem.StoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
     /// <returns>Null if the service stopped because it was asked to.</returns>
-    private async Task<Exception?> RunOnceAsync(Type type, Work work, EtcdPartition partition)
+    private async Task<Exception?> RunOnceAsync(Type type, WorkItem workItem, EtcdPartition partition)
     {
         try
         {
             AsyncServiceScope scope = Scopes.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
-                await ((IPartitionService)scope.ServiceProvider.GetRequiredService(type)).RunAsync(partition, work.StoppingToken).ConfigureAwait(false);
-            return work.IsEnding ? null : new InvalidOperationException("RunAsync returned before its stoppingToken had fired.");
+                await ((IPartitionService)scope.ServiceProvider.GetRequiredService(type)).RunAsync(partition, workItem.StoppingToken).ConfigureAwait(false);
+            return workItem.IsEnding ? null : new InvalidOperationException("RunAsync returned before its stoppingToken had fired.");
         }
         catch (Exception e)
         {
             // Any other cancellation, such as the timeout of an HttpClient, is a failure.
-            return e is OperationCanceledException && work.IsEnding ? null : e;
+            return e is OperationCanceledException && workItem.IsEnding ? null : e;
         }
     }
 
-    private void GiveUp(Work work, Slot slot, int failures)
+    private void GiveUp(WorkItem workItem, Slot slot, int failures)
     {
         lock (Gate)
         {
             // Keep the partition if no other instance can take it. If etcd rejects this instance's writes, as a full store does, nobody
             // could claim it again either.
-            if (_members.Length < 2 || work.IsEnding || IsHindered)
+            if (_members.Length < 2 || workItem.IsEnding || IsFailing)
                 return;
             slot.GivenUpAt = Time.GetTimestamp();
-            WorkLog.GivesUp(Log, work.Title, failures);
-            work.Stop();
+            WorkLog.GivesUp(Log, workItem.Title, failures);
+            workItem.Stop();
         }
     }
 }

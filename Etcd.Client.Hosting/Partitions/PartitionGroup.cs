@@ -41,9 +41,9 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
         _tag = new("etcd.partitions.group", name);
         _failures = Meter.CreateCounter<long>("etcd.client.partitions.failures", "{failure}", "Failures of partition services.");
         Observe("count", "Partitions of the group.", () => _slots.Length);
-        Observe("owned", "Partitions that this instance works on.", () => Works.Values.Count(static work => !work.IsEnding));
+        Observe("owned", "Partitions that this instance works on.", () => WorkItems.Values.Count(static workItem => !workItem.IsEnding));
         Observe("unowned", "Partitions of the group that no instance owns.", () => IsConnected ? _unowned.Length : null);
-        Observe("failing", "Partitions whose service on this instance fails or does not stop.", () => Works.Values.Count(static w => w.Problem is not null));
+        Observe("failing", "Partitions whose service on this instance fails or does not stop.", () => WorkItems.Values.Count(static w => w.Problem is not null));
     }
 
     public string Name { get; }
@@ -73,28 +73,28 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     {
         EtcdKeyValue? self = View.Find(_keys.Member(Lease));
         EtcdKeyValue?[] owners = [.. _slots.Select(slot => View.Find(slot.Key))];
-        Note(owners, isMember: self is not null);
+        UpdateFromView(owners, isMember: self is not null);
         foreach (Slot slot in _slots.Where(slot => owners[slot.Index]?.Lease == Lease && WorkOf(slot) is null))
             Start(slot, owners[slot.Index]!);
 
         // Delete the member key first, so that the other instances' shares grow before the partitions become free.
-        if (IsLeaving)
-            return self is null ? Release(owners) ?? Publish(owners) : WorkStep.Delete(self);
+        if (IsShuttingDown)
+            return self is null ? Release(owners) ?? PublishProblems(owners) : WorkStep.Delete(self);
         if (!MayWork)
             return Release(owners);
         if (self?.Lease != Lease)
             return Release(owners) ?? Join();
 
-        var share = PartitionShare.Of(Lease, _members, [.. owners.Select(static owner => owner?.Lease)]);
+        var share = PartitionAssignment.Of(Lease, _members, [.. owners.Select(static owner => owner?.Lease)]);
         StopSurplus(share.Quota);
-        return Release(owners) ?? Claim(share, self) ?? Publish(owners);
+        return Release(owners) ?? Claim(share, self) ?? PublishProblems(owners);
     }
 
-    private Work? WorkOf(Slot slot) => Works.GetValueOrDefault(slot.Key);
+    private WorkItem? WorkOf(Slot slot) => WorkItems.GetValueOrDefault(slot.Key);
 
     private bool IsWithin(long? since, TimeSpan time) => since is { } timestamp && Time.GetElapsedTime(timestamp) < time;
 
-    private void Note(EtcdKeyValue?[] owners, bool isMember)
+    private void UpdateFromView(EtcdKeyValue?[] owners, bool isMember)
     {
         EtcdLeaseId[] members = [.. View.Leased(_keys.Members).Select(static member => member.Lease).Distinct()];
         bool haveChanged = !members.AsSpan().SequenceEqual(_members);
@@ -130,7 +130,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
                 : $"The leased key {other.Key} does not belong to the group. Delete it.");
         }
 
-        PartitionMember member = Stamp(new PartitionMember(Options.Instance, _set.IsNamed ? _set.Names : null));
+        PartitionMember member = WithServiceInfo(new PartitionMember(Options.Instance, _set.IsNamed ? _set.Names : null));
         return new(new EtcdTxn()
             .If(HasNoLeases(all.Start, own.Start), HasNoLeases(own.End, all.End))
             .Then(PutLeased(_keys.Member(Lease), WorkJson.Write(member, WorkJson.Default.PartitionMember))));
@@ -141,21 +141,21 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     // Stop the most recently claimed partitions first. In a rolling deployment, the same few partitions then absorb all the moves.
     private void StopSurplus(int quota)
     {
-        IEnumerable<Work> kept = _slots
+        IEnumerable<WorkItem> kept = _slots
             .Where(slot => !IsWithin(slot.AdoptedAt, Options.TimeToLive * AdoptionTimesToLive))
-            .Select(WorkOf).OfType<Work>().Where(static work => !work.StoppingToken.IsCancellationRequested);
-        foreach (Work work in kept.OrderBy(static work => work.FencingRevision).Skip(quota))
-            work.Stop();
+            .Select(WorkOf).OfType<WorkItem>().Where(static workItem => !workItem.StoppingToken.IsCancellationRequested);
+        foreach (WorkItem workItem in kept.OrderBy(static workItem => workItem.FencingRevision).Skip(quota))
+            workItem.Stop();
     }
 
     private WorkStep? Release(EtcdKeyValue?[] owners) =>
-        owners.Where((owner, index) => WorkOf(_slots[index]) is { HasStopped: true } work && work.Holds(owner)).Take(BatchMax).ToArray() is [_, ..] stopped
+        owners.Where((owner, index) => WorkOf(_slots[index]) is { HasStopped: true } workItem && workItem.Holds(owner)).Take(BatchMax).ToArray() is [_, ..] stopped
             ? WorkStep.Delete(stopped!)
             : null;
 
     // Any instance adopts a partition that stays unowned. The instance that it was assigned to has released it after failures,
     // cannot reach etcd, or runs a version that computes different shares.
-    private WorkStep? Claim(PartitionShare share, EtcdKeyValue self)
+    private WorkStep? Claim(PartitionAssignment share, EtcdKeyValue self)
     {
         EtcdValue value = OwnerValue(null);
         Slot[] claimed = Claimable(share.Offered.Select(index => _slots[index]));
@@ -179,10 +179,10 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     }
 
     // Shows operators which partitions fail or do not stop. The put keeps the key's create revision, which is the fencing token.
-    private WorkStep? Publish(EtcdKeyValue?[] owners)
+    private WorkStep? PublishProblems(EtcdKeyValue?[] owners)
     {
         EtcdValue well = OwnerValue(null);
-        (Work Work, EtcdValue Value)[] changed = Batch(
+        (WorkItem Work, EtcdValue Value)[] changed = Batch(
             from slot in _slots
             let work = WorkOf(slot)
             where work is not null && work.Holds(owners[slot.Index])
@@ -201,7 +201,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     /// </summary>
     private T[] Batch<T>(IEnumerable<T> puts, Func<T, int> bytesOf)
     {
-        long room = IsHindered ? ReserveWriteBytes : long.MaxValue;
+        long room = IsFailing ? ReserveWriteBytes : long.MaxValue;
         return [.. puts.Take(BatchMax).TakeWhile((put, index) => (room -= PutOverheadBytes + bytesOf(put)) >= 0 || index == 0)];
     }
 

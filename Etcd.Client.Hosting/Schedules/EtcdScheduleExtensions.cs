@@ -59,10 +59,10 @@ public static class EtcdScheduleExtensions
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(name);
         Timetable timetable = parse();
-        WorkRegistration.AddService<IEtcdSchedule, Schedule>(services, name, $"{typeof(TJob)} at {timetable.Text}", "Etcd.Schedule", provider =>
+        WorkRegistration.AddService<IEtcdSchedule, ScheduleService>(services, name, $"{typeof(TJob)} at {timetable.Text}", "Etcd.Schedule", provider =>
         {
             EtcdScheduleOptions options = provider.GetRequiredService<IOptionsMonitor<EtcdScheduleOptions>>().Get(name);
-            return new Schedule(ServiceNames.Expand(name, provider), timetable, typeof(TJob), options, provider);
+            return new ScheduleService(ServiceNames.Expand(name, provider), timetable, typeof(TJob), options, provider);
         });
         WorkRegistration.AddOptions(services, name, configure);
         services.TryAddScoped<TJob>();

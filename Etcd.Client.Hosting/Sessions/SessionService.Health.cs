@@ -19,10 +19,10 @@ internal abstract partial class SessionService : IHealthCheck
     private EtcdKeyValue[] _members = [];
 
     // The kind of the failure that was reported last, and its message; null while all is well.
-    private (string Kind, string Message)? _hindrance;
+    private (string Kind, string Message)? _lastFailure;
 
     /// <summary>Whether the last attempt to read or write this service's keys failed.</summary>
-    protected bool IsHindered => _hindrance is not null;
+    protected bool IsFailing => _lastFailure is not null;
 
     protected bool IsStartupLong => Time.ForDeadlines.GetElapsedTime(_created) >= LongStartup;
 
@@ -36,7 +36,7 @@ internal abstract partial class SessionService : IHealthCheck
 
         string problems;
         lock (Gate)
-            problems = string.Join(' ', new[] { _clash, _hindrance?.Message }.OfType<string>().Concat(DescribeHealth()));
+            problems = string.Join(' ', new[] { _clash, _lastFailure?.Message }.OfType<string>().Concat(DescribeHealth()));
         return Task.FromResult(problems is "" ? HealthCheckResult.Healthy() : new(context.Registration.FailureStatus, problems));
     }
 
@@ -51,36 +51,36 @@ internal abstract partial class SessionService : IHealthCheck
     protected void CountResult(bool succeeded) => _observer?.OnResult(Title, succeeded);
 
     /// <summary>Adds this instance's service and version to the value of its member key.</summary>
-    protected T Stamp<T>(T member)
+    protected T WithServiceInfo<T>(T member)
         where T : WorkMember => member with { Version = WorkMember.CurrentVersion, Service = _service, IsShared = _options.IsShared };
 
     /// <summary>
     /// Checks whether other services use the same name. Call it with the <c>Gate</c> lock held, whenever the keys have changed.
     /// </summary>
-    protected void NoteClash(WorkView view)
+    protected void CheckNameClash(WorkView view)
     {
         // A member's value may list thousands of partitions, and most changes are to other keys.
         EtcdKeyValue[] members = [.. view.All.Where(WorkMember.IsKey)];
         if (members.SequenceEqual(_members))
             return;
         _members = members;
-        string? clash = WorkMember.FindClash(members, Stamp(new WorkMember()));
+        string? clash = WorkMember.FindClash(members, WithServiceInfo(new WorkMember()));
         if (clash is not null && clash != _clash)
             WorkLog.Clash(Log, Title, clash);
         _clash = clash;
     }
 
-    protected void Report(Exception error)
+    protected void ReportFailure(Exception error)
     {
         bool isOutage = error is EtcdException { IsTransient: true } or EtcdSessionLostException;
         // Compare error IDs instead of messages: a "permission denied" message names a key, which differs for each lease.
         string kind = isOutage ? Outage : (error as EtcdException)?.ErrorId?.ToString() ?? error.Message;
         lock (Gate)
-            _hindrance = (kind, LogFailure(error, isOutage, isRepeat: kind == _hindrance?.Kind));
+            _lastFailure = (kind, LogFailure(error, isOutage, isRepeat: kind == _lastFailure?.Kind));
     }
 
     /// <summary>Records that the lease cannot be renewed. Call it with the <c>Gate</c> lock held.</summary>
-    protected void ReportCutOff() => _hindrance = (Outage, "Its lease cannot be renewed.");
+    protected void ReportCutOff() => _lastFailure = (Outage, "Its lease cannot be renewed.");
 
     /// <summary>Clears the current failure.</summary>
     /// <returns>Whether this is a recovery that should be logged.</returns>
@@ -88,8 +88,8 @@ internal abstract partial class SessionService : IHealthCheck
     {
         lock (Gate)
         {
-            bool isNews = IsHindered && !IsLeaving;
-            _hindrance = null;
+            bool isNews = IsFailing && !IsShuttingDown;
+            _lastFailure = null;
             return isNews;
         }
     }

@@ -15,7 +15,7 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal abstract partial class SessionService : BackgroundService
 {
-    private const int RemovalsAtOnce = 32;
+    private const int ConcurrentRemovalsMax = 32;
 
     // Half of the 30 s after which Kubernetes' default probes restart a container.
     private static readonly TimeSpan DefaultStartupWait = TimeSpan.FromSeconds(15);
@@ -45,7 +45,7 @@ internal abstract partial class SessionService : BackgroundService
 
     public ILogger Log { get; }
 
-    public bool IsLeaving => HostStopping.IsCancellationRequested || _lifetime is { ApplicationStopping.IsCancellationRequested: true };
+    public bool IsShuttingDown => HostStopping.IsCancellationRequested || _lifetime is { ApplicationStopping.IsCancellationRequested: true };
 
     protected string Title { get; }
 
@@ -60,8 +60,8 @@ internal abstract partial class SessionService : BackgroundService
     /// <summary>Fires when the host stops this hosted service.</summary>
     protected CancellationToken HostStopping { get; private set; }
 
-    /// <summary>Fires when <see cref="IsLeaving"/> becomes true.</summary>
-    protected CancellationToken Leaving { get; private set; }
+    /// <summary>Fires when <see cref="IsShuttingDown"/> becomes true.</summary>
+    protected CancellationToken ShuttingDown { get; private set; }
 
     protected TimeSpan TickInterval => SharedLease.IntervalOf(_options.TimeToLive);
 
@@ -95,7 +95,7 @@ internal abstract partial class SessionService : BackgroundService
     {
         HostStopping = stoppingToken;
         using var leaving = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, _lifetime?.ApplicationStopping ?? default);
-        Leaving = leaving.Token;
+        ShuttingDown = leaving.Token;
         await WaitForStartupAsync(leaving.Token).ConfigureAwait(false);
         IsWaitingForStartup = false;
         await SuperviseAsync(leaving.Token).ConfigureAwait(false);
@@ -103,13 +103,13 @@ internal abstract partial class SessionService : BackgroundService
 
     protected virtual async Task SuperviseAsync(CancellationToken leaving)
     {
-        while (!IsLeaving)
+        while (!IsShuttingDown)
             await AttemptAsync(leaving).ConfigureAwait(false);
     }
 
     /// <summary>Participates under one session. Returns or throws only after its work has stopped or is lost.</summary>
     /// <returns>False to pause before the next attempt.</returns>
-    protected abstract Task<bool> TakePartAsync(EtcdSession session);
+    protected abstract Task<bool> ParticipateAsync(EtcdSession session);
 
     /// <summary>Whether a key on the shared lease belongs to this service.</summary>
     protected abstract bool Owns(EtcdKey key, EtcdLeaseId lease);
@@ -143,12 +143,12 @@ internal abstract partial class SessionService : BackgroundService
         try
         {
             session = await lease.OpenAsync(cancellation).ConfigureAwait(false);
-            succeeded = await TakePartAsync(session).ConfigureAwait(false);
+            succeeded = await ParticipateAsync(session).ConfigureAwait(false);
         }
         catch (Exception e)
         {
-            if (!IsLeaving)
-                Report(e);
+            if (!IsShuttingDown)
+                ReportFailure(e);
         }
 
         // Remove this service's keys before the next attempt. If that attempt reused them, a delete that is still in flight could take
@@ -174,13 +174,13 @@ internal abstract partial class SessionService : BackgroundService
         try
         {
             EtcdLeaseInfo? info = await Client.Leases.TimeToLiveAsync(session.LeaseId, keys: true, null, session.LostToken).ConfigureAwait(false);
-            foreach (EtcdKey[] batch in (info?.Keys ?? []).Where(key => Owns(key, session.LeaseId)).Chunk(RemovalsAtOnce))
+            foreach (EtcdKey[] batch in (info?.Keys ?? []).Where(key => Owns(key, session.LeaseId)).Chunk(ConcurrentRemovalsMax))
                 await Task.WhenAll(batch.Select(RemoveAsync)).ConfigureAwait(false);
             return true;
         }
         catch (Exception e)
         {
-            if (e is EtcdException { Code: StatusCode.PermissionDenied } && !IsLeaving)
+            if (e is EtcdException { Code: StatusCode.PermissionDenied } && !IsShuttingDown)
                 lease.Abandon();
             return false;
         }
@@ -201,7 +201,7 @@ internal abstract partial class SessionService : BackgroundService
         {
             // Use the real clock: a test would advance a fake one only after the host has started.
             await IdleAsync(Task.Delay(isFirst ? wait : TimeSpan.FromSeconds(1), Time.ForDeadlines, over.Token)).ConfigureAwait(false);
-            if (started.IsCancellationRequested || IsLeaving)
+            if (started.IsCancellationRequested || IsShuttingDown)
                 return;
             if (_options.StartupWait is not null || await MayBlockStartupAsync(over.Token).ConfigureAwait(false))
             {

@@ -60,8 +60,8 @@ public static class EtcdClientHostingExtensions
         Action<EtcdClientOptions>? configureOptions)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        EtcdClientSettings settings = ClientSection.Read(builder.Configuration, name);
-        UnknownKeys.Check(builder, EtcdClientSettings.SectionName, name, ClientSection.Keys, "Etcd.Client.Hosting");
+        EtcdClientSettings settings = ClientSettingsReader.Read(builder.Configuration, name);
+        UnknownKeys.Check(builder, EtcdClientSettings.SectionName, name, ClientSettingsReader.Keys, "Etcd.Client.Hosting");
         configureSettings?.Invoke(settings);
         ClientRegistration[] earlier = Register(builder, key, new ClientRegistration(name, settings));
         if (key is null)

@@ -70,8 +70,8 @@ public sealed class EtcdClientSettings
     /// <summary>Applies the sections' options, except for tokens, and then the connection string.</summary>
     internal void ApplyOptionsTo(EtcdClientOptions options)
     {
-        foreach ((string name, string value) in Options.Where(static option => !ClientSection.IsToken(option.Key)))
-            ClientSection.Apply(options, name, value);
+        foreach ((string name, string value) in Options.Where(static option => !ClientSettingsReader.IsToken(option.Key)))
+            ClientSettingsReader.Apply(options, name, value);
         if (!string.IsNullOrWhiteSpace(ConnectionString))
             options.ApplyConnectionString(ConnectionString);
     }

@@ -10,7 +10,7 @@ internal abstract partial class WorkService
 
     // The wall-clock period for which the last plan stays valid; null to plan at every tick. A timer would miss changes of the
     // clock.
-    private volatile Rest? _rest;
+    private volatile IdlePeriod? _idlePeriod;
 
     /// <summary>How soon to plan again; <see cref="TimeSpan.MaxValue"/> for the next tick.</summary>
     protected virtual TimeSpan NextPlanIn => TimeSpan.MaxValue;
@@ -27,7 +27,7 @@ internal abstract partial class WorkService
     protected sealed override void OnTick(DateTimeOffset now)
     {
         _wasCutOff = false;
-        if (_rest is not { } rest || now < rest.Since || now - rest.Since + TickInterval >= rest.Length)
+        if (_idlePeriod is not { } idlePeriod || now < idlePeriod.Since || now - idlePeriod.Since + TickInterval >= idlePeriod.Length)
             Wake();
     }
 
@@ -37,11 +37,11 @@ internal abstract partial class WorkService
     /// Records how long the plan that began at <paramref name="since"/> stays valid. Call it with the <c>Gate</c> lock held.
     /// </summary>
     /// <returns>How long to wait for a change or a tick.</returns>
-    private TimeSpan RestAfterPlan(DateTimeOffset since)
+    private TimeSpan IdleTimeAfterPlan(DateTimeOffset since)
     {
         TimeSpan next = NextPlanIn;
-        if (next != TimeSpan.MaxValue && View.IsCurrent && !View.ExpectsChange && !IsHindered && MayWork && IsIdle)
-            _rest = new(since, next);
+        if (next != TimeSpan.MaxValue && View.IsCurrent && !View.ExpectsChange && !IsFailing && MayWork && IsIdle)
+            _idlePeriod = new(since, next);
         return next > TickInterval ? Timeout.InfiniteTimeSpan : new(Math.Max(next.Ticks, TimeSpan.TicksPerMillisecond));
     }
 
@@ -57,5 +57,5 @@ internal abstract partial class WorkService
         return base.IdleAsync(wait);
     }
 
-    private sealed record Rest(DateTimeOffset Since, TimeSpan Length);
+    private sealed record IdlePeriod(DateTimeOffset Since, TimeSpan Length);
 }

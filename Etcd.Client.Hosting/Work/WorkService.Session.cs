@@ -5,12 +5,12 @@ internal abstract partial class WorkService
 {
     private bool _wasCutOff;
 
-    protected sealed override async Task<bool> TakePartAsync(EtcdSession session)
+    protected sealed override async Task<bool> ParticipateAsync(EtcdSession session)
     {
         var view = new WorkView(Gate, changed =>
         {
-            Lose(work => !work.Holds(changed.Find(work.Key)));
-            NoteClash(changed);
+            Lose(workItem => !workItem.Holds(changed.Find(workItem.Key)));
+            CheckNameClash(changed);
         });
         lock (Gate)
             (_session, _view) = (session, view);
@@ -58,18 +58,18 @@ internal abstract partial class WorkService
     {
         lock (Gate)
         {
-            foreach (Work work in _works.Values)
-                work.Stop();
+            foreach (WorkItem workItem in _workItems.Values)
+                workItem.Stop();
             Wake();
-            return Task.WhenAll(_works.Values.Where(work => !exceptLost || !work.LostToken.IsCancellationRequested).Select(static work => work.Stopped));
+            return Task.WhenAll(_workItems.Values.Where(workItem => !exceptLost || !workItem.LostToken.IsCancellationRequested).Select(static workItem => workItem.Stopped));
         }
     }
 
-    private void Lose(Func<Work, bool> isLost)
+    private void Lose(Func<WorkItem, bool> isLost)
     {
         lock (Gate)
         {
-            Work[] lost = [.. _works.Values.Where(work => isLost(work) && work.Lose())];
+            WorkItem[] lost = [.. _workItems.Values.Where(workItem => isLost(workItem) && workItem.Lose())];
             if (lost is [var first, ..])
                 WorkLog.Lost(Log, lost.Length, Title, first.Title);
             Wake();

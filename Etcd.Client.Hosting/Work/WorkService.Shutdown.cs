@@ -9,7 +9,7 @@ internal abstract partial class WorkService
     private volatile bool _hasGivenUp;
 
     /// <summary>Whether the shutdown has cancelled the work, or is about to.</summary>
-    public bool IsStoppingWork => IsLeaving && ShutdownGrace == TimeSpan.Zero;
+    public bool IsStoppingWork => IsShuttingDown && ShutdownGrace == TimeSpan.Zero;
 
     /// <summary>How long running work may continue once the application stops. The host's shutdown timeout ends it too.</summary>
     protected virtual TimeSpan ShutdownGrace => TimeSpan.Zero;
@@ -17,14 +17,14 @@ internal abstract partial class WorkService
     /// <summary>
     /// Whether <see cref="Plan"/> still has a result to write, in this session or a later one. Read with the <c>Gate</c> lock held.
     /// </summary>
-    protected virtual bool HasUnrecorded => false;
+    protected virtual bool HasUnrecordedResults => false;
 
     private bool MustRecord
     {
         get
         {
             lock (Gate)
-                return HasUnrecorded && !_hasGivenUp;
+                return HasUnrecordedResults && !_hasGivenUp;
         }
     }
 
@@ -61,7 +61,7 @@ internal abstract partial class WorkService
     {
         Task finished;
         lock (Gate)
-            finished = Task.WhenAll(_works.Values.Select(static work => work.Stopped));
+            finished = Task.WhenAll(_workItems.Values.Select(static workItem => workItem.Stopped));
         Wake();
         await finished.WaitAsync(ShutdownGrace, Time, _graceOver.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopAll().ConfigureAwait(false);

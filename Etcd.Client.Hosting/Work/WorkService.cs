@@ -11,7 +11,7 @@ namespace Etcd.Client.Hosting;
 internal abstract partial class WorkService : SessionService
 {
     private readonly EtcdRange _range;
-    private readonly Dictionary<EtcdKey, Work> _works = [];
+    private readonly Dictionary<EtcdKey, WorkItem> _workItems = [];
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private EtcdSession? _session;
     private WorkView? _view;
@@ -27,7 +27,7 @@ internal abstract partial class WorkService : SessionService
     public EtcdWorkOptions Options { get; }
 
     /// <summary>The work that is running or still has its key, including what an earlier session left running.</summary>
-    protected IReadOnlyDictionary<EtcdKey, Work> Works => _works;
+    protected IReadOnlyDictionary<EtcdKey, WorkItem> WorkItems => _workItems;
 
     /// <summary>Whether this instance has a session, and has planned on its view.</summary>
     protected bool IsConnected { get; private set; }
@@ -39,7 +39,7 @@ internal abstract partial class WorkService : SessionService
     protected EtcdLeaseId Lease => _session!.LeaseId;
 
     /// <summary>Whether new work may be claimed and started. Valid in <see cref="Plan"/>.</summary>
-    protected bool MayWork => !IsLeaving && !IsCutOff;
+    protected bool MayWork => !IsShuttingDown && !IsCutOff;
 
     private bool IsCutOff => _session!.Remaining <= Options.StopTimeout;
 
@@ -53,8 +53,8 @@ internal abstract partial class WorkService : SessionService
     // startup, the service joins anyway.
     protected sealed override Task<bool> MayBlockStartupAsync(CancellationToken cancellation) => Task.FromResult(_isUsed || IsStartupLong);
 
-    protected sealed override IEnumerable<string> DescribeHealth() => (IsHindered ? [] : IsConnected ? FindProblems() : ["Not connected."]).Concat(
-        _works.Values.Select(static work => work.Problem is { } problem ? $"{work.Title}: {problem}." : null).OfType<string>().Take(5));
+    protected sealed override IEnumerable<string> DescribeHealth() => (IsFailing ? [] : IsConnected ? FindProblems() : ["Not connected."]).Concat(
+        _workItems.Values.Select(static workItem => workItem.Problem is { } problem ? $"{workItem.Title}: {problem}." : null).OfType<string>().Take(5));
 
     protected sealed override string LogFailure(Exception error, bool isOutage, bool isRepeat)
     {
@@ -73,13 +73,13 @@ internal abstract partial class WorkService : SessionService
     protected abstract IEnumerable<string> FindProblems();
 
     /// <summary>Adds the work for a key of this session, which the caller then starts. It is already cancelled unless <see cref="MayWork"/>.</summary>
-    protected Work Add(EtcdKeyValue key, string title)
+    protected WorkItem Add(EtcdKeyValue key, string title)
     {
-        var work = new Work(key, title, _session!, this);
-        _works.Add(key.Key, work);
+        var workItem = new WorkItem(key, title, _session!, this);
+        _workItems.Add(key.Key, workItem);
         if (!MayWork)
-            work.Stop();
-        return work;
+            workItem.Stop();
+        return workItem;
     }
 
     protected EtcdOp PutLeased(EtcdKey key, EtcdValue value) => EtcdOp.Put(key, value, new EtcdPutOptions { Lease = Lease });
@@ -93,7 +93,7 @@ internal abstract partial class WorkService : SessionService
         {
             var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _changed, changed);
-            _rest = null;
+            _idlePeriod = null;
             if (session.IsLost)
                 throw new WorkBlockedException("Its lease has expired or was revoked.");
             if (following.IsCompleted)
@@ -109,10 +109,10 @@ internal abstract partial class WorkService : SessionService
                 if (View.RereadIfStalled(Options.TimeToLive / 2, Time))
                     WorkLog.WatchStalled(Log, Title, Options.TimeToLive / 2);
                 // Keys that could not be released here are removed after the session. A view that is behind may not show a claim yet.
-                bool isDone = IsHindered || IsCutOff ? _works.Values.All(static work => work.HasStopped) : _works.Count == 0 && !View.IsBehind;
-                if (IsLeaving && isDone && !MustRecord)
+                bool isDone = IsFailing || IsCutOff ? _workItems.Values.All(static workItem => workItem.HasStopped) : _workItems.Count == 0 && !View.IsBehind;
+                if (IsShuttingDown && isDone && !MustRecord)
                     return;
-                wait = step is null ? RestAfterPlan(now) : TickInterval;
+                wait = step is null ? IdleTimeAfterPlan(now) : TickInterval;
             }
 
             // A failed condition means that the view is behind, so a change is on its way.
@@ -124,24 +124,24 @@ internal abstract partial class WorkService : SessionService
     private WorkStep? TryPlan()
     {
         if (View.Failure is { } failure)
-            Report(failure);
+            ReportFailure(failure);
         if (View.Failure is not null || !View.IsCurrent)
             return null;
-        foreach (Work work in _works.Values.Where(work => work.HasStopped && (work.IsLost || !work.Holds(View.Find(work.Key)))).ToArray())
-            _works.Remove(work.Key);
+        foreach (WorkItem workItem in _workItems.Values.Where(workItem => workItem.HasStopped && (workItem.IsLost || !workItem.Holds(View.Find(workItem.Key)))).ToArray())
+            _workItems.Remove(workItem.Key);
         try
         {
             WorkStep? step = Plan();
             IsConnected = true;
             if (View.WatchFailure is { } refusal)
-                Report(refusal);
+                ReportFailure(refusal);
             else if (step is null && !IsCutOff && ReportSuccess())
                 WorkLog.TakesPartAgain(Log, Title);
             return step;
         }
         catch (WorkBlockedException e)
         {
-            Report(e);
+            ReportFailure(e);
             return null;
         }
     }
@@ -179,7 +179,7 @@ internal abstract partial class WorkService : SessionService
         catch (EtcdException e)
         {
             // A full store rejects new claims, but work that already has its key continues.
-            Report(e);
+            ReportFailure(e);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, HostStopping);
             await IdleAsync(RetryDelayAsync(either.Token)).ConfigureAwait(false);
             return false;

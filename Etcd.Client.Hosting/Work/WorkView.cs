@@ -13,7 +13,7 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
     private Dictionary<EtcdKey, EtcdKeyValue> _keys = [];
     private long _revision;
     private long _written;
-    private long _refutedAt;
+    private long _conditionFailedAt;
     private (long Revision, long Since)? _stall;
 
     // Ends the watch; null until its first read is complete.
@@ -24,7 +24,7 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
     /// <summary>
     /// Identifies the last full read and the watch that follows it. While this object stays the same, no change has been missed.
     /// </summary>
-    public object Watch { get; private set; } = new();
+    public object WatchIdentity { get; private set; } = new();
 
     /// <summary>Whether the copy is loaded, but lacks this instance's last write.</summary>
     public bool IsBehind => _revision != 0 && _revision < _written;
@@ -33,7 +33,7 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
     public bool IsCurrent => _revision != 0 && _revision >= _written;
 
     /// <summary>Whether the view is waiting for a read or a watch event that must arrive.</summary>
-    public bool ExpectsChange => (Failure ?? WatchFailure) is null && (!IsCurrent || _refutedAt == _revision);
+    public bool ExpectsChange => (Failure ?? WatchFailure) is null && (!IsCurrent || _conditionFailedAt == _revision);
 
     /// <summary>Why the keys cannot be read at present; null if they can.</summary>
     public EtcdException? Failure { get; private set; }
@@ -56,7 +56,7 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
     public void Expect(long revision) => _written = revision;
 
     /// <summary>Notes that a condition failed which held in the copy at this revision.</summary>
-    public void ExpectChangeSince(long revision) => _refutedAt = revision;
+    public void ExpectChangeSince(long revision) => _conditionFailedAt = revision;
 
     /// <summary>
     /// Reads the keys again if an expected change has not arrived within <paramref name="patience"/>. A lagging member or proxy can
@@ -65,12 +65,12 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
     /// <returns>Whether a new read was started.</returns>
     public bool RereadIfStalled(TimeSpan patience, TimeProvider time)
     {
-        bool isWaiting = _reread is not null && (IsBehind || _refutedAt == _revision);
+        bool isWaiting = _reread is not null && (IsBehind || _conditionFailedAt == _revision);
         _stall = !isWaiting ? null : _stall?.Revision == _revision ? _stall : (_revision, time.GetTimestamp());
         if (_stall is not { } stall || time.GetElapsedTime(stall.Since) < patience)
             return false;
         _ = _reread!.CancelAsync();
-        (_reread, _stall, _refutedAt) = (null, null, 0);
+        (_reread, _stall, _conditionFailedAt) = (null, null, 0);
         return true;
     }
 
@@ -123,7 +123,7 @@ internal sealed class WorkView(Lock gate, Action<WorkView> changed)
             {
                 Apply(batch, keys);
                 if (batch.EndsSnapshot)
-                    (_reread, Watch) = (reread, new());
+                    (_reread, WatchIdentity) = (reread, new());
                 else if (batch.Kind != EtcdWatchBatchKind.Snapshot)
                     WatchFailure = null;
                 // The read includes all earlier writes, even if a restore has rewound the revision.

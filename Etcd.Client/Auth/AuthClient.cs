@@ -6,24 +6,24 @@ namespace Etcd.Client;
 /// <summary>Users, roles and permissions.</summary>
 internal sealed class AuthClient(EtcdConnection connection) : IEtcdAuth
 {
-    private readonly Caller _caller = connection.Caller;
+    private readonly CallExecutor _callExecutor = connection.CallExecutor;
 
     public async ValueTask EnableAsync(EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        await CallAsync(Methods.AuthEnable, new AuthEnableRequest(), options, cancellationToken).ConfigureAwait(false);
+        await CallAsync(RpcMethods.AuthEnable, new AuthEnableRequest(), options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask DisableAsync(EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        await CallAsync(Methods.AuthDisable, new AuthDisableRequest(), options, cancellationToken).ConfigureAwait(false);
+        await CallAsync(RpcMethods.AuthDisable, new AuthDisableRequest(), options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask<EtcdAuthStatus> GetStatusAsync(EtcdCallOptions? options, CancellationToken cancellationToken)
     {
-        AuthStatusResponse status = await CallAsync(Methods.AuthStatus, new AuthStatusRequest(), options, cancellationToken).ConfigureAwait(false);
+        AuthStatusResponse status = await CallAsync(RpcMethods.AuthStatus, new AuthStatusRequest(), options, cancellationToken).ConfigureAwait(false);
         return new EtcdAuthStatus(status.Enabled, status.AuthRevision);
     }
 
     public async ValueTask<string> AuthenticateAsync(string user, string password, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
         var request = new AuthenticateRequest { Name = Argument.Required(user), Password = Argument.Required(password) };
-        return (await CallAsync(Methods.Authenticate, request, options, cancellationToken).ConfigureAwait(false)).Token;
+        return (await CallAsync(RpcMethods.Authenticate, request, options, cancellationToken).ConfigureAwait(false)).Token;
     }
 
     public async ValueTask AddUserAsync(string user, string? password, EtcdCallOptions? options, CancellationToken cancellationToken)
@@ -34,49 +34,49 @@ internal sealed class AuthClient(EtcdConnection connection) : IEtcdAuth
             Password = password ?? "",
             Options = new UserAddOptions { NoPassword = password is null },
         };
-        await CallAsync(Methods.UserAdd, request, options, cancellationToken).ConfigureAwait(false);
+        await CallAsync(RpcMethods.UserAdd, request, options, cancellationToken).ConfigureAwait(false);
     }
 
     public async ValueTask<IReadOnlyList<string>> GetUserRolesAsync(string user, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        [.. (await CallAsync(Methods.UserGet, new AuthUserGetRequest { Name = Argument.Required(user) }, options, cancellationToken).ConfigureAwait(false)).Roles];
+        [.. (await CallAsync(RpcMethods.UserGet, new AuthUserGetRequest { Name = Argument.Required(user) }, options, cancellationToken).ConfigureAwait(false)).Roles];
 
     public async ValueTask<IReadOnlyList<string>> ListUsersAsync(EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        [.. (await CallAsync(Methods.UserList, new AuthUserListRequest(), options, cancellationToken).ConfigureAwait(false)).Users];
+        [.. (await CallAsync(RpcMethods.UserList, new AuthUserListRequest(), options, cancellationToken).ConfigureAwait(false)).Users];
 
     public async ValueTask DeleteUserAsync(string user, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        await CallAsync(Methods.UserDelete, new AuthUserDeleteRequest { Name = Argument.Required(user) }, options, cancellationToken).ConfigureAwait(false);
+        await CallAsync(RpcMethods.UserDelete, new AuthUserDeleteRequest { Name = Argument.Required(user) }, options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask ChangePasswordAsync(string user, string password, EtcdCallOptions? options, CancellationToken cancellationToken) =>
         await CallAsync(
-            Methods.UserChangePassword,
+            RpcMethods.UserChangePassword,
             new AuthUserChangePasswordRequest { Name = Argument.Required(user), Password = Argument.Required(password) },
             options,
             cancellationToken).ConfigureAwait(false);
 
     public async ValueTask GrantRoleAsync(string user, string role, EtcdCallOptions? options, CancellationToken cancellationToken) =>
         await CallAsync(
-            Methods.UserGrantRole, new AuthUserGrantRoleRequest { User = Argument.Required(user), Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
+            RpcMethods.UserGrantRole, new AuthUserGrantRoleRequest { User = Argument.Required(user), Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask RevokeRoleAsync(string user, string role, EtcdCallOptions? options, CancellationToken cancellationToken) =>
         await CallAsync(
-            Methods.UserRevokeRole, new AuthUserRevokeRoleRequest { Name = Argument.Required(user), Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
+            RpcMethods.UserRevokeRole, new AuthUserRevokeRoleRequest { Name = Argument.Required(user), Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask AddRoleAsync(string role, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        await CallAsync(Methods.RoleAdd, new AuthRoleAddRequest { Name = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
+        await CallAsync(RpcMethods.RoleAdd, new AuthRoleAddRequest { Name = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask<IReadOnlyList<EtcdPermission>> GetPermissionsAsync(
         string role, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
         AuthRoleGetResponse response = await CallAsync(
-            Methods.RoleGet, new AuthRoleGetRequest { Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
+            RpcMethods.RoleGet, new AuthRoleGetRequest { Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
         return [.. response.Perm.Select(From)];
     }
 
     public async ValueTask<IReadOnlyList<string>> ListRolesAsync(EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        [.. (await CallAsync(Methods.RoleList, new AuthRoleListRequest(), options, cancellationToken).ConfigureAwait(false)).Roles];
+        [.. (await CallAsync(RpcMethods.RoleList, new AuthRoleListRequest(), options, cancellationToken).ConfigureAwait(false)).Roles];
 
     public async ValueTask DeleteRoleAsync(string role, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        await CallAsync(Methods.RoleDelete, new AuthRoleDeleteRequest { Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
+        await CallAsync(RpcMethods.RoleDelete, new AuthRoleDeleteRequest { Role = Argument.Required(role) }, options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask GrantPermissionAsync(
         string role, EtcdPermissionType type, EtcdRange range, EtcdCallOptions? options, CancellationToken cancellationToken)
@@ -88,7 +88,7 @@ internal sealed class AuthClient(EtcdConnection connection) : IEtcdAuth
             RangeEnd = range.End.ToByteString(),
         };
         await CallAsync(
-            Methods.RoleGrantPermission,
+            RpcMethods.RoleGrantPermission,
             new AuthRoleGrantPermissionRequest { Name = Argument.Required(role), Perm = permission },
             options,
             cancellationToken).ConfigureAwait(false);
@@ -102,7 +102,7 @@ internal sealed class AuthClient(EtcdConnection connection) : IEtcdAuth
             Key = range.Start.ToByteString(),
             RangeEnd = range.End.ToByteString(),
         };
-        await CallAsync(Methods.RoleRevokePermission, request, options, cancellationToken).ConfigureAwait(false);
+        await CallAsync(RpcMethods.RoleRevokePermission, request, options, cancellationToken).ConfigureAwait(false);
     }
 
     private static EtcdPermission From(Permission permission)
@@ -115,5 +115,5 @@ internal sealed class AuthClient(EtcdConnection connection) : IEtcdAuth
     private ValueTask<TResponse> CallAsync<TRequest, TResponse>(
         Rpc<TRequest, TResponse> rpc, TRequest request, EtcdCallOptions? options, CancellationToken cancellation)
         where TRequest : class
-        where TResponse : class => _caller.CallAsync(rpc, request, options, cancellation);
+        where TResponse : class => _callExecutor.CallAsync(rpc, request, options, cancellation);
 }

@@ -27,7 +27,7 @@ internal static class ErrorMapper
     /// <summary>
     /// Whether a call failed because its response exceeded the size limit of this client or a proxy. A smaller page may succeed.
     /// </summary>
-    public static bool IsAnswerTooLong(EtcdException failure) => failure.InnerException is RpcException { Status.Detail: var detail }
+    public static bool IsResponseTooLarge(EtcdException failure) => failure.InnerException is RpcException { Status.Detail: var detail }
         && (detail == AnswerTooLongForClient || detail.StartsWith(AnswerTooLongForServer, StringComparison.Ordinal));
 
     /// <summary>Maps the failure of one attempt.</summary>
@@ -161,7 +161,7 @@ internal static class ErrorMapper
     private static EtcdException Lost(RpcException exception, Exception cause, string? endpoint, bool changes)
     {
         bool notSent = TransportFailure.IsBeforeSending(cause);
-        bool isDistrust = TransportFailure.IsDistrust(cause);
+        bool isDistrust = TransportFailure.IsUntrustedCertificate(cause);
         Exception seen = Innermost(cause);
         // The HTTP handler may notice that a connection has ended before the connection's reader reports it, and then throws its own
         // exception.

@@ -18,5 +18,5 @@ internal sealed class NoHandshakeException : IOException
     }
 
     /// <summary>Whether the client rejected the server's certificate.</summary>
-    public bool IsDistrust { get; init; }
+    public bool IsUntrustedCertificate { get; init; }
 }

@@ -44,7 +44,7 @@ internal static class TransportFailure
     public static bool IsRefusedStream(Exception exception) => exception is HttpProtocolException { ErrorCode: RefusedStream };
 
     /// <summary>Whether the client rejected the server's certificate.</summary>
-    public static bool IsDistrust(Exception exception) => Any(exception, static e => e is NoHandshakeException { IsDistrust: true });
+    public static bool IsUntrustedCertificate(Exception exception) => Any(exception, static e => e is NoHandshakeException { IsUntrustedCertificate: true });
 
     private static bool IsOfConnecting(HttpRequestError error) => error
         is HttpRequestError.ConnectionError or HttpRequestError.NameResolutionError

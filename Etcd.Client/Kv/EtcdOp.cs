@@ -75,7 +75,7 @@ public abstract class EtcdOp
         internal override RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested)
         {
             nested = null;
-            return new RequestOp { RequestRange = Requests.Range(Range.Below(prefix), (EtcdRangeOptions?)Options) };
+            return new RequestOp { RequestRange = KvRequests.Range(Range.Below(prefix), (EtcdRangeOptions?)Options) };
         }
 
         internal override EtcdRangeResult Read(ResponseOp response, EtcdTxnPlan? nested, int prefixLength) =>
@@ -87,7 +87,7 @@ public abstract class EtcdOp
         internal override RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested)
         {
             nested = null;
-            return new RequestOp { RequestPut = Requests.Put(prefix.Append(Range.Start), Value, (EtcdPutOptions?)Options) };
+            return new RequestOp { RequestPut = KvRequests.Put(prefix.Append(Range.Start), Value, (EtcdPutOptions?)Options) };
         }
 
         internal override EtcdPutResult Read(ResponseOp response, EtcdTxnPlan? nested, int prefixLength) =>
@@ -99,7 +99,7 @@ public abstract class EtcdOp
         internal override RequestOp ToMessage(EtcdKey prefix, out EtcdTxnPlan? nested)
         {
             nested = null;
-            return new RequestOp { RequestDeleteRange = Requests.Delete(Range.Below(prefix), (EtcdDeleteOptions?)Options) };
+            return new RequestOp { RequestDeleteRange = KvRequests.Delete(Range.Below(prefix), (EtcdDeleteOptions?)Options) };
         }
 
         internal override EtcdDeleteResult Read(ResponseOp response, EtcdTxnPlan? nested, int prefixLength)

@@ -41,7 +41,7 @@ internal sealed partial class KvClient
     {
         try
         {
-            return await _caller.CallAsync(Methods.RevisionAt, request, options, cancellation).ConfigureAwait(false);
+            return await _callExecutor.CallAsync(RpcMethods.RevisionAt, request, options, cancellation).ConfigureAwait(false);
         }
         catch (EtcdException e) when (e.Code == StatusCode.Unimplemented)
         {
@@ -49,7 +49,7 @@ internal sealed partial class KvClient
             {
                 try
                 {
-                    return await _caller.CallAtAsync(endpoint.Address.Text, Methods.RevisionAt, request, options, cancellation).ConfigureAwait(false);
+                    return await _callExecutor.CallAtAsync(endpoint.Address.Text, RpcMethods.RevisionAt, request, options, cancellation).ConfigureAwait(false);
                 }
                 catch (EtcdException)
                 {

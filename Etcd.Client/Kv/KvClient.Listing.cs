@@ -26,7 +26,7 @@ internal sealed partial class KvClient
         bool mayStream = !options.HasFilters && !range.IsSingle;
         while (true)
         {
-            RangeAnswer page = await GetPageAsync(rest, options, revision, cancellationToken).ConfigureAwait(false);
+            RangeResponseFields page = await GetPageAsync(rest, options, revision, cancellationToken).ConfigureAwait(false);
             // The first page has settled the revision, so any member will do for the others.
             options = options with { Asked = null };
             revision = revision != 0 ? revision : page.Header.Revision;
@@ -42,7 +42,7 @@ internal sealed partial class KvClient
             RangeStep step;
             while ((step = await stream.NextAsync(cancellationToken).ConfigureAwait(false)) == RangeStep.Chunk)
             {
-                RangeAnswer chunk = stream.Chunk;
+                RangeResponseFields chunk = stream.Chunk;
                 if (chunk.Items.Length == 0)
                     continue;
                 cluster = RequireSame(cluster, chunk);
@@ -56,11 +56,11 @@ internal sealed partial class KvClient
         }
 
         // The rest of the range after a response, whose keys must still have the namespace.
-        EtcdRange Behind(RangeAnswer answer) => range.After(answer.Items[^1].Key);
+        EtcdRange Behind(RangeResponseFields fields) => range.After(fields.Items[^1].Key);
     }
 
     // A revision pins the pages within one cluster only. In a stream, only the last chunk has a header.
-    private static ulong RequireSame(ulong cluster, RangeAnswer page)
+    private static ulong RequireSame(ulong cluster, RangeResponseFields page)
     {
         ulong found = page.Header.ClusterId;
         if (cluster != 0 && found != 0 && found != cluster)
@@ -70,25 +70,25 @@ internal sealed partial class KvClient
 
     private static RangeRequest StreamRequest(EtcdRange range, EtcdListOptions options, long revision)
     {
-        RangeRequest request = Requests.Range(range, options);
+        RangeRequest request = KvRequests.Range(range, options);
         request.Revision = revision;
         return request;
     }
 
-    private async ValueTask<RangeAnswer> GetPageAsync(
+    private async ValueTask<RangeResponseFields> GetPageAsync(
         EtcdRange range, EtcdListOptions options, long revision, CancellationToken cancellation)
     {
         RangeRequest request = StreamRequest(range, options, revision);
         request.Limit = options.PageSize;
         try
         {
-            return await _caller.CallAsync(Methods.Range, request, options, cancellation).ConfigureAwait(false);
+            return await _callExecutor.CallAsync(RpcMethods.Range, request, options, cancellation).ConfigureAwait(false);
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.FutureRevision && options.Serializable && options.Revision == 0)
         {
             // The previous page came from a member that is ahead of this one; a linearizable read waits for this one to catch up.
             request.Serializable = false;
-            return await _caller.CallAsync(Methods.Range, request, options, cancellation).ConfigureAwait(false);
+            return await _callExecutor.CallAsync(RpcMethods.Range, request, options, cancellation).ConfigureAwait(false);
         }
     }
 }

@@ -5,12 +5,12 @@ namespace Etcd.Client;
 /// <summary>The result of a range read.</summary>
 public sealed class EtcdRangeResult
 {
-    internal EtcdRangeResult(RangeAnswer answer, int prefixLength)
+    internal EtcdRangeResult(RangeResponseFields fields, int prefixLength)
     {
-        Header = answer.Header;
-        Items = answer.TakeItems(prefixLength);
-        More = answer.More;
-        Count = answer.Count;
+        Header = fields.Header;
+        Items = fields.TakeItems(prefixLength);
+        More = fields.More;
+        Count = fields.Count;
     }
 
     internal EtcdRangeResult(RangeResponse message, int prefixLength)

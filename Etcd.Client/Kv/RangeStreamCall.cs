@@ -34,7 +34,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
     private readonly CancellationTokenSource _waited;
     private CancellationTokenSource? _attempt;
     private Endpoint? _endpoint;
-    private AsyncServerStreamingCall<RangeAnswer>? _call;
+    private AsyncServerStreamingCall<RangeResponseFields>? _call;
     private CallHeaders? _headers;
 
     public RangeStreamCall(EtcdConnection connection, RangeRequest request, EtcdListOptions options)
@@ -46,7 +46,7 @@ internal sealed class RangeStreamCall : IAsyncDisposable
     }
 
     /// <summary>The chunk found by <see cref="NextAsync"/>.</summary>
-    public RangeAnswer Chunk => _call!.ResponseStream.Current;
+    public RangeResponseFields Chunk => _call!.ResponseStream.Current;
 
     /// <summary>Waits for the next chunk, at most for the timeout of a call.</summary>
     /// <exception cref="EtcdException">The read failed and should not be retried.</exception>
@@ -70,16 +70,16 @@ internal sealed class RangeStreamCall : IAsyncDisposable
         {
             return RangeStep.Broken;
         }
-        catch (Exception e) when (Caller.Translate(e, _endpoint, changes: false, cancellation) is { } translated)
+        catch (Exception e) when (CallExecutor.Translate(e, _endpoint, changes: false, cancellation) is { } translated)
         {
             if (translated is not EtcdException failure)
                 throw translated;
-            _connection.Caller.NoteFailure(failure, _endpoint, _headers);
-            if (ErrorMapper.IsAnswerTooLong(failure))
+            _connection.CallExecutor.NoteFailure(failure, _endpoint, _headers);
+            if (ErrorMapper.IsResponseTooLarge(failure))
                 return RangeStep.TooLong;
             // The first page may have come from a member that is ahead of this one.
             bool mayRepeat = failure.Advice != RetryAdvice.No || failure.ErrorId == EtcdErrorId.FutureRevision;
-            return mayRepeat ? RangeStep.Broken : throw _connection.Caller.Explain(failure, "range", _request);
+            return mayRepeat ? RangeStep.Broken : throw _connection.CallExecutor.Explain(failure, "range", _request);
         }
         finally
         {
@@ -103,9 +103,9 @@ internal sealed class RangeStreamCall : IAsyncDisposable
         if (_endpoint.LacksRangeStream)
             return false;
         bool requireLeader = _options.RequireLeader ?? _connection.Options.RequireLeader;
-        (_headers, CallOptions options) = await _connection.Caller.StreamOptionsAsync(requireLeader, cancellation).ConfigureAwait(false);
+        (_headers, CallOptions options) = await _connection.CallExecutor.StreamOptionsAsync(requireLeader, cancellation).ConfigureAwait(false);
         _attempt = _endpoint.CancelOnHang(cancellation);
-        _call = _endpoint.Invoker.AsyncServerStreamingCall(Methods.RangeStream, null, options.WithCancellationToken(_attempt.Token), _request);
+        _call = _endpoint.Invoker.AsyncServerStreamingCall(RpcMethods.RangeStream, null, options.WithCancellationToken(_attempt.Token), _request);
         return true;
     }
 }

@@ -108,8 +108,8 @@ public sealed class EtcdSession : IAsyncDisposable
         Connection.Options.LockHolder is { } text ? text : LockHolder.OfThisProcess(Time.GetUtcNow(), places);
 
     /// <summary>Waits until the key is at the front of the queue.</summary>
-    internal ValueTask WaitInLineAsync(Line line, LineKey own, CancellationToken cancellation) =>
-        Connection.Lines.WaitAsync(_prefix, line, own, cancellation);
+    internal ValueTask WaitInQueueAsync(WaitQueue waitQueue, WaitQueueKey own, CancellationToken cancellation) =>
+        Connection.Lines.WaitAsync(_prefix, waitQueue, own, cancellation);
 
     /// <summary>Waits until no other caller with this lease uses the key.</summary>
     internal async ValueTask<LocalLocks.Hold> EnterAsync(EtcdKey key, CancellationToken cancellation) =>

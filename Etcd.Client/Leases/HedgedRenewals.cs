@@ -11,7 +11,7 @@ namespace Etcd.Client;
 /// </summary>
 /// <param name="connection">The endpoints.</param>
 /// <param name="take">Gets each lease, its response and the time of its request, on the thread pool.</param>
-internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease, LeaseKeepAliveResponse, Moment> take)
+internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease, LeaseKeepAliveResponse, DualTimestamp> take)
 {
     private static readonly TimeSpan TimeoutMax = TimeSpan.FromMinutes(1);
 
@@ -21,7 +21,7 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
     public Task Completion => Task.WhenAll(_running.Select(running => running.Call));
 
     /// <summary>Starts the calls. Does nothing if there is only one endpoint.</summary>
-    public void Send(KeptLease[] leases, Moment now, TimeSpan timeout)
+    public void Send(KeptLease[] leases, DualTimestamp now, TimeSpan timeout)
     {
         if (connection.Pool.Count == 1)
             return;
@@ -46,7 +46,7 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
         await stream.TryCompleteAsync().ConfigureAwait(false);
     }
 
-    private async Task RenewAsync(Endpoint endpoint, KeptLease[] leases, Moment sentAt, TimeSpan timeout)
+    private async Task RenewAsync(Endpoint endpoint, KeptLease[] leases, DualTimestamp sentAt, TimeSpan timeout)
     {
         using var limit = new CancellationTokenSource(timeout, connection.Time);
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, connection.Ending);
@@ -54,14 +54,14 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
         Task writing = Task.CompletedTask;
         try
         {
-            (headers, CallOptions options) = await connection.Caller.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
+            (headers, CallOptions options) = await connection.CallExecutor.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
-                endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options);
+                endpoint.Streams.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options);
             writing = WriteAsync(call.RequestStream, leases, ending.Token);
             // Responses arrive in the order of the requests.
             for (int i = 0; await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false) && i < leases.Length; i++)
             {
-                connection.Caller.NoteSuccess(endpoint, hasLeader: true);
+                connection.CallExecutor.NoteSuccess(endpoint, hasLeader: true);
                 take(leases[i], call.ResponseStream.Current, sentAt);
             }
         }
@@ -70,8 +70,8 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
             // The hub tries again for as long as a lease is late. A failed sign-in says nothing about this endpoint.
             if (headers is not null && limit.IsCancellationRequested)
                 endpoint.Failed(isStalled: true);
-            else if (headers is not null && Caller.Translate(e, endpoint, changes: false, ending.Token) is EtcdException failure)
-                connection.Caller.NoteFailure(failure, endpoint, headers);
+            else if (headers is not null && CallExecutor.Translate(e, endpoint, changes: false, ending.Token) is EtcdException failure)
+                connection.CallExecutor.NoteFailure(failure, endpoint, headers);
         }
         finally
         {

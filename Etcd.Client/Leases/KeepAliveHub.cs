@@ -60,13 +60,13 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 
     public ILogger Log => _connection.Log;
 
-    public Moment Now => Moment.Now(_time);
+    public DualTimestamp Now => DualTimestamp.Now(_time);
 
     /// <summary>Starts keeping a lease alive.</summary>
     /// <param name="id">The lease.</param>
     /// <param name="sentAt">When the successful grant or renewal was sent.</param>
     /// <param name="timeToLive">The time to live that it returned.</param>
-    public EtcdLeaseKeeper Add(EtcdLeaseId id, Moment sentAt, TimeSpan timeToLive)
+    public EtcdLeaseKeeper Add(EtcdLeaseId id, DualTimestamp sentAt, TimeSpan timeToLive)
     {
         EtcdLeaseKeeper keeper;
         lock (_gate)
@@ -212,7 +212,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         {
             if (_connection.IsDisposed)
                 return;
-            Moment now = Now;
+            DualTimestamp now = Now;
             // Handle each lease once. A lease that waits for a call is always due, so handling each of its queue entries would multiply
             // them.
             HashSet<KeptLease> handled = [];
@@ -227,7 +227,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         }
     }
 
-    private void Handle(KeptLease lease, Moment now)
+    private void Handle(KeptLease lease, DualTimestamp now)
     {
         if (lease.Remaining(now) == TimeSpan.Zero)
         {
@@ -258,7 +258,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     }
 
     // All renewals that are due go together, so that the number of calls does not grow with the number of leases.
-    private void Hedge(Moment now)
+    private void Hedge(DualTimestamp now)
     {
         KeptLease[] late = [.. _leases.Values.Where(lease => lease.Renewers != 0 && Math.Min(lease.RenewAt, lease.HedgeAt) <= now.Timestamp)];
         if (late.Length == 0)
@@ -272,7 +272,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         _hedges.Send(late, now, timeout: late.Min(lease => lease.TimeToLive) / 2);
     }
 
-    private void TrySend(KeptLease lease, Moment now)
+    private void TrySend(KeptLease lease, DualTimestamp now)
     {
         if (_requests is not { } requests || lease.Renewers == 0)
             return;
@@ -322,22 +322,22 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         try
         {
             SetSession(ending);
-            (headers, CallOptions options) = await _connection.Caller.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
+            (headers, CallOptions options) = await _connection.CallExecutor.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
             endpoint = _connection.Pool.Enter(_tried);
             using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
-                endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options.WithCancellationToken(attempt.Token));
+                endpoint.Streams.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options.WithCancellationToken(attempt.Token));
             writing = call.RequestStream.WriteAllAsync(Open().Reader, ending.Token);
             headers.WhenReplaced(() => Leave(ending), ending.Token);
             while (await call.ResponseStream.MoveNext(attempt.Token).ConfigureAwait(false))
             {
-                _connection.Caller.NoteSuccess(endpoint, hasLeader: true);
+                _connection.CallExecutor.NoteSuccess(endpoint, hasLeader: true);
                 _tried.Clear();
                 retry.Reset();
                 Take(call.ResponseStream.Current);
             }
 
-            return Broke(ErrorMapper.FromTable(EtcdErrors.Canceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
+            return OnStreamFailed(ErrorMapper.FromTable(EtcdErrors.Canceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
         }
         catch (Exception) when (ending.IsCancellationRequested)
         {
@@ -347,13 +347,13 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
                 endpoint?.Failed(isStalled: true);
             return null;
         }
-        catch (Exception e) when (Caller.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
+        catch (Exception e) when (CallExecutor.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
         {
-            return Broke(failure, endpoint, headers);
+            return OnStreamFailed(failure, endpoint, headers);
         }
         catch (Exception e)
         {
-            return Broke(new EtcdException("The keep-alive stream failed.", e), endpoint, headers);
+            return OnStreamFailed(new EtcdException("The keep-alive stream failed.", e), endpoint, headers);
         }
         finally
         {
@@ -365,9 +365,9 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     }
 
     // Keep trying even if the user was refused: an administrator may fix that before the leases run out.
-    private EtcdException Broke(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
+    private EtcdException OnStreamFailed(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
-        _connection.Caller.NoteFailure(failure, endpoint, headers);
+        _connection.CallExecutor.NoteFailure(failure, endpoint, headers);
         if (endpoint is not null && !_tried.Contains(endpoint))
             _tried.Add(endpoint);
         ClientLog.KeepAliveStreamBroke(_connection.Log, endpoint?.Address.Text ?? "none", _leases.Count, failure.Message);
@@ -398,7 +398,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         lock (_gate)
         {
             _requests = requests;
-            Moment now = Now;
+            DualTimestamp now = Now;
             foreach (KeptLease lease in _leases.Values)
             {
                 if (lease.RenewAt > now.Timestamp)
@@ -453,7 +453,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     }
 
     // The renewal on the main call stays pending, so that the hub still moves away from a silent endpoint.
-    private void TakeHedged(KeptLease lease, LeaseKeepAliveResponse response, Moment sentAt)
+    private void TakeHedged(KeptLease lease, LeaseKeepAliveResponse response, DualTimestamp sentAt)
     {
         lock (_gate)
         {
@@ -463,7 +463,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         }
     }
 
-    private void Extend(KeptLease lease, Moment sentAt, LeaseKeepAliveResponse response)
+    private void Extend(KeptLease lease, DualTimestamp sentAt, LeaseKeepAliveResponse response)
     {
         if (lease.Remaining(Now) != TimeSpan.Zero)
             lease.Renewed(sentAt, TimeSpan.FromSeconds(response.TTL), _time);

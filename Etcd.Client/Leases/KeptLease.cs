@@ -27,7 +27,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
     public long RenewAt { get; set; }
 
     /// <summary>When the pending renewal was sent; null if none is pending.</summary>
-    public Moment? SentAt { get; set; }
+    public DualTimestamp? SentAt { get; set; }
 
     /// <summary>When to send its renewal to all endpoints, unless one has succeeded by then.</summary>
     public long HedgeAt { get; private set; }
@@ -43,7 +43,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
     private long Frequency { get; set; }
 
     /// <summary>Records the success of a renewal or grant.</summary>
-    public void Renewed(Moment sentAt, TimeSpan timeToLive, TimeProvider time)
+    public void Renewed(DualTimestamp sentAt, TimeSpan timeToLive, TimeProvider time)
     {
         Frequency = time.TimestampFrequency;
         TimeToLive = timeToLive;
@@ -64,7 +64,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
     /// How long the lease is guaranteed to last. The smaller of the two clocks' values counts, so that a machine which slept past the lease's end
     /// notices. Setting the wall clock forward may thus cost a healthy session; the alternative is two holders of one lock.
     /// </summary>
-    public TimeSpan Remaining(Moment now)
+    public TimeSpan Remaining(DualTimestamp now)
     {
         var left = TimeSpan.FromSeconds((LostAt - now.Timestamp) / (double)Frequency);
         TimeSpan leftByWall = LostAtUtc - now.Utc;

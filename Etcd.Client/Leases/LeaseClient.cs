@@ -7,7 +7,7 @@ namespace Etcd.Client;
 /// <summary>Lease operations. Namespaces apply to a lease's keys, not to leases.</summary>
 internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEtcdClient client) : IEtcdLeases
 {
-    private readonly Caller _caller = connection.Caller;
+    private readonly CallExecutor _callExecutor = connection.CallExecutor;
 
     public EtcdConnection Connection => connection;
 
@@ -15,15 +15,15 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
     {
         EtcdLeaseId id = options?.Id ?? default;
         var request = new LeaseGrantRequest { TTL = Seconds(timeToLive), ID = id.Value };
-        Rpc<LeaseGrantRequest, LeaseGrantResponse> rpc = id.IsNone ? Methods.LeaseGrant : Methods.LeaseGrantWithId;
-        LeaseGrantResponse response = await _caller.CallAsync(rpc, request, options, cancellationToken).ConfigureAwait(false);
+        Rpc<LeaseGrantRequest, LeaseGrantResponse> rpc = id.IsNone ? RpcMethods.LeaseGrant : RpcMethods.LeaseGrantWithId;
+        LeaseGrantResponse response = await _callExecutor.CallAsync(rpc, request, options, cancellationToken).ConfigureAwait(false);
         return new EtcdLeaseGrant(new EtcdLeaseId(response.ID), TimeSpan.FromSeconds(response.TTL));
     }
 
     public async ValueTask RevokeAsync(EtcdLeaseId lease, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
-        var state = new RevokeState(new LeaseRevokeRequest { ID = lease.Value }, _caller.DeadlineOf(options));
-        await _caller.RunAsync(state, RequireLeader(options), cancellationToken).ConfigureAwait(false);
+        var state = new RevokeState(new LeaseRevokeRequest { ID = lease.Value }, _callExecutor.DeadlineOf(options));
+        await _callExecutor.RunAsync(state, RequireLeader(options), cancellationToken).ConfigureAwait(false);
     }
 
     public async ValueTask<EtcdLeaseInfo?> TimeToLiveAsync(EtcdLeaseId lease, bool keys, EtcdCallOptions? options, CancellationToken cancellationToken)
@@ -32,7 +32,7 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
         LeaseTimeToLiveResponse response;
         try
         {
-            response = await _caller.CallAsync(Methods.LeaseTimeToLive, request, options, cancellationToken).ConfigureAwait(false);
+            response = await _callExecutor.CallAsync(RpcMethods.LeaseTimeToLive, request, options, cancellationToken).ConfigureAwait(false);
         }
         catch (EtcdLeaseNotFoundException)
         {
@@ -46,15 +46,15 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
 
     public async ValueTask<IReadOnlyList<EtcdLeaseId>> ListAsync(EtcdCallOptions? options, CancellationToken cancellationToken)
     {
-        LeaseLeasesResponse response = await _caller.CallAsync(
-            Methods.LeaseLeases, new LeaseLeasesRequest(), options, cancellationToken).ConfigureAwait(false);
+        LeaseLeasesResponse response = await _callExecutor.CallAsync(
+            RpcMethods.LeaseLeases, new LeaseLeasesRequest(), options, cancellationToken).ConfigureAwait(false);
         return [.. response.Leases.Select(lease => new EtcdLeaseId(lease.ID))];
     }
 
     public async ValueTask<TimeSpan> KeepAliveOnceAsync(EtcdLeaseId lease, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
-        var state = new KeepAliveOnceState(lease, _caller.DeadlineOf(options));
-        LeaseKeepAliveResponse response = await _caller.RunAsync(
+        var state = new KeepAliveOnceState(lease, _callExecutor.DeadlineOf(options));
+        LeaseKeepAliveResponse response = await _callExecutor.RunAsync(
             state, options?.RequireLeader ?? true, cancellationToken).ConfigureAwait(false);
         return response.TTL > 0
             ? TimeSpan.FromSeconds(response.TTL)
@@ -63,15 +63,15 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
 
     public async ValueTask<EtcdLeaseKeeper> KeepAliveAsync(EtcdLeaseId lease, CancellationToken cancellationToken)
     {
-        Moment sentAt = connection.Leases.Now;
+        DualTimestamp sentAt = connection.Leases.Now;
         TimeSpan timeToLive = connection.TryRenewWithoutCall(lease) ?? await KeepAliveOnceAsync(lease, null, cancellationToken).ConfigureAwait(false);
         return connection.Leases.Add(lease, sentAt, timeToLive);
     }
 
     public async ValueTask<EtcdSession> CreateSessionAsync(TimeSpan timeToLive, CancellationToken cancellationToken)
     {
-        var state = new SessionGrantState(new LeaseGrantRequest { TTL = Seconds(timeToLive) }, connection.Time, _caller.DeadlineOf(null));
-        LeaseGrantResponse grant = await _caller.RunAsync(state, RequireLeader(null), cancellationToken).ConfigureAwait(false);
+        var state = new SessionGrantState(new LeaseGrantRequest { TTL = Seconds(timeToLive) }, connection.Time, _callExecutor.DeadlineOf(null));
+        LeaseGrantResponse grant = await _callExecutor.RunAsync(state, RequireLeader(null), cancellationToken).ConfigureAwait(false);
         return NewSession(connection.Leases.Add(new EtcdLeaseId(grant.ID), state.SentAt, TimeSpan.FromSeconds(grant.TTL)));
     }
 
@@ -96,26 +96,26 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
 
     /// <summary>Each attempt creates its own lease, so the time that earlier attempts took does not count against the TTL.</summary>
     private sealed class SessionGrantState(LeaseGrantRequest request, TimeProvider time, DateTime deadline)
-        : CallState<LeaseGrantResponse>(Methods.LeaseGrant.Operation, repeatable: true, deadline)
+        : CallState<LeaseGrantResponse>(RpcMethods.LeaseGrant.Operation, repeatable: true, deadline)
     {
-        public Moment SentAt { get; private set; }
+        public DualTimestamp SentAt { get; private set; }
 
         public override ValueTask<LeaseGrantResponse> SendAsync(Endpoint endpoint, CallOptions options)
         {
-            SentAt = Moment.Now(time);
-            return new(endpoint.Invoker.AsyncUnaryCall(Methods.LeaseGrant.Method, null, options, request).ResponseAsync);
+            SentAt = DualTimestamp.Now(time);
+            return new(endpoint.Invoker.AsyncUnaryCall(RpcMethods.LeaseGrant.Method, null, options, request).ResponseAsync);
         }
     }
 
     /// <summary>A revoke that may be retried: if an earlier attempt may have succeeded, "lease not found" counts as success.</summary>
     private sealed class RevokeState(LeaseRevokeRequest request, DateTime deadline)
-        : CallState<LeaseRevokeResponse>(Methods.LeaseRevoke.Operation, repeatable: true, deadline)
+        : CallState<LeaseRevokeResponse>(RpcMethods.LeaseRevoke.Operation, repeatable: true, deadline)
     {
         public override async ValueTask<LeaseRevokeResponse> SendAsync(Endpoint endpoint, CallOptions options)
         {
             try
             {
-                return await endpoint.Invoker.AsyncUnaryCall(Methods.LeaseRevoke.Method, null, options, request).ResponseAsync.ConfigureAwait(false);
+                return await endpoint.Invoker.AsyncUnaryCall(RpcMethods.LeaseRevoke.Method, null, options, request).ResponseAsync.ConfigureAwait(false);
             }
             catch (RpcException e) when (MayHaveArrived && e.Status.Detail == EtcdErrors.LeaseNotFound.Text)
             {
@@ -130,7 +130,7 @@ internal sealed class LeaseClient(EtcdConnection connection, EtcdKey prefix, IEt
         public override async ValueTask<LeaseKeepAliveResponse> SendAsync(Endpoint endpoint, CallOptions options)
         {
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
-                endpoint.Streams.AsyncDuplexStreamingCall(Methods.LeaseKeepAlive, null, options);
+                endpoint.Streams.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options);
             await call.RequestStream.TryWriteAsync(new LeaseKeepAliveRequest { ID = lease.Value }, options.CancellationToken).ConfigureAwait(false);
             if (!await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
                 throw new RpcException(new Status(StatusCode.Unavailable, "The stream ended without a response."));

@@ -67,7 +67,7 @@ internal sealed class LossSignal : IDisposable
             _isSet = true;
             _parent?._children?.Remove(this);
             if (avoidsPool)
-                LossThreads.Cancel(_source, _log);
+                CancellationThreads.Cancel(_source, _log);
             else
                 _ = CancelAsync();
             (HashSet<LossSignal>? children, _children) = (_children, null);

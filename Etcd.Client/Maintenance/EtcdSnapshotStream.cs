@@ -106,20 +106,20 @@ public sealed class EtcdSnapshotStream : Stream
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     /// <summary>Starts the call and waits for the first bytes.</summary>
-    internal async ValueTask OpenAsync(Caller caller, bool requireLeader, DateTime deadline, CancellationToken cancellation)
+    internal async ValueTask OpenAsync(CallExecutor callExecutor, bool requireLeader, DateTime deadline, CancellationToken cancellation)
     {
         (CallHeaders headers, CallOptions options) =
-            await caller.StreamOptionsAsync(requireLeader, CancellationToken.None).ConfigureAwait(false);
+            await callExecutor.StreamOptionsAsync(requireLeader, CancellationToken.None).ConfigureAwait(false);
         _call = _endpoint!.Invoker.AsyncServerStreamingCall(
-            Methods.Snapshot, null, deadline == DateTime.MaxValue ? options : options.WithDeadline(deadline), new SnapshotRequest());
+            RpcMethods.Snapshot, null, deadline == DateTime.MaxValue ? options : options.WithDeadline(deadline), new SnapshotRequest());
         try
         {
             await MoveAsync(cancellation).ConfigureAwait(false);
         }
         catch (EtcdException e)
         {
-            caller.NoteFailure(e, _endpoint, headers);
-            throw caller.Explain(e, "snapshot", null);
+            callExecutor.NoteFailure(e, _endpoint, headers);
+            throw callExecutor.Explain(e, "snapshot", null);
         }
     }
 
@@ -148,7 +148,7 @@ public sealed class EtcdSnapshotStream : Stream
                 return true;
             }
         }
-        catch (Exception e) when (Caller.Translate(e, _endpoint, changes: false, cancellation) is { } translated)
+        catch (Exception e) when (CallExecutor.Translate(e, _endpoint, changes: false, cancellation) is { } translated)
         {
             throw translated;
         }

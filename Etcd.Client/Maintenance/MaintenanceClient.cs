@@ -8,32 +8,32 @@ namespace Etcd.Client;
 /// <summary>Maintenance operations. Namespaces do not apply.</summary>
 internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMaintenance
 {
-    private readonly Caller _caller = connection.Caller;
+    private readonly CallExecutor _callExecutor = connection.CallExecutor;
 
     public async ValueTask<EtcdMemberStatus> GetStatusAsync(string endpoint, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
-        StatusResponse status = await AtAsync(endpoint, Methods.Status, new StatusRequest(), options, cancellationToken).ConfigureAwait(false);
+        StatusResponse status = await AtAsync(endpoint, RpcMethods.Status, new StatusRequest(), options, cancellationToken).ConfigureAwait(false);
         return EtcdMemberStatus.From(status);
     }
 
     public async ValueTask DefragmentAsync(string endpoint, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        await AtAsync(endpoint, Methods.Defragment, new DefragmentRequest(), options, cancellationToken).ConfigureAwait(false);
+        await AtAsync(endpoint, RpcMethods.Defragment, new DefragmentRequest(), options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask<EtcdHashKv> GetHashKvAsync(
         string endpoint, long revision, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
         var request = new HashKVRequest { Revision = revision };
-        HashKVResponse hash = await AtAsync(endpoint, Methods.HashKv, request, options, cancellationToken).ConfigureAwait(false);
+        HashKVResponse hash = await AtAsync(endpoint, RpcMethods.HashKv, request, options, cancellationToken).ConfigureAwait(false);
         return new EtcdHashKv(EtcdHeader.From(hash.Header), hash.Hash, hash.HashRevision, hash.CompactRevision);
     }
 
     public async ValueTask<uint> GetHashAsync(string endpoint, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        (await AtAsync(endpoint, Methods.Hash, new HashRequest(), options, cancellationToken).ConfigureAwait(false)).Hash;
+        (await AtAsync(endpoint, RpcMethods.Hash, new HashRequest(), options, cancellationToken).ConfigureAwait(false)).Hash;
 
     public async ValueTask<EtcdSnapshotStream> SnapshotAsync(string? endpoint, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
         TimeSpan timeout = options?.Timeout ?? Timeout.InfiniteTimeSpan;
-        DateTime deadline = _caller.DeadlineOf(new EtcdCallOptions { Timeout = timeout });
+        DateTime deadline = _callExecutor.DeadlineOf(new EtcdCallOptions { Timeout = timeout });
         bool requireLeader = options?.RequireLeader ?? connection.Options.RequireLeader;
         var tried = new List<Endpoint>();
         while (true)
@@ -43,7 +43,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
             var snapshot = new EtcdSnapshotStream(picked);
             try
             {
-                await snapshot.OpenAsync(connection.Caller, requireLeader, deadline, cancellationToken).ConfigureAwait(false);
+                await snapshot.OpenAsync(connection.CallExecutor, requireLeader, deadline, cancellationToken).ConfigureAwait(false);
                 return snapshot;
             }
             catch (EtcdException e) when (endpoint is null && e.Advice != RetryAdvice.No && connection.Pool.HasUntried(tried))
@@ -64,12 +64,12 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         if (!snapshot.CanRead)
             throw new ArgumentException("The stream cannot be read.", nameof(snapshot));
 
-        var upload = new SnapshotUpload(snapshot, _caller.DeadlineOf(StagedRestore.WithoutTimeout(options)));
+        var upload = new SnapshotUpload(snapshot, _callExecutor.DeadlineOf(StagedRestore.WithoutTimeout(options)));
         try
         {
-            PrepareResponse? prepared = await _caller.RunAsync(
+            PrepareResponse? prepared = await _callExecutor.RunAsync(
                 upload, options?.RequireLeader ?? connection.Options.RequireLeader, cancellationToken).ConfigureAwait(false);
-            upload.Unread?.Throw();
+            upload.ReadFailure?.Throw();
             return await StagedRestore.CreateAsync(connection, prepared!, cancellationToken).ConfigureAwait(false);
         }
         catch (EtcdException e) when (e.Code == StatusCode.Unimplemented)
@@ -85,10 +85,10 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
     }
 
     public ValueTask<IReadOnlyList<EtcdAlarm>> ListAlarmsAsync(EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        AlarmAsync(Methods.AlarmList, AlarmRequest.Types.AlarmAction.Get, default, options, cancellationToken);
+        AlarmAsync(RpcMethods.AlarmList, AlarmRequest.Types.AlarmAction.Get, default, options, cancellationToken);
 
     public async ValueTask RaiseAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options, CancellationToken cancellationToken) =>
-        await AlarmAsync(Methods.Alarm, AlarmRequest.Types.AlarmAction.Activate, alarm, options, cancellationToken).ConfigureAwait(false);
+        await AlarmAsync(RpcMethods.Alarm, AlarmRequest.Types.AlarmAction.Activate, alarm, options, cancellationToken).ConfigureAwait(false);
 
     public async ValueTask<IReadOnlyList<EtcdAlarm>> DisarmAlarmAsync(EtcdAlarm alarm, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
@@ -99,7 +99,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
                 (alarm.MemberId == 0 || active.MemberId == alarm.MemberId) && (alarm.Type == EtcdAlarmType.None || active.Type == alarm.Type));
         var disarmed = new List<EtcdAlarm>();
         foreach (EtcdAlarm match in matches)
-            disarmed.AddRange(await AlarmAsync(Methods.Alarm, AlarmRequest.Types.AlarmAction.Deactivate, match, options, cancellationToken).ConfigureAwait(false));
+            disarmed.AddRange(await AlarmAsync(RpcMethods.Alarm, AlarmRequest.Types.AlarmAction.Deactivate, match, options, cancellationToken).ConfigureAwait(false));
         return disarmed;
     }
 
@@ -111,7 +111,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
             try
             {
                 var request = new MoveLeaderRequest { TargetID = memberId };
-                await _caller.CallAtAsync(endpoint.Address.Text, Methods.MoveLeader, request, options, cancellationToken).ConfigureAwait(false);
+                await _callExecutor.CallAtAsync(endpoint.Address.Text, RpcMethods.MoveLeader, request, options, cancellationToken).ConfigureAwait(false);
                 return;
             }
             catch (EtcdException e) when (e.ErrorId == EtcdErrorId.NotLeader || (e.Advice == RetryAdvice.Always && !e.OutcomeUnknown))
@@ -128,7 +128,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         EtcdDowngradeAction action, string version, EtcdCallOptions? options, CancellationToken cancellationToken)
     {
         var request = new DowngradeRequest { Action = (DowngradeRequest.Types.DowngradeAction)action, Version = Argument.Required(version) };
-        return (await _caller.CallAsync(Methods.Downgrade, request, options, cancellationToken).ConfigureAwait(false)).Version;
+        return (await _callExecutor.CallAsync(RpcMethods.Downgrade, request, options, cancellationToken).ConfigureAwait(false)).Version;
     }
 
     private async ValueTask<IReadOnlyList<EtcdAlarm>> AlarmAsync(
@@ -139,7 +139,7 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         CancellationToken cancellation)
     {
         var request = new AlarmRequest { Action = action, MemberID = alarm.MemberId, Alarm = (AlarmType)alarm.Type };
-        AlarmResponse response = await _caller.CallAsync(rpc, request, options, cancellation).ConfigureAwait(false);
+        AlarmResponse response = await _callExecutor.CallAsync(rpc, request, options, cancellation).ConfigureAwait(false);
         return [.. response.Alarms.Select(raised => new EtcdAlarm(raised.MemberID, (EtcdAlarmType)raised.Alarm))];
     }
 
@@ -149,6 +149,6 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         where TResponse : class
     {
         ArgumentException.ThrowIfNullOrEmpty(endpoint);
-        return _caller.CallAtAsync(endpoint, rpc, request, options, cancellation);
+        return _callExecutor.CallAtAsync(endpoint, rpc, request, options, cancellation);
     }
 }

@@ -16,12 +16,12 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
     private readonly long _start = snapshot.CanSeek ? snapshot.Position : 0;
     private readonly byte[] _piece = new byte[PieceBytes];
     private int _pieceBytes;
-    private int _piecesRead;
+    private int _chunksRead;
 
     /// <summary>
     /// The exception from reading the snapshot stream, if any. There is no response in that case, and the member is not at fault.
     /// </summary>
-    public ExceptionDispatchInfo? Unread { get; private set; }
+    public ExceptionDispatchInfo? ReadFailure { get; private set; }
 
     /// <inheritdoc/>
     public override async ValueTask<PrepareResponse?> SendAsync(Endpoint endpoint, CallOptions options)
@@ -29,7 +29,7 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
         if (!await TryReadAsync(BeginAsync, options.CancellationToken).ConfigureAwait(false))
             return null;
 
-        using AsyncClientStreamingCall<PrepareRequest, PrepareResponse> call = endpoint.Streams.AsyncClientStreamingCall(Methods.PrepareRestore, null, options);
+        using AsyncClientStreamingCall<PrepareRequest, PrepareResponse> call = endpoint.Streams.AsyncClientStreamingCall(RpcMethods.PrepareRestore, null, options);
         var request = new PrepareRequest { TotalBytes = snapshot.CanSeek ? (ulong)Math.Max(0, snapshot.Length - _start) : 0 };
         while (_pieceBytes > 0)
         {
@@ -56,7 +56,7 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
         }
         catch (Exception e)
         {
-            Unread = ExceptionDispatchInfo.Capture(e);
+            ReadFailure = ExceptionDispatchInfo.Capture(e);
             return false;
         }
     }
@@ -64,14 +64,14 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
     private ValueTask BeginAsync(CancellationToken cancellation)
     {
         // The first chunk is still in the buffer.
-        if (_piecesRead == 1)
+        if (_chunksRead == 1)
             return ValueTask.CompletedTask;
-        if (_piecesRead > 1)
+        if (_chunksRead > 1)
         {
             if (!snapshot.CanSeek)
                 throw LastFailure!;
             snapshot.Position = _start;
-            _piecesRead = 0;
+            _chunksRead = 0;
         }
 
         return ReadAsync(cancellation);
@@ -80,6 +80,6 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
     private async ValueTask ReadAsync(CancellationToken cancellation)
     {
         _pieceBytes = await snapshot.ReadAtLeastAsync(_piece, PieceBytes, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
-        _piecesRead++;
+        _chunksRead++;
     }
 }

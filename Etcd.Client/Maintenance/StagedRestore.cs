@@ -11,7 +11,7 @@ internal interface IStagedRestore : IAsyncDisposable
 /// <summary>Switches to a snapshot that the members hold, or discards it. Either way, the schedules keep their state.</summary>
 internal sealed class StagedRestore(EtcdConnection connection, ulong id, long revisionBefore) : IStagedRestore
 {
-    private readonly ScheduleKeeper _schedules = new(connection);
+    private readonly ScheduleRestorer _schedules = new(connection);
     private bool _isOver;
     private bool _mayHaveSwitched;
 
@@ -23,7 +23,7 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         _isOver = true;
         try
         {
-            await connection.Caller.CallAsync(Methods.DiscardRestore, new DiscardRequest { Id = id }, null, CancellationToken.None).ConfigureAwait(false);
+            await connection.CallExecutor.CallAsync(RpcMethods.DiscardRestore, new DiscardRequest { Id = id }, null, CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e) when (e is EtcdException or ObjectDisposedException)
         {
@@ -68,11 +68,11 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         // Do not save the schedules again after a lost response, because the keys may already be the snapshot's.
         if (!_mayHaveSwitched)
             await _schedules.SaveAsync(cancellation).ConfigureAwait(false);
-        Rpc<SwitchRequest, SwitchResponse> method = keepsLeases ? Methods.SwitchRestoreKeepingLeases : Methods.SwitchRestore;
+        Rpc<SwitchRequest, SwitchResponse> method = keepsLeases ? RpcMethods.SwitchRestoreKeepingLeases : RpcMethods.SwitchRestore;
         SwitchResponse switched;
         try
         {
-            switched = await connection.Caller.CallAsync(method, new SwitchRequest { Id = id }, WithoutTimeout(options), cancellation)
+            switched = await connection.CallExecutor.CallAsync(method, new SwitchRequest { Id = id }, WithoutTimeout(options), cancellation)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or EtcdException { OutcomeUnknown: true })

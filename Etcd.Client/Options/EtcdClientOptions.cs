@@ -226,7 +226,7 @@ public sealed class EtcdClientOptions
         if (TokenFile is { Length: 0 })
             problems.Add("TokenFile is empty.");
         // A token passed as the file's path would leak, because error messages name the file.
-        if (TokenLife.Of(TokenFile) is not null)
+        if (TokenLifetime.Of(TokenFile) is not null)
             problems.Add("TokenFile must be a path, not the token itself.");
         if (ways > 1)
             problems.Add("Password (or PasswordFile), Token, TokenFile and TokenProvider are mutually exclusive: set only one of them.");

@@ -40,7 +40,7 @@ public static class EtcdRollbackExtensions
         ArgumentNullException.ThrowIfNull(client);
         options = Checked(options);
         long revision = await client.Kv.FindRevisionAsync(to, options, cancellationToken).ConfigureAwait(false);
-        return await new RollbackRun(client, range, options, cancellationToken).RunAsync(revision).ConfigureAwait(false);
+        return await new RollbackExecutor(client, range, options, cancellationToken).RunAsync(revision).ConfigureAwait(false);
     }
 
     /// <summary>Lists what <see cref="RollbackAsync"/> would do now, in the order of the keys. Changes nothing.</summary>

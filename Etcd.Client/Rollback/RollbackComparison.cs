@@ -7,7 +7,7 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
 {
     private readonly RollbackReader _reader = new(client, range, options);
     private readonly Dictionary<EtcdLeaseId, bool> _leases = [];
-    private readonly Dictionary<ScheduleFolder, bool> _schedules = [];
+    private readonly Dictionary<SchedulePrefix, bool> _schedules = [];
 
     /// <summary>The prefixes of the schedules whose differences were left out.</summary>
     public IEnumerable<EtcdKey> KeptSchedules => _schedules.Where(static found => found.Value).Select(static found => found.Key.Prefix);
@@ -98,7 +98,7 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
     // A schedule records what has happened outside of etcd. Rolled back, it would lose its pause and run its job again.
     private async ValueTask<bool> KeepsForScheduleAsync(EtcdKey key, long now, CancellationToken cancellation)
     {
-        foreach (ScheduleFolder folder in ScheduleFolder.Of(key).Where(folder => range.Contains(folder.State) && !IsWithin(folder.Root)))
+        foreach (SchedulePrefix folder in SchedulePrefix.Of(key).Where(folder => range.Contains(folder.State) && !IsWithin(folder.Root)))
         {
             if (!_schedules.TryGetValue(folder, out bool exists))
             {

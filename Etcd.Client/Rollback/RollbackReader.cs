@@ -72,7 +72,7 @@ internal sealed class RollbackReader(IEtcdClient client, EtcdRange range, EtcdRo
         {
             return await pages.MoveNextAsync().ConfigureAwait(false) ? (pages.Current, false) : (null, false);
         }
-        catch (EtcdException e) when (size > 1 && ErrorMapper.IsAnswerTooLong(e))
+        catch (EtcdException e) when (size > 1 && ErrorMapper.IsResponseTooLarge(e))
         {
             return (null, true);
         }

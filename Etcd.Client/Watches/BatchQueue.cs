@@ -9,7 +9,7 @@ namespace Etcd.Client;
 /// <param name="eventsMax">The number of events from which the queue is full.</param>
 /// <param name="bytesMax">The number of bytes from which the queue is full.</param>
 /// <param name="wakes">Wakes the reader.</param>
-internal sealed class BatchQueue(int eventsMax, long bytesMax, ReaderWakes wakes) : IValueTaskSource<EtcdWatchBatch?>
+internal sealed class BatchQueue(int eventsMax, long bytesMax, WatchReaderScheduler wakes) : IValueTaskSource<EtcdWatchBatch?>
 {
     // The reader takes several batches at a time, to lock less often. They no longer count towards the limits, so they are few and small.
     private const int TakenMax = 32;
@@ -56,7 +56,7 @@ internal sealed class BatchQueue(int eventsMax, long bytesMax, ReaderWakes wakes
     }
 
     /// <summary>
-    /// Adds batches. A waiting reader gets the first one, and continues once <see cref="ReaderWakes.Start"/> is called. Ignored after the end.
+    /// Adds batches. A waiting reader gets the first one, and continues once <see cref="WatchReaderScheduler.Start"/> is called. Ignored after the end.
     /// </summary>
     public void Add(params ReadOnlySpan<EtcdWatchBatch> batches)
     {
@@ -150,7 +150,7 @@ internal sealed class BatchQueue(int eventsMax, long bytesMax, ReaderWakes wakes
         }
     }
 
-    /// <summary>Runs the reader on this thread until its next wait. For <see cref="ReaderWakes"/>.</summary>
+    /// <summary>Runs the reader on this thread until its next wait. For <see cref="WatchReaderScheduler"/>.</summary>
     public void WakeReader()
     {
         (EtcdWatchBatch? outcome, Exception? failure) = (_outcome, _outcomeFailure);

@@ -32,7 +32,7 @@ internal sealed class Substream
         _queue = new BatchQueue(
             options.BufferEvents ?? connection.Options.WatchBufferEvents,
             options.BufferBytes ?? connection.Options.WatchBufferBytes,
-            _hub.ReaderWakes);
+            _hub.ReaderScheduler);
         NextRevision = start.Revision;
         ClusterId = start.ClusterId;
         Known = start.Known;

@@ -11,7 +11,7 @@ internal sealed class WatchClient(EtcdConnection connection, KvClient kv, EtcdKe
 
     public async ValueTask<EtcdWatcher> StartAsync(EtcdRange range, EtcdWatchOptions? options, CancellationToken cancellationToken)
     {
-        WatchRun run = CreateRun(range, options, snapshot: false);
+        WatchEnumeration run = CreateRun(range, options, snapshot: false);
         long startRevision = await run.StartAsync(cancellationToken).ConfigureAwait(false);
         return new EtcdWatcher(run.ReadAsync(stopsAtEnd: false, CancellationToken.None), startRevision, run.Stop);
     }
@@ -24,7 +24,7 @@ internal sealed class WatchClient(EtcdConnection connection, KvClient kv, EtcdKe
         return ValueTask.CompletedTask;
     }
 
-    private WatchRun CreateRun(EtcdRange range, EtcdWatchOptions? options, bool snapshot)
+    private WatchEnumeration CreateRun(EtcdRange range, EtcdWatchOptions? options, bool snapshot)
     {
         if (range.Start.IsEmpty)
             throw new ArgumentException("A key must not be empty.", nameof(range));
@@ -34,6 +34,6 @@ internal sealed class WatchClient(EtcdConnection connection, KvClient kv, EtcdKe
             throw new ArgumentOutOfRangeException(nameof(options), "BufferEvents and BufferBytes must be positive.");
         connection.Placeholders.Check(prefix.Span);
         connection.Placeholders.Check(range.Start.Span);
-        return new WatchRun(connection, kv, prefix, range, options, snapshot);
+        return new WatchEnumeration(connection, kv, prefix, range, options, snapshot);
     }
 }

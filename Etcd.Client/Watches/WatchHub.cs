@@ -27,7 +27,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private readonly HashSet<Substream> _substreams = [];
 
     // One object for all successive streams, because channels cache data per method.
-    private readonly Method<WatchRequest, WatchResponseFields> _method = Methods.Watch(new WatchResponseReader());
+    private readonly Method<WatchRequest, WatchResponseFields> _method = RpcMethods.Watch(new WatchResponseReader());
     private WatchSession? _session;
     private Task _loop = Task.CompletedTask;
     private bool _loops;
@@ -43,7 +43,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private int _eventsTaken;
 
     /// <summary>Resumes the readers of all watches.</summary>
-    public ReaderWakes ReaderWakes { get; } = new(connection.Time.ForDeadlines);
+    public WatchReaderScheduler ReaderScheduler { get; } = new(connection.Time.ForDeadlines);
 
     public void Add(Substream substream)
     {
@@ -130,7 +130,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
 
     // Ends the watches that no member has accepted yet, because no member will. Established watches keep waiting, as after any lost
     // connection, because the certificate may be replaced.
-    private void EndNew(EtcdException failure)
+    private void EndUnaccepted(EtcdException failure)
     {
         lock (_gate)
         {
@@ -145,11 +145,11 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     private async Task RunAsync()
     {
         var retry = new RetryTimer(connection.Options.Retry, connection.Time);
-        while (!MayRest())
+        while (!TryEndLoop())
         {
             if (await RunSessionAsync(retry).ConfigureAwait(false) is not { } failure)
                 continue;
-            if (!MayGoOn(failure))
+            if (!MayRetry(failure))
             {
                 _refusedTokens = 0;
                 EndAll(failure);
@@ -159,7 +159,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             if (failure.Advice == RetryAdvice.Elsewhere && !connection.Pool.HasOtherThan(_refusing))
             {
                 _refusing.Clear();
-                EndNew(failure);
+                EndUnaccepted(failure);
             }
 
             Telemetry.Reconnected(Operation);
@@ -168,7 +168,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         }
     }
 
-    private bool MayRest()
+    private bool TryEndLoop()
     {
         lock (_gate)
         {
@@ -180,10 +180,10 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     }
 
     // Follows clientv3, which resumes after Unavailable and Internal.
-    private bool MayGoOn(EtcdException failure)
+    private bool MayRetry(EtcdException failure)
     {
         if (failure.Advice == RetryAdvice.WithNewToken)
-            return connection.Tokens.Outlasts(failure) || ++_refusedTokens <= RefusedTokensMax;
+            return connection.Tokens.IsTemporary(failure) || ++_refusedTokens <= RefusedTokensMax;
         return failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere || failure.Code is StatusCode.Internal or StatusCode.Cancelled;
     }
 
@@ -196,7 +196,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         Task writing = Task.CompletedTask;
         try
         {
-            (headers, CallOptions options) = await connection.Caller.StreamOptionsAsync(requireLeader, ending.Token).ConfigureAwait(false);
+            (headers, CallOptions options) = await connection.CallExecutor.StreamOptionsAsync(requireLeader, ending.Token).ConfigureAwait(false);
             endpoint = connection.Pool.Enter(_tried);
             using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<WatchRequest, WatchResponseFields> call =
@@ -206,22 +206,22 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             writing = session.WriteAsync(call.RequestStream, ending.Token);
             while (await NextAsync(call.ResponseStream, attempt.Token).ConfigureAwait(false))
             {
-                connection.Caller.NoteSuccess(endpoint, hasLeader: requireLeader);
+                connection.CallExecutor.NoteSuccess(endpoint, hasLeader: requireLeader);
                 _refusing.Clear();
                 _tried.Clear();
                 retry.Reset();
                 Take(session, call.ResponseStream.Current, endpoint.Address.Text);
             }
 
-            return Broke(ErrorMapper.FromTable(EtcdErrors.WatchCanceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
+            return OnStreamFailed(ErrorMapper.FromTable(EtcdErrors.WatchCanceled, null, endpoint.Address.Text, changes: false), endpoint, headers);
         }
         catch (Exception) when (ending.IsCancellationRequested)
         {
             return null;
         }
-        catch (Exception e) when (Caller.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
+        catch (Exception e) when (CallExecutor.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
         {
-            return Broke(failure, endpoint, headers);
+            return OnStreamFailed(failure, endpoint, headers);
         }
         catch (Exception e)
         {
@@ -231,7 +231,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         finally
         {
             Close();
-            ReaderWakes.Start();
+            ReaderScheduler.Start();
             await ending.CancelAsync().ConfigureAwait(false);
             await writing.ConfigureAwait(false);
             endpoint?.Leave();
@@ -247,15 +247,15 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         if (!next.IsCompleted || ++_responsesTaken >= ResponsesAtOnceMax || _eventsTaken >= EventsAtOnceMax)
         {
             (_responsesTaken, _eventsTaken) = (0, 0);
-            ReaderWakes.Start();
+            ReaderScheduler.Start();
         }
 
         return next;
     }
 
-    private EtcdException? Broke(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
+    private EtcdException? OnStreamFailed(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
-        connection.Caller.NoteFailure(failure, endpoint, headers);
+        connection.CallExecutor.NoteFailure(failure, endpoint, headers);
         if (endpoint is not null && !_tried.Contains(endpoint))
             _tried.Add(endpoint);
         if (failure.Advice == RetryAdvice.Elsewhere && endpoint is not null)
@@ -375,28 +375,28 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     {
         if (!substream.BelongsTo(news.ClusterId))
         {
-            Strand(session, substream, new EtcdClusterChangedException(substream.ClusterId, news.ClusterId, endpoint));
+            EndAsClusterChanged(session, substream, new EtcdClusterChangedException(substream.ClusterId, news.ClusterId, endpoint));
             return;
         }
 
         if (news.Revision < substream.Known)
-            Doubt(session, substream);
+            VerifyRevision(session, substream);
         substream.OnCreated(news.ClusterId, news.Revision);
     }
 
     // The watch knows a higher revision than the member has. Either the member lags and will report events once it has caught up,
     // or its data was replaced and it would stay silent until the new data reaches the old revision. A linearizable read decides
     // which.
-    private void Doubt(WatchSession session, Substream substream)
+    private void VerifyRevision(WatchSession session, Substream substream)
     {
-        session.Doubted.Add((substream, substream.Known));
-        if (session.Doubted.Count != 1)
+        session.AheadOfMember.Add((substream, substream.Known));
+        if (session.AheadOfMember.Count != 1)
             return;
         CancellationToken ending = connection.Ending;
-        _ = Background.Run(() => AskAsync(session, ending));
+        _ = Background.Run(() => ReadClusterRevisionAsync(session, ending));
     }
 
-    private async Task AskAsync(WatchSession session, CancellationToken ending)
+    private async Task ReadClusterRevisionAsync(WatchSession session, CancellationToken ending)
     {
         var retry = new RetryTimer(connection.Options.Retry, connection.Time);
         // Take the known revisions before asking: events that arrive meanwhile may be newer than the response.
@@ -407,8 +407,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             var question = new RangeRequest { Key = doubted[0].Substream.FirstKey, CountOnly = true };
             try
             {
-                RangeAnswer answer = await connection.Caller.CallAsync(Methods.Range, question, null, ending).ConfigureAwait(false);
-                doubted = Settle(session, doubted, answer.Header);
+                RangeResponseFields fields = await connection.CallExecutor.CallAsync(RpcMethods.Range, question, null, ending).ConfigureAwait(false);
+                doubted = Settle(session, doubted, fields.Header);
             }
             catch (EtcdException)
             {
@@ -430,20 +430,20 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         {
             if (_session != session)
                 return [];
-            session.Doubted.RemoveRange(0, asked.Length);
+            session.AheadOfMember.RemoveRange(0, asked.Length);
             // A proxy may omit the revision.
             foreach ((Substream substream, long known) in asked)
             {
                 if (found.Revision != 0 && known > found.Revision && substream.BelongsTo(found.ClusterId) && _substreams.Contains(substream))
-                    Strand(session, substream, new EtcdClusterChangedException(substream.ClusterId, known, found.Revision));
+                    EndAsClusterChanged(session, substream, new EtcdClusterChangedException(substream.ClusterId, known, found.Revision));
             }
 
-            return [.. session.Doubted];
+            return [.. session.AheadOfMember];
         }
     }
 
     // Ends a substream whose revisions belong to data that no longer exists.
-    private void Strand(WatchSession session, Substream substream, EtcdClusterChangedException reason)
+    private void EndAsClusterChanged(WatchSession session, Substream substream, EtcdClusterChangedException reason)
     {
         session.Cancel(substream);
         Drop(substream);
@@ -480,7 +480,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     {
         session.Forget(substream);
         Drop(substream);
-        substream.End(connection.Caller.Explain(reason, Operation, substream.ToRequest()));
+        substream.End(connection.CallExecutor.Explain(reason, Operation, substream.ToRequest()));
         CloseIfUnused();
     }
 

@@ -22,7 +22,7 @@ internal sealed class WatchSession(CancellationTokenSource ending)
     /// The watches that know a higher revision than the member has, each with the revision that it knew at the time. The hub
     /// compares these with the cluster's revision.
     /// </summary>
-    public List<(Substream Substream, long Known)> Doubted { get; } = [];
+    public List<(Substream Substream, long Known)> AheadOfMember { get; } = [];
 
     /// <summary>Whether the call is about to end, unless a watch needs it by then.</summary>
     public bool ClosesSoon { get; set; }

@@ -10,7 +10,7 @@ public static class EtcdElectionExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return await StoredNames.FindAsync(name, stored => FindAsync(client, stored, cancellationToken)).ConfigureAwait(false);
+        return await WorkNameLookup.FindAsync(name, stored => FindAsync(client, stored, cancellationToken)).ConfigureAwait(false);
     }
 
     private static async ValueTask<EtcdElectionStatus?> FindAsync(IEtcdClient client, string name, CancellationToken cancellationToken)

@@ -18,7 +18,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return await StoredNames.FindAsync(name, FindAsync).ConfigureAwait(false);
+        return await WorkNameLookup.FindAsync(name, FindAsync).ConfigureAwait(false);
 
         async ValueTask<EtcdPartitionGroupStatus?> FindAsync(string stored) =>
             WorkStatus.PartitionGroups(await ReadAsync(client, PartitionKeys.Of(stored), cancellationToken).ConfigureAwait(false)).FirstOrDefault();
@@ -38,7 +38,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return await StoredNames.FindAsync(name, FindAsync).ConfigureAwait(false);
+        return await WorkNameLookup.FindAsync(name, FindAsync).ConfigureAwait(false);
 
         async ValueTask<EtcdScheduleStatus?> FindAsync(string stored) =>
             WorkStatus.Schedules(await ReadAsync(client, new ScheduleKeys(stored).All, cancellationToken).ConfigureAwait(false)).FirstOrDefault();
@@ -63,7 +63,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return await StoredNames.FindAsync(name, stored => ScheduleControl.TriggerAsync(client, stored, cancellationToken)).ConfigureAwait(false);
+        return await WorkNameLookup.FindAsync(name, stored => ScheduleControl.TriggerAsync(client, stored, cancellationToken)).ConfigureAwait(false);
     }
 
     /// <summary>Skips a schedule's occurrences until it is resumed. Runs in progress continue, repeats wait, and triggers still work.</summary>
@@ -73,7 +73,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return StoredNames.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: true, cancellationToken));
+        return WorkNameLookup.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: true, cancellationToken));
     }
 
     /// <summary>
@@ -85,7 +85,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return StoredNames.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: false, cancellationToken));
+        return WorkNameLookup.FindAsync(name, stored => ScheduleControl.SetPausedAsync(client, stored, isPaused: false, cancellationToken));
     }
 
     /// <summary>
@@ -103,7 +103,7 @@ public static class EtcdWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        return StoredNames.FindAsync(name, stored => ScheduleControl.CancelAsync(client, stored, occurrence, cancellationToken));
+        return WorkNameLookup.FindAsync(name, stored => ScheduleControl.CancelAsync(client, stored, occurrence, cancellationToken));
     }
 
     private static ValueTask<List<EtcdKeyValue>> ReadAsync(IEtcdClient client, string prefix, CancellationToken cancellation) =>

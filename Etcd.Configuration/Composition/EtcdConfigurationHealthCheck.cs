@@ -22,18 +22,18 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
         Exception? cause = null;
         foreach (EtcdConfigurationProvider provider in providers.OfType<EtcdConfigurationProvider>())
         {
-            (EtcdConfigurationStatus status, string name) = (provider.Status, provider.Parts.Options.Name);
+            (EtcdConfigurationStatus status, string name) = (provider.Status, provider.Components.Options.Name);
             data[name + ":revision"] = status.Revision;
             data[name + ":origin"] = status.Origin.ToString();
             if (status.Age is { } age)
                 data[name + ":age"] = age;
-            if (status.DescribeProblem(provider.Parts.StaleAfter) is { } problem)
+            if (status.DescribeProblem(provider.Components.StaleAfter) is { } problem)
                 problems.Add($"{name}: {problem}");
             limitations.AddRange(LimitationsOf(provider).OfType<string>().Select(text => $"{name}: {text}"));
 
             // This is only a note, not a failure: a user who may only request checks must not be able to fail the health probes of all
             // instances.
-            if (provider.Parts.Rollouts is { Checks.IsStuck: true })
+            if (provider.Components.Rollouts is { Checks.IsStuck: true })
                 note = $"{name}: validators or parsers hang in earlier checks, so new checks time out. Restart this instance";
             cause ??= status.Problem;
         }
@@ -47,11 +47,11 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
 
     private static string?[] LimitationsOf(EtcdConfigurationProvider provider) =>
     [
-        provider.Parts.KeyLoss is { } loss ? $"this instance could not start again. {loss}" : null,
-        provider.Parts.Outage.Refusal is { } reason ? $"changes are not followed: {reason}" : null,
-        provider.Parts.Port.State is { HasFailedListener: true, OptionsFailure: null } ? "a change listener has thrown, so others may have missed the change" : null,
-        provider.Parts.Backup?.File.Failure,
-        provider.Parts.Reporter?.Refusal is { } refusal ? $"its status cannot be reported: {refusal}" : null,
+        provider.Components.KeyLoss is { } loss ? $"this instance could not start again. {loss}" : null,
+        provider.Components.Outage.Refusal is { } reason ? $"changes are not followed: {reason}" : null,
+        provider.Components.Port.State is { HasFailedListener: true, OptionsFailure: null } ? "a change listener has thrown, so others may have missed the change" : null,
+        provider.Components.Backup?.File.Failure,
+        provider.Components.Reporter?.Refusal is { } refusal ? $"its status cannot be reported: {refusal}" : null,
         provider.Host.LacksOptions ? ConfigurationLog.OptionsNotTrackedText : null,
     ];
 }

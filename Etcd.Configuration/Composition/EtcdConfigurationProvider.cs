@@ -1,7 +1,7 @@
 using Etcd.Configuration.Composition;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
@@ -21,7 +21,7 @@ namespace Etcd.Configuration;
 /// logged. Only a slow <see cref="EtcdSettingsStore.CheckAsync">check</see> runs such code concurrently with a reload.</para>
 /// <para>A failure never clears the settings: the last good ones stay until there are better ones.</para>
 /// </summary>
-public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable, IApplication, IMeasured, IKeySource
+public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable, IApplication, IProviderMetricsSource, IKeySource
 {
     [ThreadStatic]
     private static int _notifications;
@@ -37,11 +37,11 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <param name="previous">The connection of the provider that the source has built before; null for none.</param>
     internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration, HostConnection? previous)
     {
-        var logging = new LateLoggerFactory(source.LoggerFactory);
+        var logging = new BufferingLoggerFactory(source.LoggerFactory);
         HostConnection? predecessor = previous?.IsContinuedIn(configuration) == true ? previous : null;
         _others = new OtherSources(this, source, configuration, logging);
-        Parts = new ProviderParts(this, source, _others, predecessor?.Parts, logging);
-        Host = new HostConnection(Parts, _others, logging, predecessor);
+        Components = new ProviderComponents(this, source, _others, predecessor?.Components, logging);
+        Host = new HostConnection(Components, _others, logging, predecessor);
         _ended = new Lazy<Task>(EndAsync);
         Telemetry.Add(this);
     }
@@ -51,8 +51,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     {
         get
         {
-            ReloadState state = Parts.Port.State;
-            Exception? blockage = Parts.Callbacks.Blockage;
+            ReloadState state = Components.Port.State;
+            Exception? blockage = Components.Callbacks.Blockage;
             return new EtcdConfigurationStatus
             {
                 State = blockage is not null ? EtcdConfigurationState.Blocked : state.Name,
@@ -61,18 +61,18 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
                 Count = state.Settings.Values.Count,
                 RolloutId = state.Overlay?.Source.Id,
                 Problem = blockage ?? state.Problem ?? state.RefreshFailure,
-                Age = Parts.Feed.OldestWord is { } word ? Parts.Options.TimeProvider.GetElapsedTime(word) : null,
+                Age = Components.Feed.OldestConfirmation is { } word ? Components.Options.TimeProvider.GetElapsedTime(word) : null,
             };
         }
     }
 
-    string IMeasured.Name => Parts.Options.Name;
+    string IProviderMetricsSource.Name => Components.Options.Name;
 
-    TimeSpan? IMeasured.StaleAfter => Parts.StaleAfter;
+    TimeSpan? IProviderMetricsSource.StaleAfter => Components.StaleAfter;
 
     bool IApplication.HasAssignments => _hasAssignments;
 
-    internal ProviderParts Parts { get; }
+    internal ProviderComponents Components { get; }
 
     internal HostConnection Host { get; }
 
@@ -86,14 +86,14 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <exception cref="EtcdConfigurationException">The settings could not be loaded, and there is no fallback.</exception>
     public override void Load()
     {
-        ObjectDisposedException.ThrowIf(Parts.Stopping.IsCancellationRequested, this);
-        if (Parts.Callbacks.IsOnThisThread)
+        ObjectDisposedException.ThrowIf(Components.Stopping.IsCancellationRequested, this);
+        if (Components.Callbacks.IsOnThisThread)
             return;
         // Configuration loads synchronously, so the caller must block. The work runs on the thread pool and never needs the caller: neither its
         // synchronization context, which is blocked meanwhile, nor a lock that it holds. If the caller is itself a pool thread, the runtime adds a
         // thread while this wait lasts, so that many concurrent loads do not starve each other.
-        Task<bool> loading = Task.Run(() => Parts.LoadAsync(Telemetry.Load, Parts.Stopping));
-        Parts.Source.TimeProvider.Control?.BeforeBlocking(loading);
+        Task<bool> loading = Task.Run(() => Components.LoadAsync(Telemetry.Load, Components.Stopping));
+        Components.Source.TimeProvider.Control?.BeforeBlocking(loading);
         loading.GetAwaiter().GetResult();
     }
 
@@ -103,11 +103,11 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// <returns>Whether the settings now match etcd. If a listener or parser calls this method, it does nothing and returns true.</returns>
     public async Task<bool> ReloadAsync(CancellationToken cancellationToken = default)
     {
-        ObjectDisposedException.ThrowIf(Parts.Stopping.IsCancellationRequested, this);
-        if (Parts.Callbacks.IsOnThisThread)
+        ObjectDisposedException.ThrowIf(Components.Stopping.IsCancellationRequested, this);
+        if (Components.Callbacks.IsOnThisThread)
             return true;
-        using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Parts.Stopping);
-        return await Parts.LoadAsync(Telemetry.Reload, both.Token).ConfigureAwait(false);
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, Components.Stopping);
+        return await Components.LoadAsync(Telemetry.Reload, both.Token).ConfigureAwait(false);
     }
 
     /// <inheritdoc/>
@@ -115,16 +115,16 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     {
         ArgumentNullException.ThrowIfNull(key);
         value = null;
-        if (ProviderSearch.Notes(this))
+        if (ProviderSearch.TryRecord(this))
             return false;
 
-        var trial = Trial.Of(this);
-        bool exists = trial?.TryGet(key, out value) == true;
-        if (ReadsData(trial))
+        var validationScope = ValidationScope.Of(this);
+        bool exists = validationScope?.TryGet(key, out value) == true;
+        if (ReadsData(validationScope))
             exists = base.TryGet(key, out value);
         OptionsBinding? binding = OptionsBinding.Current;
-        Parts.Validator.OnRead(binding, key);
-        Parts.Reads?.OnRead(key, value, binding, isListener: _notifications > 0);
+        Components.Validator.OnRead(binding, key);
+        Components.Reads?.OnRead(key, value, binding, isListener: _notifications > 0);
         return exists;
     }
 
@@ -133,15 +133,15 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     {
         ArgumentNullException.ThrowIfNull(earlierKeys);
         long version = Version;
-        var trial = Trial.Of(this);
+        var validationScope = ValidationScope.Of(this);
         string[] earlier = [.. earlierKeys];
-        IEnumerable<string> children = trial is null ? [] : FlagOverrides.Children(parentPath, earlier, trial.Settings, trial.GetChildKeys);
-        if (ReadsData(trial))
+        IEnumerable<string> children = validationScope is null ? [] : FlagOverrides.Children(parentPath, earlier, validationScope.Settings, validationScope.GetChildKeys);
+        if (ReadsData(validationScope))
             children = FlagOverrides.Children(parentPath, earlier, Data, base.GetChildKeys);
 
         OptionsBinding? binding = OptionsBinding.Current;
-        Parts.Validator.OnRead(binding, parentPath);
-        Parts.Reads?.OnListed(parentPath, !children.Any(), version, binding, isListener: _notifications > 0);
+        Components.Validator.OnRead(binding, parentPath);
+        Components.Reads?.OnListed(parentPath, !children.Any(), version, binding, isListener: _notifications > 0);
         return children;
     }
 
@@ -156,12 +156,12 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
             Data[key] = value;
         }
 
-        Parts.Reads?.OnAssigned(key);
+        Components.Reads?.OnAssigned(key);
     }
 
     /// <summary>Describes the selected keys and whether they are required.</summary>
     public override string ToString() =>
-        $"{nameof(EtcdConfigurationProvider)} for {string.Join(", ", Parts.Options.Selections)} ({(Parts.Options.Optional ? "Optional" : "Required")})";
+        $"{nameof(EtcdConfigurationProvider)} for {string.Join(", ", Components.Options.Selections)} ({(Components.Options.Optional ? "Optional" : "Required")})";
 
     /// <summary>Ends the watch and the client in the background. The settings stay readable but no longer change.</summary>
     public void Dispose() => _ = _ended.Value;
@@ -177,7 +177,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     {
         lock (_data)
         {
-            return _hasAssignments && Parts.Port.State.Overlay is null
+            return _hasAssignments && Components.Port.State.Overlay is null
                 ? stored with { Values = Data.Where(pair => stored.Values.ContainsKey(pair.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase) }
                 : stored;
         }
@@ -196,8 +196,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     void IApplication.Notify()
     {
-        ReloadState state = Parts.Port.State;
-        using IDisposable? change = Parts.Rollouts?.Health?.BeginChange(isCandidate: state.Overlay is not null);
+        ReloadState state = Components.Port.State;
+        using IDisposable? change = Components.Rollouts?.Health?.BeginChange(isCandidate: state.Overlay is not null);
         _notifications++;
         try
         {
@@ -213,20 +213,20 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     bool IApplication.Ignores(Exception failure, bool isReload, bool byDefault)
     {
         var context = new EtcdLoadExceptionContext(this, failure, isReload) { Ignore = byDefault };
-        Parts.Source.OnLoadException?.Invoke(context);
+        Components.Source.OnLoadException?.Invoke(context);
         return context.Ignore;
     }
 
-    string IKeySource.KeyOf(string name) => Parts.Port.State.Visible.Keys.GetValueOrDefault(name) ?? Parts.Options.Name;
+    string IKeySource.KeyOf(string name) => Components.Port.State.Visible.Keys.GetValueOrDefault(name) ?? Components.Options.Name;
 
     // A validation of the settings in use must see the values that the application has assigned. Any other settings would discard
     // those.
-    private bool ReadsData(Trial? trial) => trial is null || (_hasAssignments && trial.Settings == Parts.Port.State.Visible.Values);
+    private bool ReadsData(ValidationScope? validationScope) => validationScope is null || (_hasAssignments && validationScope.Settings == Components.Port.State.Visible.Values);
 
     private async Task EndAsync()
     {
         Telemetry.Remove(this);
         Host.Dispose();
-        await Parts.DisposeAsync().ConfigureAwait(false);
+        await Components.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -11,33 +11,33 @@ namespace Etcd.Configuration.Composition;
 /// <summary>Connects one provider to its host's logging and lifetime, which do not exist yet when it is created.</summary>
 internal sealed class HostConnection : IDisposable
 {
-    private readonly ProviderParts _parts;
+    private readonly ProviderComponents _components;
     private readonly OtherSources _others;
-    private readonly LateLoggerFactory _logging;
+    private readonly BufferingLoggerFactory _logging;
     private readonly IDisposable?[] _awaited;
 
     // Earlier providers of the same source, such as one that a ConfigureAppConfiguration callback has built to read a value. Null
     // once this provider has claimed the source.
     private HostConnection[]? _predecessors;
 
-    public HostConnection(ProviderParts parts, OtherSources others, LateLoggerFactory logging, HostConnection? predecessor)
+    public HostConnection(ProviderComponents components, OtherSources others, BufferingLoggerFactory logging, HostConnection? predecessor)
     {
-        (_parts, _others, _logging) = (parts, others, logging);
+        (_components, _others, _logging) = (components, others, logging);
         _predecessors = predecessor is null ? [] : [.. (predecessor._predecessors ?? []).Prepend(predecessor).Where(static p => !p.IsDisposed)];
 
         // Without the host's log, an application would never learn that its settings have stopped following etcd.
-        _awaited = [NeedsOptions ? HostObserver.Building.Await() : null, NeedsOptions || parts.Source.LoggerFactory is null ? HostObserver.Built.Await() : null];
+        _awaited = [NeedsOptions ? HostObserver.Building.Await() : null, NeedsOptions || components.Source.LoggerFactory is null ? HostObserver.Built.Await() : null];
     }
 
     /// <summary>Whether the provider needs the host's options even without validation.</summary>
-    public bool NeedsOptions => _parts.Backup is not null || _parts.Reporter is not null;
+    public bool NeedsOptions => _components.Backup is not null || _components.Reporter is not null;
 
     /// <summary>Whether the provider reports effects, but cannot tell which reads come from options binding.</summary>
     public bool LacksOptions { get; private set; }
 
-    public ProviderParts Parts => _parts;
+    public ProviderComponents Components => _components;
 
-    private bool IsDisposed => _parts.Stopping.IsCancellationRequested;
+    private bool IsDisposed => _components.Stopping.IsCancellationRequested;
 
     /// <summary>Has no effect on a provider that is already connected.</summary>
     public static void ConnectAll(IServiceProvider services)
@@ -62,7 +62,7 @@ internal sealed class HostConnection : IDisposable
         foreach (HostConnection earlier in Interlocked.Exchange(ref _predecessors, null) ?? [])
         {
             earlier.Dispose();
-            _ = earlier._parts.RetireAsync();
+            _ = earlier._components.RetireAsync();
         }
     }
 
@@ -70,14 +70,14 @@ internal sealed class HostConnection : IDisposable
     public void OnStarting(IConfiguration whole)
     {
         _others.Complete(whole);
-        _others.CheckMerges(_parts.Port.State.Settings);
+        _others.CheckMerges(_components.Port.State.Settings);
     }
 
     /// <summary>
     /// Stops reporting and interrupts blocked callbacks, because the host is about to dispose of the configuration without waiting
     /// for its providers.
     /// </summary>
-    public Task OnStoppedAsync() => Task.WhenAll(_parts.StopReportingAsync(), _parts.Callbacks.InterruptAsync());
+    public Task OnStoppedAsync() => Task.WhenAll(_components.StopReportingAsync(), _components.Callbacks.InterruptAsync());
 
     public void Dispose() => Array.ForEach(_awaited, static awaited => awaited?.Dispose());
 
@@ -86,10 +86,10 @@ internal sealed class HostConnection : IDisposable
         Dispose();
         _logging.Use(logging);
         Claim();
-        if (_parts is not { Reads: { Phase: ReaderKind.Building } reads, Reporter: { } reporter })
+        if (_components is not { Reads: { Phase: ReaderKind.Building } reads, Reporter: { } reporter })
             return;
 
-        LacksOptions = _parts.Rollouts is not null && services.GetService<IServiceProviderIsService>()?.IsService(typeof(HostValidation)) == false;
+        LacksOptions = _components.Rollouts is not null && services.GetService<IServiceProviderIsService>()?.IsService(typeof(HostValidation)) == false;
         if (LacksOptions)
             ConfigurationLog.OptionsNotTracked(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory));
 
@@ -98,11 +98,11 @@ internal sealed class HostConnection : IDisposable
         services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() =>
         {
             reads.Phase = ReaderKind.Direct;
-            reporter.Reconsider();
+            reporter.Refresh();
         });
 
         // Another source may begin to override a key. The subscription ends with the configuration.
-        _ = ChangeToken.OnChange(whole.GetReloadToken, reporter.Reconsider);
-        reporter.Reconsider();
+        _ = ChangeToken.OnChange(whole.GetReloadToken, reporter.Refresh);
+        reporter.Refresh();
     }
 }

@@ -37,7 +37,7 @@ internal sealed class HostOptionsHook(IServiceProvider services, HostValidation 
             return;
 
         AddTo(registrations);
-        if (providers.Any(static provider => provider.Parts.Rollouts is not null))
+        if (providers.Any(static provider => provider.Components.Rollouts is not null))
             HostHealth.AddSignalsTo(registrations);
 
         // A HostBuilder has already raised the event that calls Complete, so the end hook is added through our options factory. From
@@ -69,7 +69,7 @@ internal sealed class HostOptionsHook(IServiceProvider services, HostValidation 
     private void OnCreating(Type options)
     {
         if (!validation.Rejects)
-            Trial.AbandonIfNested(static (provider, settings) => settings == ((EtcdConfigurationProvider)provider).Parts.Port.State.Visible.Values);
+            ValidationScope.AbandonIfNested(static (provider, settings) => settings == ((EtcdConfigurationProvider)provider).Components.Port.State.Visible.Values);
 
         // By name, so that this package depends only on the hosting abstractions.
         bool isBuilt = options.FullName == "Microsoft.Extensions.Hosting.HostOptions";
@@ -80,16 +80,16 @@ internal sealed class HostOptionsHook(IServiceProvider services, HostValidation 
         {
             EtcdConfigurationProvider[] providers =
                 services.GetService<IConfiguration>() is { } whole ? [.. ProviderSearch.Find<EtcdConfigurationProvider>(whole)] : [];
-            validation.Providers = [.. providers.Select(static provider => provider.Parts.Port)];
+            validation.Providers = [.. providers.Select(static provider => provider.Components.Port)];
             foreach (EtcdConfigurationProvider provider in providers)
             {
                 provider.Host.Claim();
-                if (isBuilt && provider.Parts.Rollouts is { } rollouts)
+                if (isBuilt && provider.Components.Rollouts is { } rollouts)
                     rollouts.Health = services.GetRequiredService<HostHealth>();
             }
 
             OptionsCheck check = validation.CheckOf(isBuilt ? null : options);
-            Validate([.. providers.Select(provider => new StartupValidation(provider.Parts, provider, check))], isBuilt);
+            Validate([.. providers.Select(provider => new StartupValidation(provider.Components, provider, check))], isBuilt);
         }
         finally
         {

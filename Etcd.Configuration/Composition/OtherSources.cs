@@ -1,5 +1,5 @@
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -21,11 +21,11 @@ internal sealed class OtherSources(IConfigurationProvider provider, EtcdConfigur
 
     public FlagOverrides ReadFlags()
     {
-        using var own = OwnReads.Begin();
+        using var own = InternalReadScope.Begin();
         return FlagOverrides.For(provider, builder);
     }
 
-    public Neighbors FindNeighbors()
+    public NeighborProviders FindNeighbors()
     {
         IConfigurationProvider[] all = [.. Flatten(Root).Reverse()];
         if (Array.IndexOf(all, provider) is >= 0 and int own)
@@ -39,7 +39,7 @@ internal sealed class OtherSources(IConfigurationProvider provider, EtcdConfigur
     {
         if (Root is not { } root || (_whole is not null && !root.Providers.Contains(provider)))
             return;
-        using var own = OwnReads.Begin();
+        using var own = InternalReadScope.Begin();
         lock (_merges)
             _merges.CheckSources(settings.Values, [.. root.Providers.TakeWhile(other => other != provider)], _whole);
     }

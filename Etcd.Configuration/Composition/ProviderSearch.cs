@@ -21,7 +21,7 @@ internal static class ProviderSearch
     /// <summary>
     /// Records the provider if the current read is a search, and returns true in that case. A provider calls this for each read.
     /// </summary>
-    public static bool Notes(IConfigurationProvider provider)
+    public static bool TryRecord(IConfigurationProvider provider)
     {
         _found?.Insert(0, provider);
         return _found is not null;

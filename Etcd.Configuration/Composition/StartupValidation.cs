@@ -1,52 +1,52 @@
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Validation;
 
 namespace Etcd.Configuration.Composition;
 
 /// <summary>Checks the first settings against the host's options while the host is built, and falls back to earlier ones if they fail.</summary>
-internal sealed class StartupValidation(ProviderParts parts, IApplication application, OptionsCheck check)
+internal sealed class StartupValidation(ProviderComponents components, IApplication application, OptionsCheck check)
 {
-    private readonly SettingsValidator _validator = parts.Validator;
+    private readonly SettingsValidator _validator = components.Validator;
     private EtcdConfigurationException? _refusal;
 
     /// <summary>
     /// For applications without validation: keeps settings that break the options out of the last known good file, but leaves them
     /// in use.
     /// </summary>
-    public void ProtectFile(bool isBuilt) => parts.Examine(async context =>
+    public void ProtectFile(bool isBuilt) => components.Examine(async context =>
     {
-        bool isBad = parts.Backup is { File.Saved: not null } backup && await backup.WhyNotSaveAsync(check, null, context).ConfigureAwait(false) is not null;
+        bool isBad = components.Backup is { File.Saved: not null } backup && await backup.WhyNotSaveAsync(check, null, context).ConfigureAwait(false) is not null;
         if (isBad)
             RestoreFile();
         if (isBuilt)
             _validator.Lenient = check;
-        return isBuilt || isBad ? new Verdict(IsProvisional: !isBuilt) : null;
+        return isBuilt || isBad ? new ExamineResult(IsProvisional: !isBuilt) : null;
     });
 
     /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
     /// <returns>Whether the settings were replaced.</returns>
-    public bool FallBackIfInvalid() => parts.Examine(async context =>
-        (await FindFallbackAsync(context).ConfigureAwait(false)).Fallback is { } fallback ? new Verdict(IsProvisional: true, fallback) : null);
+    public bool FallBackIfInvalid() => components.Examine(async context =>
+        (await FindFallbackAsync(context).ConfigureAwait(false)).Fallback is { } fallback ? new ExamineResult(IsProvisional: true, fallback) : null);
 
     /// <summary>Confirms the loaded settings, and checks every later revision before it becomes visible.</summary>
     /// <returns>Whether the settings were replaced.</returns>
     /// <exception cref="EtcdConfigurationException">The loaded settings are invalid, and there is no fallback.</exception>
     public bool StartValidating()
     {
-        bool isReplaced = parts.Examine(ConfirmAsync);
+        bool isReplaced = components.Examine(ConfirmAsync);
         return _refusal is null ? isReplaced : throw _refusal;
     }
 
-    private async Task<Verdict?> ConfirmAsync(IReloadContext context)
+    private async Task<ExamineResult?> ConfirmAsync(IReloadContext context)
     {
         var none = SettingsSnapshot.Empty();
         (IReadOnlyList<OptionsFailure> failures, (SettingsSnapshot, EtcdConfigurationException)? fallback) = await FindFallbackAsync(context).ConfigureAwait(false);
 
         // Advisory failures are only logged, because an application that already runs with them must still be able to start.
         foreach (string advice in failures.Where(static f => f is { IsAdvisory: true, InvolvesEtcd: true }).Select(f => f.Describe(none).Message).Distinct())
-            ConfigurationLog.StartsInSpiteOf(parts.Log, advice);
+            ConfigurationLog.StartsInSpiteOf(components.Log, advice);
 
         if (await _validator.BlameAsync(check, [.. failures.Where(static f => !f.IsAdvisory)], none, isStrict: true, context).ConfigureAwait(false) is { } invalid)
         {
@@ -55,19 +55,19 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
             {
                 // The provider may live on, and must then neither save nor report.
                 _refusal = invalid;
-                return new Verdict(IsProvisional: true);
+                return new ExamineResult(IsProvisional: true);
             }
 
             fallback = (none, invalid);
         }
 
         _validator.Strict = check;
-        return new Verdict(IsProvisional: false, fallback);
+        return new ExamineResult(IsProvisional: false, fallback);
     }
 
     // Undoes the first save. A provider that could not know whether a host would follow has saved its first settings without
     // validation.
-    private void RestoreFile() => parts.Backup?.File.RestoreOriginal();
+    private void RestoreFile() => components.Backup?.File.RestoreOriginal();
 
     private async Task<Outcome> FindFallbackAsync(IReloadContext context)
     {
@@ -95,7 +95,7 @@ internal sealed class StartupValidation(ProviderParts parts, IApplication applic
     private async Task<Outcome?> SearchAsync(
         OptionsFailure[] failures, bool mayBeEmpty, IReloadContext context, Func<IReadOnlyList<OptionsFailure>, bool> isGoodEnough)
     {
-        await foreach (SettingsSnapshot earlier in parts.Earlier.ListAsync(context.State.View, mayBeEmpty, context).ConfigureAwait(false))
+        await foreach (SettingsSnapshot earlier in components.Earlier.ListAsync(context.State.View, mayBeEmpty, context).ConfigureAwait(false))
         {
             IReadOnlyList<OptionsFailure> left = await _validator.RunAsync(check, earlier, null, context).ConfigureAwait(false);
             if ((mayBeEmpty || earlier.Values.Count != 0) && isGoodEnough(left)

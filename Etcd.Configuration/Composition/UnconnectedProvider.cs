@@ -25,7 +25,7 @@ internal sealed class UnconnectedProvider : ConfigurationProvider, IDisposable
     /// <summary>The selected keys.</summary>
     public string Name { get; }
 
-    public override bool TryGet(string key, out string? value) => base.TryGet(key, out value) & !ProviderSearch.Notes(this);
+    public override bool TryGet(string key, out string? value) => base.TryGet(key, out value) & !ProviderSearch.TryRecord(this);
 
     public void Warn(ILoggerFactory logging)
     {

@@ -15,7 +15,7 @@ internal static class Telemetry
     private static readonly string? Version = typeof(Telemetry).Assembly.GetName().Version?.ToString(3);
     private static readonly ActivitySource Source = new(EtcdConfigurationTelemetry.ActivitySourceName, Version);
     private static readonly Meter Meter = new(EtcdConfigurationTelemetry.MeterName, Version);
-    private static readonly ConcurrentDictionary<IMeasured, bool> Providers = new();
+    private static readonly ConcurrentDictionary<IProviderMetricsSource, bool> Providers = new();
 
     private static readonly Counter<long> Loads = Meter.CreateCounter<long>(
         "etcd.configuration.loads", "{load}", "Loads and reloads: changed, unchanged or failed.");
@@ -39,9 +39,9 @@ internal static class Telemetry
 
     private static Activity? Span => Activity.Current is { } span && span.Source == Source ? span : null;
 
-    public static void Add(IMeasured provider) => Providers[provider] = true;
+    public static void Add(IProviderMetricsSource provider) => Providers[provider] = true;
 
-    public static void Remove(IMeasured provider) => Providers.TryRemove(provider, out _);
+    public static void Remove(IProviderMetricsSource provider) => Providers.TryRemove(provider, out _);
 
     public static Activity? Start(string name) => Source.StartActivity(name, ActivityKind.Client);
 
@@ -68,10 +68,10 @@ internal static class Telemetry
 
     private static void Count(string outcome) => Loads.Add(1, new KeyValuePair<string, object?>("outcome", outcome));
 
-    private static IEnumerable<Measurement<T>> Observe<T>(Func<IMeasured, T?> value)
+    private static IEnumerable<Measurement<T>> Observe<T>(Func<IProviderMetricsSource, T?> value)
         where T : struct
     {
-        foreach (IMeasured provider in Providers.Keys)
+        foreach (IProviderMetricsSource provider in Providers.Keys)
         {
             if (value(provider) is { } known)
                 yield return new Measurement<T>(known, new KeyValuePair<string, object?>("keys", provider.Name));
@@ -80,7 +80,7 @@ internal static class Telemetry
 }
 
 /// <summary>The properties of a provider that its metrics report.</summary>
-internal interface IMeasured
+internal interface IProviderMetricsSource
 {
     /// <summary>The selected keys.</summary>
     string Name { get; }

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Client;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration.Formats;
 
@@ -24,7 +24,7 @@ internal static class SettingText
     {
         try
         {
-            return SavedText.WithoutLineEnd(Encoding.UTF8.GetString(SavedText.ToUtf8(value.Memory).Span));
+            return TextDecoding.WithoutLineEnd(Encoding.UTF8.GetString(TextDecoding.ToUtf8(value.Memory).Span));
         }
         catch (FormatException)
         {

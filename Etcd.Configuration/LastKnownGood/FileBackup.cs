@@ -1,6 +1,6 @@
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Sealing;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Logging;

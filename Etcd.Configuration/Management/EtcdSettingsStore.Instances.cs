@@ -90,14 +90,14 @@ public sealed partial class EtcdSettingsStore
     {
         ArgumentNullException.ThrowIfNull(result);
         long start = _clock.GetTimestamp();
-        var departures = new Departures(_client, _clock);
+        var departureTracker = new DepartureTracker(_client, _clock);
         while (true)
         {
             EtcdInstanceReport[] claims = await ReadClaimsAsync(cancellationToken).ConfigureAwait(false);
             EtcdInstanceReport[] reports = Counted(claims);
             FleetSnapshot? fleet = result.Changes.Count == 0 ? await CompareAsync(reports, cancellationToken).ConfigureAwait(false) : null;
             EtcdRollout rollout = fleet is null ? RolloutOf(result, reports) : RolloutOf(fleet, result.EndedRollouts);
-            departures.Note(reports, rollout);
+            departureTracker.Note(reports, rollout);
             if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
             {
                 IEnumerable<string> stored = fleet?.Keys ?? result.Changes.Where(static c => c.NewValue is not null).Select(static c => c.Key);
@@ -106,13 +106,13 @@ public sealed partial class EtcdSettingsStore
                 fleet ??= await CompareAsync([.. reports.Where(report => keys.Any(report.Reads))], cancellationToken).ConfigureAwait(false);
                 return WithEffects(rollout, fleet.EffectsOf(keys)) with
                 {
-                    Vanished = departures.Vanished,
-                    Stopped = departures.Stopped,
+                    Vanished = departureTracker.Vanished,
+                    Stopped = departureTracker.Stopped,
                     OtherReaders = Others(claims, result.Changes),
                 };
             }
 
-            await Task.WhenAll(departures.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
+            await Task.WhenAll(departureTracker.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
         }
     }
 

@@ -38,7 +38,7 @@ public sealed partial class EtcdSettingsStore
         async Task<IReadOnlyList<string>> ReviewSeedAsync()
         {
             (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
-            EtcdSettingChange[] changes = [.. Seed.Merge(seed, now, history).Changes];
+            EtcdSettingChange[] changes = [.. SeedMerge.Merge(seed, now, history).Changes];
             EtcdSettingsPlan plan = new(now, changes, [.. changes.Select(change => now.NameOf(change.Key))]);
             return [.. (await ReviewAsync(plan, isPreview: false, cancellationToken).ConfigureAwait(false)).Warnings.Distinct()];
         }
@@ -88,7 +88,7 @@ public sealed partial class EtcdSettingsStore
         SealedReview review = await ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
         if (review.KeysToOpen.Count > 0 && await TryOnInstancesAsync(plan, review.KeysToOpen, author, cancellation).ConfigureAwait(false) is { } gap)
             review.Warnings.Add($"Not all instances have confirmed that the sealed values open. {gap}");
-        EtcdSettingsResult result = await new ImmediateChange(_client, this, _writer, plan, author, comment).ApplyAsync(cancellation).ConfigureAwait(false);
+        EtcdSettingsResult result = await new PlanApplier(_client, this, _writer, plan, author, comment).ApplyAsync(cancellation).ConfigureAwait(false);
         return result with { Warnings = [.. result.Warnings, .. review.Warnings.Distinct()] };
     }
 

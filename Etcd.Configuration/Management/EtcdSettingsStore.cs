@@ -84,7 +84,7 @@ public sealed partial class EtcdSettingsStore
             throw new EtcdConfigurationException($"The file has no settings, so pruning would delete everything below '{Prefix}'.");
 
         FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, revision, cancellationToken).ConfigureAwait(false);
-        var whole = new SectionSet(WholeSections.OfFile(Prefix, file, basis.Settings));
+        var whole = new SectionSet(ReplacedSections.OfFile(Prefix, file, basis.Settings));
         Dictionary<string, string?> wanted = WithDeletions(file, basis.Settings.Keys.Where(name => prune || whole.Contains(name)));
         IEnumerable<string> remaining = basis.Settings.Keys.Where(name => !prune && !whole.Contains(name));
         EtcdSettingChange[] changes = basis.Diff(wanted);
@@ -106,9 +106,9 @@ public sealed partial class EtcdSettingsStore
     {
         FileSettings edit = Copy(settings);
         FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-        SectionSet whole = WholeSections.OfEdit(Prefix, edit, basis.Settings);
+        SectionSet whole = ReplacedSections.OfEdit(Prefix, edit, basis.Settings);
         Dictionary<string, string?> wanted =
-            WithDeletions(edit, basis.Settings.Keys.Where(whole.Contains).Concat(WholeSections.BypassingSwitches(Prefix, edit, basis.Settings)));
+            WithDeletions(edit, basis.Settings.Keys.Where(whole.Contains).Concat(ReplacedSections.BypassingSwitches(Prefix, edit, basis.Settings)));
         return new(basis, basis.Diff(wanted), wanted.Keys) { Replaced = whole, Warnings = [.. SettingWarnings.OfFlags(Prefix, edit)] };
     }
 
@@ -143,7 +143,7 @@ public sealed partial class EtcdSettingsStore
     {
         FileSettings seed = Copy(settings);
         ArgumentException.ThrowIfNullOrEmpty(author);
-        return _writer.WriteAsync((now, history) => new(Seed.Merge(seed, now, history)), author, comment, cancellationToken);
+        return _writer.WriteAsync((now, history) => new(SeedMerge.Merge(seed, now, history)), author, comment, cancellationToken);
     }
 
     private void RequireOwn(EtcdSettingsPlan plan)

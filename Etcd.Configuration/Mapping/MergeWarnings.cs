@@ -1,6 +1,6 @@
 using System.Globalization;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 

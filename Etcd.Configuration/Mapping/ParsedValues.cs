@@ -17,7 +17,7 @@ internal sealed class ParsedValues
     public void Fail(SelectedKeys selection, EtcdKeyValue item, Exception exception) => _failures[new(selection, item.Key)] = Failed(item, exception);
 
     /// <exception cref="EtcdConfigurationException">The parser failed.</exception>
-    public KeyValuePair<string, string?>[] Of(SelectedKeys selection, EtcdKeyValue item, ParserTurns? checkTurns)
+    public KeyValuePair<string, string?>[] Of(SelectedKeys selection, EtcdKeyValue item, ParserLock? checkTurns)
     {
         if (selection.Parser is not { } parser)
             return _parsed.GetValueOrDefault(new Parsed(selection, item.Key)) ?? throw _failures[new(selection, item.Key)];

@@ -1,5 +1,5 @@
 using Etcd.Client;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration.Mapping;
 
@@ -46,9 +46,9 @@ internal sealed class SelectedKeys
     /// What the outermost value of a key's document may be. Below a prefix with one format for all, each key is a setting of its own, of any kind.
     /// A single key, or one with an extension, is a whole file of settings.
     /// </summary>
-    public DocumentTop TopOf(string key) => !_selection.IsSingle && _selection.Format != EtcdValueFormat.ByExtension
-        ? DocumentTop.Any
-        : NameOf(key).Length == 0 ? DocumentTop.Object : DocumentTop.Collection;
+    public DocumentRoot AllowedRootOf(string key) => !_selection.IsSingle && _selection.Format != EtcdValueFormat.ByExtension
+        ? DocumentRoot.Any
+        : NameOf(key).Length == 0 ? DocumentRoot.Object : DocumentRoot.Collection;
 
     /// <summary>The name of the setting for a key, or the section of the settings in its document.</summary>
     public string NameOf(string key)

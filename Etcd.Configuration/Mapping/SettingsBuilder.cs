@@ -3,13 +3,13 @@ using System.Text.Unicode;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Mapping;
 
 /// <summary>Builds settings from a view. No setting carries over from one revision to the next. Not safe for concurrent use.</summary>
-internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Func<string, string?>? mapName, ILogger log, ParserTurns? checkTurns = null)
+internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Func<string, string?>? mapName, ILogger log, ParserLock? checkTurns = null)
 {
     private readonly HashSet<string> _warnedAbout = [];
     private readonly MergeWarnings _merges = new(log);
@@ -164,17 +164,17 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
 
     private IEnumerable<KeyValuePair<string, string?>> Parse(SelectedKeys selection, string key, string name, EtcdKeyValue item)
     {
-        ReadOnlyMemory<byte> value = SavedText.ToUtf8(item.Value.Memory);
+        ReadOnlyMemory<byte> value = TextDecoding.ToUtf8(item.Value.Memory);
         string text = Encoding.UTF8.GetString(value.Span);
-        DocumentTop top = selection.TopOf(key);
+        DocumentRoot top = selection.AllowedRootOf(key);
         return selection.FormatOf(key) switch
         {
             EtcdValueFormat.Json when FlagValues.IsSwitch(name) && FlagValues.ParseSwitch(text) is { } on => [new("", on.ToString())],
             // JSON has no False, but that is how .NET, PowerShell and Python print it.
-            EtcdValueFormat.Json when top == DocumentTop.Any && bool.TryParse(text, out bool on) => [new("", on.ToString())],
+            EtcdValueFormat.Json when top == DocumentRoot.Any && bool.TryParse(text, out bool on) => [new("", on.ToString())],
             EtcdValueFormat.Json => JsonValues.Read(value, top),
             EtcdValueFormat.Yaml => WarnOfTags(key, YamlValues.Read(text, top)),
-            _ => [new("", SavedText.WithoutLineEnd(text))],
+            _ => [new("", TextDecoding.WithoutLineEnd(text))],
         };
     }
 

@@ -11,10 +11,10 @@ namespace Etcd.Configuration.Reading;
 internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> roots, TimeSpan staleAfter, TimeProvider clock)
 {
     // Several probes per period, so that a lost one does not end a healthy watch.
-    private const int QuestionsPerLimit = 4;
+    private const int ProbesPerPeriod = 4;
 
-    private readonly long[] _heard = new long[roots.Count];
-    private volatile bool _hasHeard;
+    private readonly long[] _confirmedAt = new long[roots.Count];
+    private volatile bool _wasConfirmed;
     private volatile IReadOnlyList<EtcdRange> _skipped = [];
 
     /// <summary>Whether the application is blocking the delivery of changes, in which case silence is not etcd's fault.</summary>
@@ -24,16 +24,16 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     public bool IsSingle => roots.Count == 1;
 
     /// <summary>The timestamp of the oldest confirmation among the ranges; null if no range was ever confirmed.</summary>
-    public long? OldestWord =>
-        _hasHeard ? roots.Select((root, i) => _skipped.Contains(root) ? long.MaxValue : Volatile.Read(ref _heard[i])).Min() : null;
+    public long? OldestConfirmation =>
+        _wasConfirmed ? roots.Select((root, i) => _skipped.Contains(root) ? long.MaxValue : Volatile.Read(ref _confirmedAt[i])).Min() : null;
 
     /// <summary>Records that all ranges are up to date now.</summary>
-    public void Heard()
+    public void ConfirmAll()
     {
         long now = clock.GetTimestamp();
-        for (int i = 0; i < _heard.Length; i++)
-            Volatile.Write(ref _heard[i], now);
-        _hasHeard = true;
+        for (int i = 0; i < _confirmedAt.Length; i++)
+            Volatile.Write(ref _confirmedAt[i], now);
+        _wasConfirmed = true;
     }
 
     /// <summary>
@@ -59,7 +59,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
         _skipped = view.Skipped;
         Task[] running =
         [
-            AskAsync(view.ClusterId, view.Revision, known, isKnown, ending.Token),
+            ProbeAsync(view.ClusterId, view.Revision, known, isKnown, ending.Token),
             .. roots.Select((root, i) =>
                 view.Skipped.Contains(root) ? AwaitGrantAsync(root, ending.Token) : WatchAsync(i, view.ClusterId, view.Revision + 1, TakeInTurnAsync, ending.Token)),
         ];
@@ -110,36 +110,36 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
         await foreach (EtcdWatchBatch batch in client.Watch.WatchAsync(roots[root], options, cancellation).ConfigureAwait(false))
         {
             await take(root, batch, cancellation).ConfigureAwait(false);
-            Volatile.Write(ref _heard[root], clock.GetTimestamp());
+            Volatile.Write(ref _confirmedAt[root], clock.GetTimestamp());
         }
 
         throw new EtcdConfigurationException("The watch has ended.");
     }
 
-    private async Task AskAsync(ulong cluster, long highest, Func<long> known, Func<long, bool> isKnown, CancellationToken cancellation)
+    private async Task ProbeAsync(ulong cluster, long highest, Func<long> known, Func<long, bool> isKnown, CancellationToken cancellation)
     {
         if (staleAfter == Timeout.InfiniteTimeSpan)
             await Task.Delay(Timeout.Infinite, cancellation).ConfigureAwait(false);
         long begun = clock.GetTimestamp();
-        using var timer = new PeriodicTimer(staleAfter / QuestionsPerLimit, clock);
+        using var timer = new PeriodicTimer(staleAfter / ProbesPerPeriod, clock);
         while (await timer.WaitForNextTickAsync(cancellation).ConfigureAwait(false))
         {
             if (IsHeldUp())
                 begun = clock.GetTimestamp();
             // A new feed gets the full period, even if etcd was last heard from long ago.
-            if (clock.GetElapsedTime(Math.Max(begun, OldestWord ?? begun)) >= staleAfter)
+            if (clock.GetElapsedTime(Math.Max(begun, OldestConfirmation ?? begun)) >= staleAfter)
                 throw new TimeoutException($"No contact with etcd for {staleAfter}.");
             highest = Math.Max(highest, known());
-            await AskOnceAsync(cluster, highest, isKnown, cancellation).ConfigureAwait(false);
+            await ProbeOnceAsync(cluster, highest, isKnown, cancellation).ConfigureAwait(false);
         }
     }
 
     // If the store is not newer than the known revision, there is nothing to report, and etcd would ignore a progress request
     // because the watch starts in the future. If the store is newer, the watch itself must confirm that it is current: a successful
     // read proves nothing about the watch.
-    private async Task AskOnceAsync(ulong cluster, long highest, Func<long, bool> isKnown, CancellationToken cancellation)
+    private async Task ProbeOnceAsync(ulong cluster, long highest, Func<long, bool> isKnown, CancellationToken cancellation)
     {
-        var options = new EtcdRangeOptions { CountOnly = true, Timeout = staleAfter / QuestionsPerLimit };
+        var options = new EtcdRangeOptions { CountOnly = true, Timeout = staleAfter / ProbesPerPeriod };
         // The activity keeps this request out of traces, because the application did not make it.
         using Activity unrecorded = new Activity("etcd.configuration.ask").Start();
         try
@@ -151,7 +151,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
             if (answer.Header.Revision < highest)
                 throw StoreReplacedException.GoneBack(highest, answer.Header.Revision);
             if (isKnown(answer.Header.Revision))
-                Heard();
+                ConfirmAll();
             else
                 await client.Watch.RequestProgressAsync(cancellation).ConfigureAwait(false);
         }

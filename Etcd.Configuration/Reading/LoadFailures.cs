@@ -9,12 +9,12 @@ internal static class LoadFailures
 
     public static bool IsReplacement(Exception e) => e is StoreReplacedException or EtcdClusterChangedException;
 
-    public static bool IsAbsence(Exception e) =>
+    public static bool IsOutage(Exception e) =>
         e is TimeoutException or EtcdUnavailableException or EtcdTimeoutException or EtcdException { IsTransient: true };
 
     // All outages have the same reason, because the attempts of one outage fail in different ways: refused, timed out, or without a
     // leader.
-    public static string ReasonOf(Exception e) => IsAbsence(e) ? "" : e.Message;
+    public static string ReasonOf(Exception e) => IsOutage(e) ? "" : e.Message;
 
     public static string? KeyOf(Exception e) => (e as EtcdConfigurationException)?.Key;
 }

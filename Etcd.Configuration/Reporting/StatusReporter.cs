@@ -1,10 +1,10 @@
 using System.Text.Json;
 using System.Threading.Channels;
 using Etcd.Client;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reloading;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
@@ -31,7 +31,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
 
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
-    private readonly ReadLayers _layers;
+    private readonly ReadableLayers _layers;
     private readonly UserCallbackRunner _callbacks;
     private readonly EffectReporter _effects;
     private readonly Func<SealingReport> _describeSealing;
@@ -45,7 +45,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
     public StatusReporter(
         IEtcdClient client,
         EtcdConfigurationSource source,
-        ReadLayers layers,
+        ReadableLayers layers,
         UserCallbackRunner callbacks,
         EffectReporter effects,
         Func<SealingReport> describeSealing,
@@ -69,7 +69,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
     public string? Refusal { get; private set; }
 
     /// <summary>Writes the report again if it has changed. Nothing is reported before the first status.</summary>
-    public void Reconsider()
+    public void Refresh()
     {
         if (_reported.Revision >= 0)
             _bell.Writer.TryWrite(true);
@@ -92,7 +92,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
         });
 
         // The effects may have changed even if the status has not.
-        Reconsider();
+        Refresh();
     }
 
     /// <summary>Queues the provider's part in rollouts.</summary>
@@ -114,7 +114,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
         {
             (EtcdInstanceReport before, _reported) = (_reported, change(_reported));
             if (_reported != before)
-                Reconsider();
+                Refresh();
         }
     }
 

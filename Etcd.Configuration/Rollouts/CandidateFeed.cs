@@ -11,9 +11,9 @@ namespace Etcd.Configuration.Rollouts;
 /// Reads the rollout candidate for a provider's layers. Watches only trigger the reads: a linearizable read sees all scopes of
 /// a rollout at one revision, and proves that the candidate still exists.
 /// </summary>
-internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeProvider clock)
+internal sealed class CandidateFeed(IEtcdClient client, ReadableLayers layers, TimeProvider clock)
 {
-    private readonly Channel<bool> _bell = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private (EtcdKey, long)[] _versions = [];
     private Candidate? _known;
 
@@ -21,14 +21,14 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
     public bool MayBeCommitted { get; private set; }
 
     /// <summary>Ends the current or next <see cref="WaitAsync"/>. Thread-safe.</summary>
-    public void Ring() => _bell.Writer.TryWrite(true);
+    public void Wake() => _wakeUps.Writer.TryWrite(true);
 
     /// <summary>Watches for candidates, and passes checks on. If a watch fails, the next read finds the same cause, and reports it.</summary>
     public Task WatchAsync(CheckResponder checks, CancellationToken cancellation) =>
         Task.WhenAll(RolloutKeys.Outermost(layers.All).Select(async layer =>
         {
             await layers.WhenReadAsync(layer).WaitAsync(cancellation).ConfigureAwait(false);
-            await RetriedWatch.RunAsync(client, RolloutKeys.CandidatesOf(layer), batch => OnBatch(batch, checks), _ => Ring(), clock, cancellation)
+            await RetriedWatch.RunAsync(client, RolloutKeys.CandidatesOf(layer), batch => OnBatch(batch, checks), _ => Wake(), clock, cancellation)
                 .ConfigureAwait(false);
         }));
 
@@ -36,7 +36,7 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
     {
         using var timer = new CancellationTokenSource(timeout, clock);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellation);
-        Task rung = _bell.Reader.ReadAsync(limit.Token).AsTask();
+        Task rung = _wakeUps.Reader.ReadAsync(limit.Token).AsTask();
         await rung.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // Do not throw after consuming a wake-up, or it would be lost.
@@ -93,6 +93,6 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadLayers layers, TimeP
         checks.OnBatch(batch);
         // A check must not make a canary sample early.
         if (batch.Events.Count == 0 || !batch.Events.All(static e => RolloutKeys.IsCheck(e.Key)))
-            Ring();
+            Wake();
     }
 }

@@ -1,8 +1,8 @@
 using Etcd.Client;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Logging;
 
@@ -13,7 +13,7 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
 {
     // Only the changes of keys that this provider reads.
     private readonly CandidateChange[] _changes = [.. candidate.Changes.Where(change => options.Keys.Any(s => s.Range.Contains(change.Key)))];
-    private volatile Offer _outcome = new(CandidateState.Running);
+    private volatile CandidateOutcome _outcome = new(CandidateState.Running);
 
     /// <summary>Measures the host while the candidate is visible.</summary>
     public HealthSampler? Sampler { private get; init; }
@@ -23,7 +23,7 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
     public IEnumerable<string> Keys => _changes.Select(static change => change.Key);
 
     /// <summary>After the overlay was shown: whether the candidate still runs, or why it has ended.</summary>
-    public Offer Outcome => _outcome;
+    public CandidateOutcome Outcome => _outcome;
 
     public bool Fits(StoreView view) => _changes.All(change => (view.Find(change.Key)?.ModRevision ?? 0) == change.BaseRevision);
 
@@ -59,4 +59,4 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
 /// </param>
 /// <param name="Reason">Why it is refused.</param>
 /// <param name="Settings">The settings that it would have, if it is valid and not in use.</param>
-internal sealed record Offer(CandidateState? State, string? Reason = null, SettingsSnapshot? Settings = null);
+internal sealed record CandidateOutcome(CandidateState? State, string? Reason = null, SettingsSnapshot? Settings = null);

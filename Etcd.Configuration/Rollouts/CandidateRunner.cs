@@ -1,7 +1,7 @@
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
@@ -16,21 +16,21 @@ internal sealed class CandidateRunner(
 
     // How long a check may block the reload loop, which protects validators that are not thread-safe. A check that takes longer
     // continues concurrently with reloads.
-    private static readonly TimeSpan CheckTurn = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan CheckHoldMax = TimeSpan.FromMilliseconds(500);
 
     public CandidateOverlay OverlayOf(Candidate candidate, HealthSampler? sampler = null) => new(candidate, options, factory, validator, log) { Sampler = sampler };
 
     /// <summary>Validates a candidate over the stored settings, also while another one runs. It changes and remembers nothing.</summary>
-    public async Task<Offer> CheckAsync(Candidate candidate, CancellationToken cancellation)
+    public async Task<CandidateOutcome> CheckAsync(Candidate candidate, CancellationToken cancellation)
     {
-        Task<Offer> trying = Task.FromResult(new Offer(null));
+        Task<CandidateOutcome> trying = Task.FromResult(new CandidateOutcome(null));
         await port.SendAsync(new ReloadEvent.Examine(StartAsync), cancellation).ConfigureAwait(false);
         return await trying.WaitAsync(cancellation).ConfigureAwait(false);
 
-        async Task<Verdict?> StartAsync(IReloadContext loop)
+        async Task<ExamineResult?> StartAsync(IReloadContext loop)
         {
             trying = TryAsync(OverlayOf(candidate), new DetachedContext(loop.State, callbacks, cancellation));
-            await ((Task)trying).WaitAsync(CheckTurn, options.TimeProvider.ForDeadlines, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)trying).WaitAsync(CheckHoldMax, options.TimeProvider.ForDeadlines, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return null;
         }
     }
@@ -39,7 +39,7 @@ internal sealed class CandidateRunner(
     /// Null if the overlay was shown, in which case its <see cref="CandidateOverlay.Outcome"/> has the result; otherwise why it was
     /// not shown.
     /// </returns>
-    public async Task<Offer?> ShowAsync(CandidateOverlay overlay, CancellationToken cancellation)
+    public async Task<CandidateOutcome?> ShowAsync(CandidateOverlay overlay, CancellationToken cancellation)
     {
         try
         {
@@ -62,7 +62,7 @@ internal sealed class CandidateRunner(
         await port.SendAsync(new ReloadEvent.HideOverlay(newest), cancellation).ConfigureAwait(false);
     }
 
-    private static async Task<Offer> TryAsync(CandidateOverlay overlay, DetachedContext context)
+    private static async Task<CandidateOutcome> TryAsync(CandidateOverlay overlay, DetachedContext context)
     {
         try
         {

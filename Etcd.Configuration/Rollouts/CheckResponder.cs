@@ -12,7 +12,7 @@ namespace Etcd.Configuration.Rollouts;
 /// whatever the request says. It may drop any request, because the driver repeats it.
 /// </summary>
 internal sealed class CheckResponder(
-    IEtcdClient client, ReadLayers layers, CandidateRunner runner, StatusReporter reporter, TimeProvider clock)
+    IEtcdClient client, ReadableLayers layers, CandidateRunner runner, StatusReporter reporter, TimeProvider clock)
 {
     private const int ChecksMax = 32;
     private const int RefusalCharsMax = 4096;

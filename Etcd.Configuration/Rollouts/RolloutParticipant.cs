@@ -1,8 +1,8 @@
 using Etcd.Client;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Reading;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Protocol.Errors;
 using Microsoft.Extensions.Logging;
@@ -14,7 +14,7 @@ namespace Etcd.Configuration.Rollouts;
 /// It reverts without being told to: a candidate runs only while reads confirm that it exists, and never runs a second time.
 /// </summary>
 internal sealed class RolloutParticipant(
-    IEtcdClient client, ReadLayers layers, CandidateRunner runner, StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
+    IEtcdClient client, ReadableLayers layers, CandidateRunner runner, StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
     : IStateObserver
 {
     private const int EndedMax = 64;
@@ -27,7 +27,7 @@ internal sealed class RolloutParticipant(
     private RolloutReport _report = RolloutReport.Of(reporter.ProviderId);
     private Candidate? _candidate;
     private CandidateOverlay? _shown;
-    private (Task<Offer> Offer, ReloadState? State)? _checked;
+    private (Task<CandidateOutcome> Offer, ReloadState? State)? _checked;
     private volatile ReloadState? _state;
     private HealthSampler? _sampler;
     private (bool IsChosen, bool IsControl) _baselineFor;
@@ -48,7 +48,7 @@ internal sealed class RolloutParticipant(
     {
         _state = state;
         if (Volatile.Read(ref _candidate) is not null)
-            _feed.Ring();
+            _feed.Wake();
     }
 
     public async Task RunAsync(CancellationToken cancellation)
@@ -114,10 +114,10 @@ internal sealed class RolloutParticipant(
         if (_ended.FirstOrDefault(ended => ended.Id == candidate.Id).Reason is { } reason)
             _report = _report with { Id = candidate.Id, State = CandidateState.Refused, Reason = reason };
         else
-            await TakePartAsync(candidate, cancellation).ConfigureAwait(false);
+            await ParticipateAsync(candidate, cancellation).ConfigureAwait(false);
     }
 
-    private async Task TakePartAsync(Candidate candidate, CancellationToken cancellation)
+    private async Task ParticipateAsync(Candidate candidate, CancellationToken cancellation)
     {
         bool isChosen = candidate.Canaries.Contains(_report.Provider);
         bool isControl = candidate.Controls.Contains(_report.Provider);
@@ -129,22 +129,22 @@ internal sealed class RolloutParticipant(
             // The health checks may be slow, so the candidate is read again before it is used.
             await sampler.TakeBaselineAsync(timeout, cancellation).ConfigureAwait(false);
             _baselineFor = (isChosen, isControl);
-            _feed.Ring();
+            _feed.Wake();
             return;
         }
 
-        Offer offer = await OfferAsync(candidate, isChosen ? sampler : null, cancellation).ConfigureAwait(false);
+        CandidateOutcome candidateOutcome = await RunOrValidateAsync(candidate, isChosen ? sampler : null, cancellation).ConfigureAwait(false);
         _isSampled = isChosen || isControl;
-        if (offer.State == CandidateState.Refused || (offer.State is null && _shown is not null))
+        if (candidateOutcome.State == CandidateState.Refused || (candidateOutcome.State is null && _shown is not null))
         {
-            await RefuseAsync(offer.Reason, cancellation).ConfigureAwait(false);
+            await RefuseAsync(candidateOutcome.Reason, cancellation).ConfigureAwait(false);
         }
-        else if (offer.State is { } state)
+        else if (candidateOutcome.State is { } state)
         {
-            _report = effects.DescribeCandidate(_report with { Id = candidate.Id, State = state }, runner.OverlayOf(candidate).Keys, offer.Settings);
+            _report = effects.DescribeCandidate(_report with { Id = candidate.Id, State = state }, runner.OverlayOf(candidate).Keys, candidateOutcome.Settings);
             if (_isSampled)
             {
-                IReadOnlyList<string>? worse = await UnlessRungAsync(sampler.FindWorseChecksAsync(timeout, cancellation), cancellation).ConfigureAwait(false);
+                IReadOnlyList<string>? worse = await UnlessWokenAsync(sampler.FindWorseChecksAsync(timeout, cancellation), cancellation).ConfigureAwait(false);
                 _report = _report with { WorseChecks = worse ?? _report.WorseChecks, Sample = _report.Sample + 1 };
             }
 
@@ -153,7 +153,7 @@ internal sealed class RolloutParticipant(
     }
 
     /// <summary>With a sampler, puts the candidate in use. Otherwise only validates it, once for each state.</summary>
-    private async Task<Offer> OfferAsync(Candidate candidate, HealthSampler? sampler, CancellationToken cancellation)
+    private async Task<CandidateOutcome> RunOrValidateAsync(Candidate candidate, HealthSampler? sampler, CancellationToken cancellation)
     {
         if (_shown is null && sampler is not null)
         {
@@ -169,11 +169,11 @@ internal sealed class RolloutParticipant(
         ReloadState? state = _state;
         if (_checked is not { } last || (last.Offer.IsCompleted && !ReferenceEquals(last.State, state)))
             _checked = (runner.CheckAsync(candidate, cancellation), state);
-        return await UnlessRungAsync(_checked.Value.Offer, cancellation).ConfigureAwait(false) ?? new(null);
+        return await UnlessWokenAsync(_checked.Value.Offer, cancellation).ConfigureAwait(false) ?? new(null);
     }
 
     // The application's validators and health checks must delay neither a rollback nor the next rollout.
-    private async Task<T?> UnlessRungAsync<T>(Task<T> work, CancellationToken cancellation)
+    private async Task<T?> UnlessWokenAsync<T>(Task<T> work, CancellationToken cancellation)
         where T : class
     {
         if (!work.IsCompleted)
@@ -185,7 +185,7 @@ internal sealed class RolloutParticipant(
             await rung.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             if (rung.IsCompletedSuccessfully)
-                _feed.Ring();
+                _feed.Wake();
         }
 
         return work.IsCompleted ? await work.ConfigureAwait(false) : null;

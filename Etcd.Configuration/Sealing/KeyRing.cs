@@ -68,7 +68,7 @@ internal sealed class KeyRing
         try
         {
             // Each RSA object's ID is computed only once, because that may call a vault.
-            await InTurnAsync(() => _provided = [.. provide().Select(key => _provided.FirstOrDefault(known => known.Rsa == key) ?? new(key))], cancellation).ConfigureAwait(false);
+            await RunExclusivelyAsync(() => _provided = [.. provide().Select(key => _provided.FirstOrDefault(known => known.Rsa == key) ?? new(key))], cancellation).ConfigureAwait(false);
             _providerProblem = null;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested)
@@ -94,7 +94,7 @@ internal sealed class KeyRing
 
         try
         {
-            return await InTurnAsync(() => value.Open(key.Rsa), cancellation).ConfigureAwait(false);
+            return await RunExclusivelyAsync(() => value.Open(key.Rsa), cancellation).ConfigureAwait(false);
         }
         catch (FormatException e)
         {
@@ -112,7 +112,7 @@ internal sealed class KeyRing
     private static Key[] Parse(string text, string origin) => [.. PemKeys.Parse(text, "PRIVATE", origin).Select(static key => new Key(key, IsLocal: true))];
 
     // One call at a time, so that an unresponsive vault blocks only one thread, however often a load is retried.
-    private async Task<T> InTurnAsync<T>(Func<T> call, CancellationToken cancellation)
+    private async Task<T> RunExclusivelyAsync<T>(Func<T> call, CancellationToken cancellation)
     {
         if (!await Turn.WaitAsync(_source.LoadTimeout, cancellation).ConfigureAwait(false))
             throw new TimeoutException();

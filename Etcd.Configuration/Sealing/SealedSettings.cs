@@ -1,7 +1,7 @@
 using Etcd.Client;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 
 namespace Etcd.Configuration.Sealing;
 

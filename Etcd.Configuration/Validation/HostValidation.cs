@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -20,8 +20,8 @@ internal sealed class HostValidation
     private readonly IServiceProvider _services;
     private readonly Dictionary<Type, OptionsProbe> _probes;
     private readonly ConcurrentDictionary<Type, OptionsProbe> _furtherProbes = new();
-    private readonly FlagFilters? _filters;
-    private readonly ConfigurationHook[] _hooks;
+    private readonly FlagFilterValidator? _filters;
+    private readonly ConfigurationValidator[] _hooks;
 
     // The options type of each ValidateDataAnnotations on .NET 11. Its validator is always asynchronous, even if no attribute is.
     private readonly Type[] _annotated;
@@ -35,8 +35,8 @@ internal sealed class HostValidation
         _rootScope = services.GetService<IServiceProvider>() == services ? null : services.GetService<ScopeIdentity>();
         Rejects = registrations.Contains(Rejection);
         SeesBindingsEnd = registrations.Contains(OptionsBinding.EndHook) || OptionsCaches.HasOurFactory(registrations);
-        _filters = FlagFilters.Find(registrations);
-        _hooks = [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationHook)).Select(static r => (ConfigurationHook)r.ImplementationInstance!)];
+        _filters = FlagFilterValidator.Find(registrations);
+        _hooks = [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationValidator)).Select(static r => (ConfigurationValidator)r.ImplementationInstance!)];
         _annotated =
         [
             .. registrations

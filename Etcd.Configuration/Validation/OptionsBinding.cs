@@ -1,13 +1,13 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Etcd.Configuration.Core;
+using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
 namespace Etcd.Configuration.Validation;
 
 /// <summary>The creation of one options instance. While it runs, configuration reads are attributed to that instance.</summary>
-internal sealed class OptionsBinding(OptionsName instance, Reader reader)
+internal sealed class OptionsBinding(OptionsName instance, SettingReader settingReader)
 {
     // Not thread-static: no hook runs if binding throws, and the thread's later work must not count as this binding.
     private static readonly AsyncLocal<OptionsBinding?> Innermost = new();
@@ -22,7 +22,7 @@ internal sealed class OptionsBinding(OptionsName instance, Reader reader)
 
     public OptionsName Instance => instance;
 
-    public Reader Reader => reader;
+    public SettingReader SettingReader => settingReader;
 
     /// <summary>
     /// Ends a binding, since validators run after all other steps. Register it only after the application's own services, whose
@@ -73,7 +73,7 @@ internal sealed class OptionsBinding(OptionsName instance, Reader reader)
         // A monitor may have a name for each tenant.
         private const int NamesMax = 1_024;
 
-        private ConcurrentDictionary<string, Reader>? _readers;
+        private ConcurrentDictionary<string, SettingReader>? _readers;
         private ReaderKind? _kind;
 
         public void Configure(T options) => Configure(Options.DefaultName, options);
@@ -83,33 +83,33 @@ internal sealed class OptionsBinding(OptionsName instance, Reader reader)
             var instance = new OptionsName(typeof(T), name ?? Options.DefaultName);
             if (!validation.SeesBindingsEnd)
             {
-                Innermost.Value = Trial.IsRunning ? null : new OptionsBinding(instance, Reader.Of(ReaderKind.Factory)) { _options = options };
+                Innermost.Value = ValidationScope.IsRunning ? null : new OptionsBinding(instance, SettingReader.Of(ReaderKind.Factory)) { _options = options };
                 return;
             }
 
             // An open binding of the same type has thrown, and this one repeats it.
             OptionsBinding? outer = Current is { _options: T } failed ? failed._outer : Current;
-            Reader reader = ReaderOf(instance.Name);
-            if (reader.Kind != ReaderKind.Snapshot || !Trial.IsRunning || Current is not null)
-                Innermost.Value = new OptionsBinding(instance, reader) { _options = options, _outer = outer };
+            SettingReader settingReader = ReaderOf(instance.Name);
+            if (settingReader.Kind != ReaderKind.Snapshot || !ValidationScope.IsRunning || Current is not null)
+                Innermost.Value = new OptionsBinding(instance, settingReader) { _options = options, _outer = outer };
         }
 
-        private Reader ReaderOf(string name)
+        private SettingReader ReaderOf(string name)
         {
             // With validation, the options caches keep nothing from a validation scope, and IOptions keeps nothing from an overlay.
-            ReaderKind kind = validation.Rejects && Trial.IsRunning ? ReaderKind.Snapshot
+            ReaderKind kind = validation.Rejects && ValidationScope.IsRunning ? ReaderKind.Snapshot
                 : _kind ??= validation.IsRoot(services) ? FindCaller() : ReaderKind.Snapshot;
             if (kind == ReaderKind.Options && validation is { Rejects: true, HasOverlay: true })
                 kind = ReaderKind.Snapshot;
             if (kind is ReaderKind.Snapshot or ReaderKind.Factory)
-                return Reader.Of(kind);
+                return SettingReader.Of(kind);
 
-            ConcurrentDictionary<string, Reader> readers = LazyInitializer.EnsureInitialized(ref _readers, static () => new(concurrencyLevel: 1, capacity: 1));
-            if (!readers.TryGetValue(name, out Reader? reader) && readers.Count >= NamesMax)
-                return Reader.Of(ReaderKind.Factory);
-            reader ??= readers.GetOrAdd(name, new Reader(kind, typeof(T)));
-            reader.CreatedAt = SettingsVersion.Current;
-            return reader;
+            ConcurrentDictionary<string, SettingReader> readers = LazyInitializer.EnsureInitialized(ref _readers, static () => new(concurrencyLevel: 1, capacity: 1));
+            if (!readers.TryGetValue(name, out SettingReader? settingReader) && readers.Count >= NamesMax)
+                return SettingReader.Of(ReaderKind.Factory);
+            settingReader ??= readers.GetOrAdd(name, new SettingReader(kind, typeof(T)));
+            settingReader.CreatedAt = SettingsVersion.Current;
+            return settingReader;
         }
     }
 

@@ -42,7 +42,7 @@ internal static class OptionsCaches
 
         // A validation scope also uses a cached instance, because the application's validators will see it too. An instance created
         // from a rollout's candidate is not cached, because the candidate may be withdrawn.
-        public T Value => Cached ?? (Trial.IsRunning || validation.HasOverlay ? factory.Create(Options.DefaultName) : CreateOnce());
+        public T Value => Cached ?? (ValidationScope.IsRunning || validation.HasOverlay ? factory.Create(Options.DefaultName) : CreateOnce());
 
         private T? Cached => _entry is { } entry && entry.Fallbacks == validation.Fallbacks ? entry.Instance : null;
 
@@ -68,6 +68,6 @@ internal static class OptionsCaches
     private sealed class Monitored<[DynamicallyAccessedMembers(Constructor)] T> : OptionsCache<T>
         where T : class
     {
-        public override T GetOrAdd(string? name, Func<T> createOptions) => Trial.IsRunning ? createOptions() : base.GetOrAdd(name, createOptions);
+        public override T GetOrAdd(string? name, Func<T> createOptions) => ValidationScope.IsRunning ? createOptions() : base.GetOrAdd(name, createOptions);
     }
 }

@@ -71,7 +71,7 @@ internal sealed record OptionsFailure(string Options, Exception Error, string Ru
     // A record's default ToString would quote the error and the settings.
     public override string ToString() => $"{Options}: {Rule}";
 
-    private bool IsMentioned(string name) => BrokenRule.Mentions(Error.Message, ConfigurationPath.GetSectionKey(name))
+    private bool IsMentioned(string name) => ValidationMessages.Mentions(Error.Message, ConfigurationPath.GetSectionKey(name))
         || (ValueOf(name) is { Length: > 0 } value && Error.Message.Contains($"'{value}'", StringComparison.Ordinal));
 
     private string ValueOf(string name) => Settings.Values.TryGetValue(name, out string? value) ? value?.Trim() ?? "" : "";

@@ -64,7 +64,7 @@ internal abstract class OptionsProbe
             // A name that is only known at run time, such as a tenant's, may lose its settings on purpose.
             string[] usual = hasOwnNames ? names : [];
             return from name in usual.Union(names.Append(Options.DefaultName).Where(name => further.Contains(new(typeof(T), name))))
-                   from failure in Trial.Run(provider, candidate, typeof(T), validators, () => factory.Create(name))
+                   from failure in ValidationScope.Run(provider, candidate, typeof(T), validators, () => factory.Create(name))
                    select failure with { Instance = new(typeof(T), name), IsIncidental = !usual.Contains(name) };
         }
 

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 
@@ -40,7 +40,7 @@ internal sealed class SettingsValidator(
     /// <summary>Notes a setting or a section that options have asked for, so that they are checked when it changes. Any thread.</summary>
     public void OnRead(OptionsBinding? binding, string? path)
     {
-        if (binding is null || path is not { Length: <= PathLengthMax } || _readCount >= ReadsMax || Trial.IsRunning)
+        if (binding is null || path is not { Length: <= PathLengthMax } || _readCount >= ReadsMax || ValidationScope.IsRunning)
             return;
         if (!_reads.ContainsKey((binding.Instance, path)) && _reads.TryAdd((binding.Instance, path), true))
             Interlocked.Increment(ref _readCount);
@@ -73,9 +73,9 @@ internal sealed class SettingsValidator(
     // IOptionsMonitor binds options in its change listener, so a listener's exception may come from invalid settings.
     public EtcdConfigurationException? Explain(Exception listenerFailure, ReloadState state)
     {
-        if (new AggregateException(listenerFailure).Flatten().InnerExceptions.FirstOrDefault(BrokenRule.IsFromOptions) is not { } thrown)
+        if (new AggregateException(listenerFailure).Flatten().InnerExceptions.FirstOrDefault(ValidationMessages.IsFromOptions) is not { } thrown)
             return null;
-        string rule = BrokenRule.Describe(thrown, []);
+        string rule = ValidationMessages.Describe(thrown, []);
         return state.Settings.DiffersFrom(state.LastAccepted)
             ? new OptionsFailure("the application's options", thrown, rule, state.Settings, static _ => true).Describe(state.LastAccepted)
             : new($"The settings are not valid for the application's options: {rule}");

@@ -13,7 +13,7 @@ internal sealed partial class AdmissionControl
     // Each reclaim scans all holders, on the thread that ticks Raft.
     private const int ReclaimsPerTickMax = 32;
 
-    private readonly HashSet<Slots> _borrowedSlots = [];
+    private readonly HashSet<SlotPool> _borrowedSlots = [];
     private int _slotKinds;
     private int _watchers;
     private bool _isMemoryBorrowed;
@@ -22,26 +22,26 @@ internal sealed partial class AdmissionControl
     public bool IsBelowShare(Reservation? call)
     {
         lock (_gate)
-            return call?.Caller is { } caller && _callers.IsBelowShare(caller.Bytes, static other => other.Bytes);
+            return call?.Caller is { } caller && _callerTable.IsBelowShare(caller.Bytes, static other => other.Bytes);
     }
 
-    private bool IsBelowShare(Slots slots, int held) => _callers.IsBelowShare(held, other => other.CountIn(slots));
+    private bool IsBelowShare(SlotPool slotPool, int held) => _callerTable.IsBelowShare(held, other => other.CountIn(slotPool));
 
     private bool TryBorrowSlot(Reservation reservation)
     {
-        Slots slots = reservation.Slots;
-        if (reservation.Caller is not { } caller || slots.Count >= slots.Max + slots.Headroom || !IsBelowShare(slots, caller.CountIn(slots) + 1))
+        SlotPool slotPool = reservation.SlotPool;
+        if (reservation.Caller is not { } caller || slotPool.Count >= slotPool.Max + slotPool.Headroom || !IsBelowShare(slotPool, caller.CountIn(slotPool) + 1))
             return false;
 
-        if (slots.Kind != SlotKind.Short)
-            _borrowedSlots.Add(slots);
+        if (slotPool.Kind != SlotKind.Short)
+            _borrowedSlots.Add(slotPool);
 
         return reservation.IsBorrowed = true;
     }
 
     private bool MayBorrowWatcher(Caller? caller) => caller is not null
         && _watchers < Budget.Watchers + (Budget.Watchers / HeadroomDivisor)
-        && _callers.IsBelowShare(caller.Watchers + 1, static other => other.Watchers);
+        && _callerTable.IsBelowShare(caller.Watchers + 1, static other => other.Watchers);
 
     /// <summary>Like <see cref="Check"/>, but a caller below its fair share may use the headroom.</summary>
     private Shortage CheckOrBorrow(Reservation grown, long more, long moreLasting)
@@ -54,7 +54,7 @@ internal sealed partial class AdmissionControl
         long passing = grown.Bytes - grown.LastingBytes;
         bool fits = UsedBytes + more + Math.Min(passing, LimitBytes / 8) <= LimitBytes + headroom
             && (moreLasting == 0 || _lastingBytes + moreLasting <= LimitBytes - headroom);
-        if (!fits || !_callers.IsBelowShare(caller.Bytes + more, static other => other.Bytes))
+        if (!fits || !_callerTable.IsBelowShare(caller.Bytes + more, static other => other.Bytes))
             return shortage;
 
         _isMemoryBorrowed |= moreLasting > 0;
@@ -72,9 +72,9 @@ internal sealed partial class AdmissionControl
     {
         lock (_gate)
         {
-            _borrowedSlots.RemoveWhere(static slots => slots.Count <= slots.Max + (slots.Headroom / 2));
+            _borrowedSlots.RemoveWhere(static slotPool => slotPool.Count <= slotPool.Max + (slotPool.Headroom / 2));
             if (_borrowedSlots.FirstOrDefault() is { } full)
-                return NewestUnnamed(full) ?? NewestOfHeaviest(caller => caller.CountIn(full), holder => holder.Slots == full);
+                return NewestUnnamed(full) ?? NewestOfHeaviest(caller => caller.CountIn(full), holder => holder.SlotPool == full);
 
             if (_watchers > Budget.Watchers + (Budget.Watchers / HeadroomDivisor / 2))
                 return NewestOfHeaviest(static caller => caller.Watchers, static holder => holder.Watchers > 0);
@@ -86,25 +86,25 @@ internal sealed partial class AdmissionControl
 
     // A connection counts for its address until a token identifies its user. That user may be the heaviest caller, whose working
     // connections must not be evicted in favor of its own new ones.
-    private Reservation? NewestUnnamed(Slots slots)
+    private Reservation? NewestUnnamed(SlotPool slotPool)
     {
-        if (slots.Refusal != Refusal.Connections || _callers.All.MaxBy(caller => caller.CountIn(slots)) is not { IsUser: true })
+        if (slotPool.Refusal != Refusal.Connections || _callerTable.All.MaxBy(caller => caller.CountIn(slotPool)) is not { IsUser: true })
             return null;
 
         (Reservation? newest, int count) = (null, 0);
         for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
         {
-            if (holder.Slots == slots && holder is { IsBorrowed: true, Caller.IsUser: false })
+            if (holder.SlotPool == slotPool && holder is { IsBorrowed: true, Caller.IsUser: false })
                 (newest, count) = (newest ?? holder, count + 1);
         }
 
         // A small number of unidentified connections is normal: other users are signing in.
-        return count > slots.Headroom / 4 ? newest : null;
+        return count > slotPool.Headroom / 4 ? newest : null;
     }
 
     private Reservation? NewestOfHeaviest(Func<Caller, long> amount, Predicate<Reservation> helps)
     {
-        Caller? heaviest = _callers.All.MaxBy(amount);
+        Caller? heaviest = _callerTable.All.MaxBy(amount);
         Reservation? holder = _newest;
         while (holder is not null && !(holder.Caller == heaviest && helps(holder)))
             holder = holder.Older;

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Admission;
 
-/// <content>Tracks usage per caller, and enforces fair shares (<see cref="Turns"/>) and <see cref="UserLimits"/>.</content>
+/// <content>Tracks usage per caller, and enforces fair shares (<see cref="FairShareLimiter"/>) and <see cref="UserLimits"/>.</content>
 internal sealed partial class AdmissionControl
 {
     /// <summary>The minimum number of requests that a stream may serve per fair-share slot.</summary>
@@ -20,8 +20,8 @@ internal sealed partial class AdmissionControl
     private static readonly TimeSpan IdleTimeMax = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan RateInterval = TimeSpan.FromSeconds(1);
 
-    private readonly Callers _callers;
-    private readonly Turns _turns;
+    private readonly CallerTable _callerTable;
+    private readonly FairShareLimiter _fairShareLimiter;
     private long _ratesAt;
     private long _writingBytes;
     private long _indexingBytes;
@@ -29,8 +29,8 @@ internal sealed partial class AdmissionControl
     /// <summary>Whether a lease still exists. Any thread.</summary>
     public Predicate<LeaseId> LeaseExists { get; init; } = static _ => false;
 
-    /// <inheritdoc cref="Turns.IsSaturated"/>
-    public bool IsSaturated => _turns.IsSaturated;
+    /// <inheritdoc cref="FairShareLimiter.IsSaturated"/>
+    public bool IsSaturated => _fairShareLimiter.IsSaturated;
 
     /// <summary>The bytes that writes in progress will add to the store and the index, as reported to <see cref="CountWriting"/>.</summary>
     public (long Store, long Index) Writing => (Volatile.Read(ref _writingBytes), Volatile.Read(ref _indexingBytes));
@@ -42,13 +42,13 @@ internal sealed partial class AdmissionControl
     public Caller CallerOf(string name, bool isUser)
     {
         lock (_gate)
-            return _callers.Find(name, isUser, Now);
+            return _callerTable.Find(name, isUser, Now);
     }
 
     public List<CallerUsage> Usage()
     {
         lock (_gate)
-            return _callers.All.ConvertAll(static caller => caller.Usage());
+            return _callerTable.All.ConvertAll(static caller => caller.Usage());
     }
 
     /// <summary>Acquires a fair-share slot for a call whose request has arrived. Does nothing if the call already has one.</summary>
@@ -57,28 +57,28 @@ internal sealed partial class AdmissionControl
     /// <param name="requestBytes">The length of its request.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Null if the call may begin now. Otherwise a task to await, which may fail with "too many requests".</returns>
-    public Task? TakeTurn(Reservation call, TurnKind kind, int requestBytes, CancellationToken cancellation)
+    public Task? AcquireFairShareSlot(Reservation call, WorkKind kind, int requestBytes, CancellationToken cancellation)
     {
-        if (call.Caller is not { } caller || call.Turn.Kind != TurnKind.None)
+        if (call.Caller is not { } caller || call.FairShareSlot.Kind != WorkKind.None)
             return null;
 
         TimeSpan? excess;
         Task<bool>? started = null;
         lock (_gate)
         {
-            if (call.HasEnded || (kind == TurnKind.Relief && Turns.TryRelieve(call, caller.Turns)))
+            if (call.HasEnded || (kind == WorkKind.Relief && FairShareLimiter.TryStartRelief(call, caller.Queue)))
                 return null;
 
-            excess = caller.RequestAllowance?.Take(1, _clock);
-            long cost = Turns.CallCost + requestBytes + (kind == TurnKind.List ? caller.ListBytes : 0);
+            excess = caller.RequestBucket?.Take(1, _clock);
+            long cost = FairShareLimiter.CallCost + requestBytes + (kind == WorkKind.List ? caller.ListBytes : 0);
             if (excess is null || caller.Limits!.ReportsOnly)
-                started = _turns.Take(call, caller.Turns, kind == TurnKind.Relief ? TurnKind.Write : kind, cost);
+                started = _fairShareLimiter.Acquire(call, caller.Queue, kind == WorkKind.Relief ? WorkKind.Write : kind, cost);
         }
 
         if (excess is not null && Exceed(Refusal.UserRequests, call, excess) is { } refusal)
             return Task.FromException(refusal.ToException());
 
-        return started is null ? null : AwaitTurnAsync(call, started, cancellation);
+        return started is null ? null : AwaitFairShareSlotAsync(call, started, cancellation);
     }
 
     /// <summary>Lets other calls go first before a stream serves a burst of requests. Unlike a call, the stream is never refused.</summary>
@@ -88,7 +88,7 @@ internal sealed partial class AdmissionControl
         long began = Now;
         Task? started;
         lock (_gate)
-            started = stream is { HasEnded: false, Caller: { } caller } ? _turns.Take(stream, caller.Turns, TurnKind.Read, Turns.ShareMin) : null;
+            started = stream is { HasEnded: false, Caller: { } caller } ? _fairShareLimiter.Acquire(stream, caller.Queue, WorkKind.Read, FairShareLimiter.ShareMin) : null;
 
         try
         {
@@ -96,12 +96,12 @@ internal sealed partial class AdmissionControl
 
             // The slot is held while waiting for a thread, so the share limits how many bursts are queued ahead of other calls.
             await Task.Yield();
-            double waited = Math.Min(_clock.GetElapsedTime(began).TotalSeconds, Turns.WaitMax.TotalSeconds);
+            double waited = Math.Min(_clock.GetElapsedTime(began).TotalSeconds, FairShareLimiter.WaitMax.TotalSeconds);
             return Math.Max(BurstRequests, (int)(waited * PacedRequestsPerSecond));
         }
         finally
         {
-            EndTurn(stream);
+            ReleaseFairShareSlot(stream);
         }
     }
 
@@ -109,11 +109,11 @@ internal sealed partial class AdmissionControl
     /// <returns>The error for the client if its user has written too much.</returns>
     public EtcdError? ChargeWrite(Reservation call, long bytes)
     {
-        if (call.Caller is { WriteAllowance: { } allowance })
+        if (call.Caller is { WriteBucket: { } tokenBucket })
         {
             TimeSpan? excess;
             lock (_gate)
-                excess = allowance.Take(bytes, _clock);
+                excess = tokenBucket.Take(bytes, _clock);
 
             if (excess is not null && Exceed(Refusal.UserWriteBytes, call, excess) is { } refusal)
                 return refusal;
@@ -126,7 +126,7 @@ internal sealed partial class AdmissionControl
     public void RefundWrite(Reservation call, long bytes)
     {
         lock (_gate)
-            call.Caller?.WriteAllowance?.Refund(bytes);
+            call.Caller?.WriteBucket?.Refund(bytes);
     }
 
     /// <summary>Adds to <see cref="Writing"/> until the call ends or releases its fair-share slot.</summary>
@@ -163,7 +163,7 @@ internal sealed partial class AdmissionControl
 
         // The response that cancels a watch has no metadata, so the reason text names the limit.
         if (caller?.Watchers >= caller?.Limits?.Watches && Exceed(Refusal.UserWatches, call) is { } refusal)
-            return LimitTrailer.CancelReason(refusal, Refusals.LabelOf(Refusal.UserWatches));
+            return LimitTrailer.CancelReason(refusal, RefusalRecorder.LabelOf(Refusal.UserWatches));
 
         lock (_gate)
         {
@@ -186,7 +186,7 @@ internal sealed partial class AdmissionControl
     /// <summary>Counts a connection, or a Watch call without watchers, for the user whom a token has named, instead of its address.</summary>
     public void Assign(Reservation connection, Caller user)
     {
-        Slots slots = connection.Slots;
+        SlotPool slotPool = connection.SlotPool;
         bool isExcess;
         lock (_gate)
         {
@@ -194,13 +194,13 @@ internal sealed partial class AdmissionControl
                 return;
 
             Count(connection, -1);
-            connection.Caller?.Count(slots, -1);
+            connection.Caller?.Count(slotPool, -1);
             connection.Caller = user;
-            user.Count(slots, +1);
+            user.Count(slotPool, +1);
             Count(connection, +1);
 
             // The connection may have been admitted only because its address was below its fair share.
-            isExcess = connection.IsBorrowed && slots.Count > slots.Max && !IsBelowShare(slots, user.CountIn(slots));
+            isExcess = connection.IsBorrowed && slotPool.Count > slotPool.Max && !IsBelowShare(slotPool, user.CountIn(slotPool));
         }
 
         if (isExcess)
@@ -208,7 +208,7 @@ internal sealed partial class AdmissionControl
     }
 
     /// <summary>Releases the fair-share slot of a call that stays open.</summary>
-    internal void EndTurn(Reservation call)
+    internal void ReleaseFairShareSlot(Reservation call)
     {
         lock (_gate)
             EndWork(call);
@@ -218,8 +218,8 @@ internal sealed partial class AdmissionControl
     {
         (_writingBytes, call.WritingBytes) = (_writingBytes - call.WritingBytes, 0);
         (_indexingBytes, call.IndexingBytes) = (_indexingBytes - call.IndexingBytes, 0);
-        if (call.Turn.Kind != TurnKind.None)
-            _turns.End(call, call.Caller!.Turns);
+        if (call.FairShareSlot.Kind != WorkKind.None)
+            _fairShareLimiter.Release(call, call.Caller!.Queue);
     }
 
     private void CountWatchers(Reservation call, int change)
@@ -229,7 +229,7 @@ internal sealed partial class AdmissionControl
         call.Caller?.Watchers += change;
     }
 
-    private async Task AwaitTurnAsync(Reservation call, Task<bool> started, CancellationToken cancellation)
+    private async Task AwaitFairShareSlotAsync(Reservation call, Task<bool> started, CancellationToken cancellation)
     {
         if (!await started.WaitAsync(cancellation))
             throw Refuse(Refusal.FairShare, call).ToException();
@@ -242,9 +242,9 @@ internal sealed partial class AdmissionControl
     private EtcdError? Exceed(Refusal limit, Reservation call, TimeSpan? retryAfter = null)
     {
         if (!call.Caller!.Limits!.ReportsOnly)
-            return Refusals.Refuse(limit, call.Slots.Name, call.Client, retryAfter);
+            return RefusalRecorder.Refuse(limit, call.SlotPool.Name, call.ReservationHolder, retryAfter);
 
-        Refusals.Report(limit, call.Slots.Name, call.Caller);
+        RefusalRecorder.Report(limit, call.SlotPool.Name, call.Caller);
         return null;
     }
 
@@ -254,17 +254,17 @@ internal sealed partial class AdmissionControl
         List<Caller> withLeases;
         lock (_gate)
         {
-            _turns.Tick(_callers.All);
+            _fairShareLimiter.Tick(_callerTable.All);
             if (_clock.GetElapsedTime(_ratesAt, now) is var elapsed && elapsed >= RateInterval)
             {
                 _ratesAt = now;
-                foreach (Caller caller in _callers.All)
+                foreach (Caller caller in _callerTable.All)
                     caller.UpdateRates(elapsed.TotalSeconds);
 
-                _callers.ForgetIdle(now - Timestamps(IdleTimeMax), now, _clock);
+                _callerTable.ForgetIdle(now - Timestamps(IdleTimeMax), now, _clock);
             }
 
-            withLeases = _callers.All.FindAll(static caller => caller.Leases.Count > 0);
+            withLeases = _callerTable.All.FindAll(static caller => caller.Leases.Count > 0);
         }
 
         foreach (Caller caller in withLeases)

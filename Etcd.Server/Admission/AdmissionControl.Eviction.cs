@@ -9,11 +9,11 @@ internal sealed partial class AdmissionControl
 {
     /// <summary>
     /// How long a holder may make no progress while others need its memory. Network buffers can hide a slow client's progress for longer
-    /// than this. So while stalled holders hold too little to be the cause of a shortage, <see cref="PatienceWithFew"/> applies instead.
+    /// than this. So while stalled holders hold too little to be the cause of a shortage, <see cref="LongStallTimeout"/> applies instead.
     /// </summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(1);
 
-    public static readonly TimeSpan PatienceWithFew = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan LongStallTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>The most time that a reader can save up by being faster than the minimum rate.</summary>
     public static readonly TimeSpan ReadCreditMax = TimeSpan.FromSeconds(30);
@@ -37,7 +37,7 @@ internal sealed partial class AdmissionControl
         LimitBytes = Budget.ClientBytes(stateBytes);
         TickCallers();
         Reclaim();
-        while (FreeBytes < 0 && EvictOldest(static _ => true, Patience, ref _nextScan, FewBytes))
+        while (FreeBytes < 0 && EvictOldest(static _ => true, StallTimeout, ref _nextScan, FewBytes))
         {
         }
 
@@ -45,7 +45,7 @@ internal sealed partial class AdmissionControl
         while (Volatile.Read(ref _lastingBytes) > LimitBytes && Largest() is { } largest)
             Evict(largest, Refusal.Displaced);
 
-        while (EvictOldest(static holder => holder.PinsFiles, PatienceWithFiles, ref _nextFilesScan, rest: 10 * Patience))
+        while (EvictOldest(static holder => holder.PinsFiles, PatienceWithFiles, ref _nextFilesScan, rest: 10 * StallTimeout))
         {
         }
     }
@@ -53,20 +53,20 @@ internal sealed partial class AdmissionControl
     /// <summary>Evicts the watch stream that has been stalled the longest. Other streams wait for it, and it resumes without loss.</summary>
     /// <returns>False if none is stalled.</returns>
     public bool EvictForSharedBytes() =>
-        EvictOldest(static holder => holder.ReleaseShared is not null, Patience, ref _nextSharingScan, isUrgent: true);
+        EvictOldest(static holder => holder.ReleaseShared is not null, StallTimeout, ref _nextSharingScan, isUrgent: true);
 
     private bool EvictFor(Reservation needy, Shortage shortage) => shortage switch
     {
-        Shortage.Slots => EvictOldest(holder => holder.Slots == needy.Slots, Patience, ref needy.Slots.NextScan),
-        Shortage.Lasting => EvictOldest(holder => holder != needy && holder.LastingBytes > 0, Patience, ref _nextLastingScan, FewBytes),
-        _ => EvictOldest(holder => holder != needy, Patience, ref _nextScan, FewBytes),
+        Shortage.Slots => EvictOldest(holder => holder.SlotPool == needy.SlotPool, StallTimeout, ref needy.SlotPool.NextScan),
+        Shortage.Lasting => EvictOldest(holder => holder != needy && holder.LastingBytes > 0, StallTimeout, ref _nextLastingScan, FewBytes),
+        _ => EvictOldest(holder => holder != needy, StallTimeout, ref _nextScan, FewBytes),
     };
 
     /// <summary>Unsent bytes cannot be refused. If they pile up faster than stalls can be detected, this evicts without waiting.</summary>
     private void EvictIfOverdrawn()
     {
         while (-FreeBytes > Math.Max(LimitBytes / 4, Budget.CallBytesMin / 2)
-            && EvictOldest(static holder => holder[Use.Unsent] > holder[Use.Response], TimeSpan.Zero, ref _nextOverdraftScan, isUrgent: true))
+            && EvictOldest(static holder => holder[MemoryUse.Unsent] > holder[MemoryUse.Response], TimeSpan.Zero, ref _nextOverdraftScan, isUrgent: true))
         {
         }
     }
@@ -91,8 +91,8 @@ internal sealed partial class AdmissionControl
 
                 // Shared events count once.
                 bool shares = holder.ReleaseShared is not null;
-                bool isLarge = shares || holder.Bytes > holder.Slots.BytesEach + BytesMin;
-                ref Stalled group = ref isLarge ? ref large : ref holder.Slots.Kind == SlotKind.Essential ? ref essential : ref small;
+                bool isLarge = shares || holder.Bytes > holder.SlotPool.BytesEach + BytesMin;
+                ref Stalled group = ref isLarge ? ref large : ref holder.SlotPool.Kind == SlotKind.Essential ? ref essential : ref small;
                 group.Add(holder, began, holder.Bytes + (shares ? shared : 0));
                 shared = shares ? 0 : shared;
             }
@@ -103,7 +103,7 @@ internal sealed partial class AdmissionControl
         Stalled cause = large.Bytes > small.Bytes ? large : small;
         cause = essential.Bytes > cause.Bytes ? essential : cause;
         bool areMany = essential.Bytes + small.Bytes + large.Bytes > fewBytes;
-        Reservation? oldest = areMany || cause.Since <= now - Timestamps(PatienceWithFew) ? cause.Oldest : null;
+        Reservation? oldest = areMany || cause.Since <= now - Timestamps(LongStallTimeout) ? cause.Oldest : null;
         if (oldest is null)
             nextScan = now + Timestamps(rest ?? ScanInterval);
         else
@@ -119,7 +119,7 @@ internal sealed partial class AdmissionControl
         {
             for (Reservation? holder = _newest; holder is not null; holder = holder.Older)
             {
-                if (holder.Slots.Count > (holder.Bytes > holder.Slots.BytesEach ? 0 : SlotsMin) && holder.LastingBytes > (largest?.LastingBytes ?? 0))
+                if (holder.SlotPool.Count > (holder.Bytes > holder.SlotPool.BytesEach ? 0 : SlotsMin) && holder.LastingBytes > (largest?.LastingBytes ?? 0))
                     largest = holder;
             }
         }
@@ -134,7 +134,7 @@ internal sealed partial class AdmissionControl
 
         Refuse(reason, holder);
         holder.ReleaseShared?.Invoke();
-        holder.Client?.Evict();
+        holder.ReservationHolder?.Evict();
     }
 
     internal long Timestamps(TimeSpan duration) => (long)(duration.TotalSeconds * _clock.TimestampFrequency);

@@ -11,9 +11,9 @@ namespace Etcd.Server.Admission;
 /// <item>A reservation must leave as much free as it holds, up to an eighth of the limit. So large calls cannot starve smaller
 /// ones.</item>
 /// <item>Long-lived reservations leave part of the limit to short ones (<see cref="SlotKind"/>).</item>
-/// <item>Before anything is refused, stalled holders are evicted, the oldest first (<see cref="Patience"/>).</item>
+/// <item>Before anything is refused, stalled holders are evicted, the oldest first (<see cref="StallTimeout"/>).</item>
 /// <item>At a limit, callers below their fair share borrow from a headroom.</item>
-/// <item>On a saturated member, calls queue for a fair-share slot (<see cref="Turns"/>).</item>
+/// <item>On a saturated member, calls queue for a fair-share slot (<see cref="FairShareLimiter"/>).</item>
 /// </list>
 /// </summary>
 internal sealed partial class AdmissionControl
@@ -39,17 +39,17 @@ internal sealed partial class AdmissionControl
     {
         _clock = clock;
         Exposed = new ExposedClients(clock);
-        _callers = new Callers(limits ?? new Dictionary<string, UserLimits>());
-        _turns = new Turns(clock, Writers);
+        _callerTable = new CallerTable(limits ?? new Dictionary<string, UserLimits>());
+        _fairShareLimiter = new FairShareLimiter(clock, Writers);
         _ratesAt = Now;
         Budget = budget;
-        Refusals = new Refusals(clock, log);
+        RefusalRecorder = new RefusalRecorder(clock, log);
         LimitBytes = budget.ClientBytes(0);
     }
 
     public MemoryBudget Budget { get; }
 
-    public Refusals Refusals { get; }
+    public RefusalRecorder RefusalRecorder { get; }
 
     /// <summary>The memory available to clients, given the current size of the state.</summary>
     public long LimitBytes { get; private set; }
@@ -78,15 +78,15 @@ internal sealed partial class AdmissionControl
 
     /// <summary>Takes a slot and opens a reservation for it.</summary>
     /// <returns>Null if no slot or memory is free, which counts as a refusal: "too many requests".</returns>
-    public Reservation? Open(Slots slots, IClient? client = null)
+    public Reservation? Open(SlotPool slotPool, IReservationHolder? reservationHolder = null)
     {
-        var reservation = new Reservation(this, slots, client) { Caller = client?.Caller };
+        var reservation = new Reservation(this, slotPool, reservationHolder) { Caller = reservationHolder?.Caller };
         Shortage shortage;
         while ((shortage = TryOpen(reservation)) != Shortage.None)
         {
             if (!EvictFor(reservation, shortage))
             {
-                Refusals.Refuse(shortage == Shortage.Slots ? slots.Refusal : Refusal.Memory, slots.Name, client);
+                RefusalRecorder.Refuse(shortage == Shortage.Slots ? slotPool.Refusal : Refusal.Memory, slotPool.Name, reservationHolder);
                 return null;
             }
         }
@@ -95,7 +95,7 @@ internal sealed partial class AdmissionControl
     }
 
     /// <summary>The chunk size for a read that can be split, chosen so that memory remains for other reads.</summary>
-    public long PieceBytes(long bytesMax) => Math.Min(Math.Max(FreeBytes / 16, 64 * 1024), bytesMax);
+    public long ChunkBytes(long bytesMax) => Math.Min(Math.Max(FreeBytes / 16, 64 * 1024), bytesMax);
 
     /// <summary>Counts watch events that streams have begun (positive) or ceased to hold.</summary>
     public void AddShared(long bytes) => Interlocked.Add(ref _sharedBytes, bytes);
@@ -105,7 +105,7 @@ internal sealed partial class AdmissionControl
     /// <param name="steps">Its cost, in any unit.</param>
     /// <param name="stepsMax">The limit, in the same unit.</param>
     /// <exception cref="EtcdErrorException">There is not enough.</exception>
-    public void Spend(Reservation reservation, long steps, long stepsMax)
+    public void ReserveSteps(Reservation reservation, long steps, long stepsMax)
     {
         lock (_gate)
         {
@@ -121,10 +121,10 @@ internal sealed partial class AdmissionControl
         throw Refuse(reservation.Steps + steps > stepsMax ? Refusal.TxnSize : Refusal.WriteQueue, reservation).ToException();
     }
 
-    /// <inheritdoc cref="Refusals.Refuse"/>
-    public EtcdError Refuse(Refusal reason, Reservation call) => Refusals.Refuse(reason, call.Slots.Name, call.Client);
+    /// <inheritdoc cref="RefusalRecorder.Refuse"/>
+    public EtcdError Refuse(Refusal reason, Reservation call) => RefusalRecorder.Refuse(reason, call.SlotPool.Name, call.ReservationHolder);
 
-    internal EtcdError? Add(Reservation reservation, Use use, long bytes) => MakeRoomAndAdd(reservation, use, bytes) switch
+    internal EtcdError? Add(Reservation reservation, MemoryUse memoryUse, long bytes) => EvictAndAdd(reservation, memoryUse, bytes) switch
     {
         Shortage.None => null,
         Shortage.Ended => EtcdErrors.TooManyRequests,
@@ -137,7 +137,7 @@ internal sealed partial class AdmissionControl
     internal void CountUnused(int change) => Interlocked.Add(ref _unusedConnections, change);
 
     /// <summary>Makes a holder a candidate for eviction. Most short calls never wait for their clients, and so never get here.</summary>
-    internal void List(Reservation reservation)
+    internal void MarkEvictable(Reservation reservation)
     {
         lock (_gate)
         {
@@ -146,24 +146,24 @@ internal sealed partial class AdmissionControl
         }
     }
 
-    internal void Refund(Reservation reservation)
+    internal void ReleaseSteps(Reservation reservation)
     {
         lock (_gate)
             (_steps, reservation.Steps) = (_steps - reservation.Steps, 0);
     }
 
-    internal bool TryAdd(Reservation reservation, Use use, long bytes) => AddIfRoom(reservation, use, bytes, mayBorrow: false) == Shortage.None;
+    internal bool TryAdd(Reservation reservation, MemoryUse memoryUse, long bytes) => AddIfFits(reservation, memoryUse, bytes, mayBorrow: false) == Shortage.None;
 
-    internal async ValueTask WaitAsync(Reservation reservation, Use use, long bytes, CancellationToken cancellation)
+    internal async ValueTask WaitAsync(Reservation reservation, MemoryUse memoryUse, long bytes, CancellationToken cancellation)
     {
-        while (MakeRoomAndAdd(reservation, use, bytes - reservation[use]) is Shortage.Memory or Shortage.Lasting)
+        while (EvictAndAdd(reservation, memoryUse, bytes - reservation[memoryUse]) is Shortage.Memory or Shortage.Lasting)
             await Task.Delay(RetryInterval, _clock, cancellation);
 
         // The memory is reserved by now, unless waiting cannot help. In that case this throws.
-        reservation.Hold(use, bytes);
+        reservation.Hold(memoryUse, bytes);
     }
 
-    internal void Change(Reservation reservation, Use use, long bytes, bool isRelative)
+    internal void Change(Reservation reservation, MemoryUse memoryUse, long bytes, bool isRelative)
     {
         bool hasGrown;
         lock (_gate)
@@ -171,9 +171,9 @@ internal sealed partial class AdmissionControl
             if (reservation.HasEnded)
                 return;
 
-            long size = isRelative ? reservation[use] + bytes : bytes;
-            hasGrown = size > reservation[use];
-            Resize(reservation, use, size);
+            long size = isRelative ? reservation[memoryUse] + bytes : bytes;
+            hasGrown = size > reservation[memoryUse];
+            Resize(reservation, memoryUse, size);
         }
 
         if (hasGrown)
@@ -190,8 +190,8 @@ internal sealed partial class AdmissionControl
 
             reservation.HasEnded = true;
             Count(reservation, -1);
-            reservation.Slots.Count--;
-            reservation.Caller?.Count(reservation.Slots, -1);
+            reservation.SlotPool.Count--;
+            reservation.Caller?.Count(reservation.SlotPool, -1);
             CountWatchers(reservation, -reservation.Watchers);
             EndWork(reservation);
             (_steps, reservation.Steps) = (_steps - reservation.Steps, 0);
@@ -205,25 +205,25 @@ internal sealed partial class AdmissionControl
         }
     }
 
-    private static bool IsSmall(Reservation reservation) => reservation.Slots.Kind == SlotKind.Short && reservation.Bytes <= BytesMin;
+    private static bool IsSmall(Reservation reservation) => reservation.SlotPool.Kind == SlotKind.Short && reservation.Bytes <= BytesMin;
 
     private Shortage TryOpen(Reservation reservation)
     {
-        Slots slots = reservation.Slots;
+        SlotPool slotPool = reservation.SlotPool;
         lock (_gate)
         {
-            slots.Index = slots.Index < 0 ? _slotKinds++ : slots.Index;
-            Shortage shortage = slots.Count < SlotsMin ? Shortage.None
-                : slots.Count >= slots.Max && !TryBorrowSlot(reservation) ? Shortage.Slots
-                : CheckOrBorrow(reservation, slots.BytesEach, reservation.LastingBytes);
-            if (shortage != Shortage.None && (shortage, slots.Kind) != (Shortage.Memory, SlotKind.Essential))
+            slotPool.Index = slotPool.Index < 0 ? _slotKinds++ : slotPool.Index;
+            Shortage shortage = slotPool.Count < SlotsMin ? Shortage.None
+                : slotPool.Count >= slotPool.Max && !TryBorrowSlot(reservation) ? Shortage.Slots
+                : CheckOrBorrow(reservation, slotPool.BytesEach, reservation.LastingBytes);
+            if (shortage != Shortage.None && (shortage, slotPool.Kind) != (Shortage.Memory, SlotKind.Essential))
                 return shortage;
 
             Count(reservation, +1);
-            slots.Count++;
-            reservation.Caller?.Count(slots, +1);
-            reservation.Caller?.Calls += slots.Refusal == Refusal.Calls ? 1 : 0;
-            if (slots.Kind != SlotKind.Short)
+            slotPool.Count++;
+            reservation.Caller?.Count(slotPool, +1);
+            reservation.Caller?.Calls += slotPool.Refusal == Refusal.Calls ? 1 : 0;
+            if (slotPool.Kind != SlotKind.Short)
                 Link(reservation);
 
             return Shortage.None;
@@ -236,33 +236,33 @@ internal sealed partial class AdmissionControl
         (reservation.Older, reservation.IsListed, _newest) = (_newest, true, reservation);
     }
 
-    private Shortage MakeRoomAndAdd(Reservation reservation, Use use, long bytes)
+    private Shortage EvictAndAdd(Reservation reservation, MemoryUse memoryUse, long bytes)
     {
         Shortage shortage;
         do
-            shortage = AddIfRoom(reservation, use, bytes, mayBorrow: true);
+            shortage = AddIfFits(reservation, memoryUse, bytes, mayBorrow: true);
         while (shortage is Shortage.Memory or Shortage.Lasting && EvictFor(reservation, shortage));
 
         return shortage;
     }
 
-    private Shortage AddIfRoom(Reservation reservation, Use use, long bytes, bool mayBorrow)
+    private Shortage AddIfFits(Reservation reservation, MemoryUse memoryUse, long bytes, bool mayBorrow)
     {
-        Heap.Expect(reservation[use] + bytes);
+        LargeArrayAllocator.Expect(reservation[memoryUse] + bytes);
         lock (_gate)
         {
             if (reservation.HasEnded)
                 return Shortage.Ended;
 
-            (long part, long total, long lasting) = (reservation[use], reservation.Bytes, reservation.LastingBytes);
-            reservation[use] = part + bytes;
+            (long part, long total, long lasting) = (reservation[memoryUse], reservation.Bytes, reservation.LastingBytes);
+            reservation[memoryUse] = part + bytes;
             (long more, long moreLasting) = (reservation.Bytes - total, reservation.LastingBytes - lasting);
-            Shortage shortage = reservation.Slots.Count <= SlotsMin && reservation.Bytes <= BytesMin ? Shortage.None
+            Shortage shortage = reservation.SlotPool.Count <= SlotsMin && reservation.Bytes <= BytesMin ? Shortage.None
                 : mayBorrow ? CheckOrBorrow(reservation, more, moreLasting)
                 : Check(reservation, more, moreLasting);
-            reservation[use] = part;
+            reservation[memoryUse] = part;
             if (shortage == Shortage.None)
-                Resize(reservation, use, part + bytes);
+                Resize(reservation, memoryUse, part + bytes);
 
             return shortage;
         }
@@ -275,7 +275,7 @@ internal sealed partial class AdmissionControl
     private Shortage Check(Reservation grown, long more, long moreLasting)
     {
         long limit = LimitBytes;
-        if (moreLasting > 0 && _lastingBytes + moreLasting > limit / 8 * (grown.Slots.Kind == SlotKind.Essential ? 7 : 6))
+        if (moreLasting > 0 && _lastingBytes + moreLasting > limit / 8 * (grown.SlotPool.Kind == SlotKind.Essential ? 7 : 6))
             return Shortage.Lasting;
 
         long passing = grown.Bytes - grown.LastingBytes;
@@ -291,10 +291,10 @@ internal sealed partial class AdmissionControl
         return more == 0 || isAlone || UsedBytes + more + Math.Min(grown.Bytes, limit / 8) <= limit ? Shortage.None : Shortage.Memory;
     }
 
-    private void Resize(Reservation reservation, Use use, long bytes)
+    private void Resize(Reservation reservation, MemoryUse memoryUse, long bytes)
     {
         Count(reservation, -1);
-        reservation[use] = bytes;
+        reservation[memoryUse] = bytes;
         Count(reservation, +1);
     }
 

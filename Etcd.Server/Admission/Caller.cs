@@ -33,9 +33,9 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
     /// <summary>The expected size of this caller's next range read. The real size is known only after the read.</summary>
     public long ListBytes => Volatile.Read(ref _listBytes);
 
-    public Allowance? RequestAllowance { get; } = limits?.Requests is { } rate ? new(rate) : null;
+    public TokenBucket? RequestBucket { get; } = limits?.Requests is { } rate ? new(rate) : null;
 
-    public Allowance? WriteAllowance { get; } = limits?.WriteBytes is { } rate ? new(rate) : null;
+    public TokenBucket? WriteBucket { get; } = limits?.WriteBytes is { } rate ? new(rate) : null;
 
     public long Calls { get; set; }
 
@@ -51,7 +51,7 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
     /// <summary>When it last held anything.</summary>
     public long SeenAt { get; set; }
 
-    public CallerTurns Turns { get; } = new();
+    public CallerQueue Queue { get; } = new();
 
     public RecentRate CallRate;
     public RecentRate WriteRate;
@@ -60,15 +60,15 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
     public RecentRate WaitRate;
 
     /// <summary>The number of slots that this caller holds in a pool.</summary>
-    public int CountIn(Slots slots) => slots.Index < _slots.Length ? _slots[slots.Index] : 0;
+    public int CountIn(SlotPool slotPool) => slotPool.Index < _slots.Length ? _slots[slotPool.Index] : 0;
 
-    public void Count(Slots slots, int change)
+    public void Count(SlotPool slotPool, int change)
     {
-        if (slots.Index >= _slots.Length)
-            Array.Resize(ref _slots, slots.Index + 1);
+        if (slotPool.Index >= _slots.Length)
+            Array.Resize(ref _slots, slotPool.Index + 1);
 
-        _slots[slots.Index] += change;
-        Connections += slots.Refusal == Refusal.Connections ? change : 0;
+        _slots[slotPool.Index] += change;
+        Connections += slotPool.Refusal == Refusal.Connections ? change : 0;
     }
 
     public void CountWritten(long bytes) => Interlocked.Add(ref _writtenBytes, bytes);
@@ -85,7 +85,7 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
         WriteRate.Update(WrittenBytes, seconds);
         RefusalRate.Update(Refusals, seconds);
         ReportRate.Update(Reports, seconds);
-        WaitRate.Update(Turns.Waits, seconds);
+        WaitRate.Update(Queue.Waits, seconds);
     }
 
     public CallerUsage Usage() => new(Name, IsUser)
@@ -94,7 +94,7 @@ internal sealed class Caller(string name, bool isUser, UserLimits? limits)
         WrittenBytes = (WrittenBytes, WriteRate.PerSecond),
         Refusals = (Refusals, RefusalRate.PerSecond),
         Reports = (Reports, ReportRate.PerSecond),
-        Waits = (Turns.Waits, WaitRate.PerSecond),
+        Waits = (Queue.Waits, WaitRate.PerSecond),
         Watches = Watchers,
         Leases = Leases.Count,
         Connections = Connections,

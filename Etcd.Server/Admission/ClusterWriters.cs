@@ -19,7 +19,7 @@ internal sealed class ClusterWriters
         lock (_gate)
         {
             ref (long Cost, bool HasWritten) writer = ref CollectionsMarshal.GetValueRefOrAddDefault(_users, user, out _);
-            writer = (writer.Cost + Turns.CallCost + bytes, true);
+            writer = (writer.Cost + FairShareLimiter.CallCost + bytes, true);
         }
     }
 

@@ -44,7 +44,7 @@ internal sealed record MemoryBudget(long HeapBytes)
     public long QueueBytes => Math.Min(UsableBytes / 15, (3 * MiB) + (UsableBytes / 48));
 
     /// <summary>One buffer of an import or of the archive.</summary>
-    public int PieceBytes => (int)Math.Min(QueueBytes / 4, 8 * MiB);
+    public int ChunkBytes => (int)Math.Min(QueueBytes / 4, 8 * MiB);
 
     /// <summary>The flow control window of one call.</summary>
     public int WindowBytes => (int)Math.Clamp(UsableBytes / 1024, 64 * KiB, MiB);

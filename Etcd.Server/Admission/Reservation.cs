@@ -3,7 +3,7 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Server.Admission;
 
 /// <summary>What a part of a <see cref="Reservation"/> is for.</summary>
-internal enum Use
+internal enum MemoryUse
 {
     /// <summary>Memory that is kept between requests: metadata and watchers.</summary>
     Kept,
@@ -24,7 +24,7 @@ internal enum Use
 /// <summary>
 /// The call or connection that holds a <see cref="Reservation"/>. Any thread may call it, even after the reservation has ended.
 /// </summary>
-internal interface IClient
+internal interface IReservationHolder
 {
     string Address { get; }
 
@@ -69,9 +69,9 @@ internal sealed class Reservation : IDisposable
     private long _uncreditedBytes;
     private long _readDue;
 
-    internal Reservation(AdmissionControl control, Slots slots, IClient? client) => (_control, Slots, Client) = (control, slots, client);
+    internal Reservation(AdmissionControl control, SlotPool slotPool, IReservationHolder? reservationHolder) => (_control, SlotPool, ReservationHolder) = (control, slotPool, reservationHolder);
 
-    private Reservation(long bytesMax) => (_bytesMax, Slots) = (bytesMax, null!);
+    private Reservation(long bytesMax) => (_bytesMax, SlotPool) = (bytesMax, null!);
 
     /// <summary>
     /// How many copies of a response exist at the same time: one in its buffer and one in the connection's, or more as JSON.
@@ -98,12 +98,12 @@ internal sealed class Reservation : IDisposable
     /// <summary>Whether a request has begun or is due, and waits for the client to send.</summary>
     public bool AwaitsRequest => Volatile.Read(ref _requestAwaitedSince) != NotWaiting;
 
-    /// <inheritdoc cref="IClient.Caller"/>
+    /// <inheritdoc cref="IReservationHolder.Caller"/>
     public Caller? Caller { get; internal set; }
 
-    internal Slots Slots { get; }
+    internal SlotPool SlotPool { get; }
 
-    internal IClient? Client { get; }
+    internal IReservationHolder? ReservationHolder { get; }
 
     /// <summary>
     /// Since when the holder has waited for its client without progress; <see cref="long.MaxValue"/> if it is not waiting.
@@ -117,13 +117,13 @@ internal sealed class Reservation : IDisposable
         Math.Min(Volatile.Read(ref _requestAwaitedSince), Math.Max(Volatile.Read(ref _readAwaitedSince), Volatile.Read(ref _readDue)));
 
     // The rest is guarded by the control's lock.
-    internal long Bytes => KeptBytes + Math.Max(this[Use.Response], this[Use.Unsent]);
+    internal long Bytes => KeptBytes + Math.Max(this[MemoryUse.Response], this[MemoryUse.Unsent]);
 
-    internal long LastingBytes => Slots.Kind == SlotKind.Short ? 0 : KeptBytes;
+    internal long LastingBytes => SlotPool.Kind == SlotKind.Short ? 0 : KeptBytes;
 
     internal long Steps { get; set; }
 
-    internal Turn Turn;
+    internal FairShareSlot FairShareSlot;
 
     internal long WritingBytes { get; set; }
 
@@ -143,12 +143,12 @@ internal sealed class Reservation : IDisposable
 
     internal Reservation? Newer { get; set; }
 
-    private long KeptBytes => Slots.BytesEach + this[Use.Kept] + this[Use.Request] + this[Use.Work];
+    private long KeptBytes => SlotPool.BytesEach + this[MemoryUse.Kept] + this[MemoryUse.Request] + this[MemoryUse.Work];
 
-    public long this[Use use]
+    public long this[MemoryUse memoryUse]
     {
-        get => _parts[(int)use];
-        internal set => _parts[(int)use] = value;
+        get => _parts[(int)memoryUse];
+        internal set => _parts[(int)memoryUse] = value;
     }
 
     /// <summary>A reservation outside of any member's budget, which limits each part by itself. For one thread.</summary>
@@ -156,80 +156,80 @@ internal sealed class Reservation : IDisposable
 
     /// <summary>Raises a part to this size, unless it is already larger.</summary>
     /// <exception cref="EtcdErrorException">There is not enough memory.</exception>
-    public void Hold(Use use, long bytes)
+    public void Hold(MemoryUse memoryUse, long bytes)
     {
-        if (bytes > SmallBytes && bytes > this[use] && Add(use, bytes - this[use]) is { } refusal)
+        if (bytes > SmallBytes && bytes > this[memoryUse] && Add(memoryUse, bytes - this[memoryUse]) is { } refusal)
             throw refusal.ToException();
     }
 
     /// <summary>Reserves a response of this length, with its copies.</summary>
     /// <inheritdoc cref="Hold"/>
-    public void HoldResponse(long bytes) => Hold(Use.Response, ResponseCopies * bytes);
+    public void HoldResponse(long bytes) => Hold(MemoryUse.Response, ResponseCopies * bytes);
 
     /// <summary>Like <see cref="Hold"/>, for a caller that can make do with less. It never evicts, and counts no refusal.</summary>
-    public bool TryHold(Use use, long bytes) =>
-        bytes <= SmallBytes || bytes <= this[use] || (_control?.TryAdd(this, use, bytes - this[use]) ?? Add(use, bytes - this[use]) is null);
+    public bool TryHold(MemoryUse memoryUse, long bytes) =>
+        bytes <= SmallBytes || bytes <= this[memoryUse] || (_control?.TryAdd(this, memoryUse, bytes - this[memoryUse]) ?? Add(memoryUse, bytes - this[memoryUse]) is null);
 
     /// <summary>Like <see cref="Hold"/>, but waits for free memory, because one event wakes all its streams at the same time.</summary>
-    public ValueTask HoldAsync(Use use, long bytes, CancellationToken cancellation) =>
-        TryHold(use, bytes) ? default : _control!.WaitAsync(this, use, bytes, cancellation);
+    public ValueTask HoldAsync(MemoryUse memoryUse, long bytes, CancellationToken cancellation) =>
+        TryHold(memoryUse, bytes) ? default : _control!.WaitAsync(this, memoryUse, bytes, cancellation);
 
     /// <summary>Adds to a part.</summary>
     /// <returns>The error for the client if there is not enough memory; otherwise null.</returns>
-    public EtcdError? Add(Use use, long bytes)
+    public EtcdError? Add(MemoryUse memoryUse, long bytes)
     {
         if (_control is not null)
-            return _control.Add(this, use, bytes);
+            return _control.Add(this, memoryUse, bytes);
 
-        if (this[use] + bytes > _bytesMax)
+        if (this[memoryUse] + bytes > _bytesMax)
             return EtcdErrors.RequestTooLarge;
 
-        this[use] += bytes;
+        this[memoryUse] += bytes;
         return null;
     }
 
     /// <summary>Takes back what <see cref="Add"/> has added.</summary>
-    public void Subtract(Use use, long bytes) => _control?.Change(this, use, -bytes, isRelative: true);
+    public void Subtract(MemoryUse memoryUse, long bytes) => _control?.Change(this, memoryUse, -bytes, isRelative: true);
 
     /// <summary>Sets a part regardless of the limit, for memory that is already in use.</summary>
-    public void Set(Use use, long bytes)
+    public void Set(MemoryUse memoryUse, long bytes)
     {
         bytes = bytes <= SmallBytes ? 0 : bytes;
-        if (bytes != this[use])
-            _control?.Change(this, use, bytes, isRelative: false);
+        if (bytes != this[memoryUse])
+            _control?.Change(this, memoryUse, bytes, isRelative: false);
     }
 
-    public void Release(Use use) => Set(use, 0);
+    public void Release(MemoryUse memoryUse) => Set(memoryUse, 0);
 
-    public void EndTurn()
+    public void ReleaseFairShareSlot()
     {
-        if (Turn.Kind != TurnKind.None)
-            _control!.EndTurn(this);
+        if (FairShareSlot.Kind != WorkKind.None)
+            _control!.ReleaseFairShareSlot(this);
     }
 
     /// <summary>Releases what one step of a long call has reserved: its fair-share slot, working memory, response and apply time.</summary>
-    public void Rest()
+    public void ReleaseStep()
     {
-        EndTurn();
-        Release(Use.Work);
-        Release(Use.Response);
+        ReleaseFairShareSlot();
+        Release(MemoryUse.Work);
+        Release(MemoryUse.Response);
         if (Steps > 0)
-            _control!.Refund(this);
+            _control!.ReleaseSteps(this);
     }
 
     /// <summary>Records the size of a read's result. The caller's next range read is expected to cost as much.</summary>
     /// <param name="bytes">The length of the response.</param>
     /// <param name="keys">The keys that the read visited, which cost time even if they are not returned; null if unknown.</param>
-    public void Found(long bytes, long? keys = null)
+    public void RecordReadSize(long bytes, long? keys = null)
     {
-        if (Turn.Kind != TurnKind.List)
+        if (FairShareSlot.Kind != WorkKind.List)
             return;
 
-        Caller!.NoteList(Math.Max(bytes, (keys ?? 0) * Turns.KeyCost));
+        Caller!.NoteList(Math.Max(bytes, (keys ?? 0) * FairShareLimiter.KeyCost));
 
         // A scan is slow even on an idle member, so its latency is not sampled.
-        if (keys is null || keys * Turns.KeyCost > Turns.CallCost)
-            Turn.Since = null;
+        if (keys is null || keys * FairShareLimiter.KeyCost > FairShareLimiter.CallCost)
+            FairShareSlot.Since = null;
     }
 
     /// <summary>Counts a request that gRPC or the gateway refuses for its length, with their own error.</summary>
@@ -278,7 +278,7 @@ internal sealed class Reservation : IDisposable
     {
         Volatile.Write(ref since, now);
         if (!IsListed)
-            _control!.List(this);
+            _control!.MarkEvictable(this);
     }
 
     [System.Runtime.CompilerServices.InlineArray(5)]

@@ -16,7 +16,7 @@ internal record struct CallerLoad(long Demand, long Running, long LightDemand, L
 }
 
 /// <summary>
-/// Decides the <see cref="Share"/> that <see cref="Turns"/> enforces. Latency alone does not show whether a heavy caller or a slow
+/// Decides the <see cref="Share"/> that <see cref="FairShareLimiter"/> enforces. Latency alone does not show whether a heavy caller or a slow
 /// disk is the cause, so this runs a trial: it cuts the share to the minimum for a second or two, and keeps throttling only if that
 /// made the light callers much faster. It measures in rounds of at least half a second. Guarded by the lock of
 /// <see cref="AdmissionControl"/>.
@@ -40,7 +40,7 @@ internal sealed class ShareController(TimeProvider clock)
     private static readonly TimeSpan VerdictPeriod = TimeSpan.FromMinutes(1);
 
     // How long throttling may continue without helping. Another member needs that long to notice the flood and throttle it too.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(3);
 
     private readonly long _origin = clock.GetTimestamp();
 
@@ -73,19 +73,19 @@ internal sealed class ShareController(TimeProvider clock)
         Trial,
 
         /// <summary>Heavy callers are throttled. The share is as large as possible while light callers still benefit.</summary>
-        Holding,
+        Throttling,
     }
 
     /// <summary>The total cost of the calls that each caller may run concurrently.</summary>
     public long Share { get; private set; } = Unlimited;
 
     /// <summary>Whether callers are throttled because a trial has shown that it helps.</summary>
-    public bool IsHolding => _phase == Phase.Holding;
+    public bool IsThrottling => _phase == Phase.Throttling;
 
     /// <summary>
     /// How long callers have been throttled; zero unless the trial's verdict is unexpired and the last round confirmed it.
     /// </summary>
-    public TimeSpan HelpedFor => IsHolding && _helpedAt == _roundBegan && Now < _verdictExpires ? Now - _phaseBegan : TimeSpan.Zero;
+    public TimeSpan HelpedFor => IsThrottling && _helpedAt == _roundBegan && Now < _verdictExpires ? Now - _phaseBegan : TimeSpan.Zero;
 
     private TimeSpan Now => clock.GetElapsedTime(_origin);
 
@@ -94,7 +94,7 @@ internal sealed class ShareController(TimeProvider clock)
     // Reads in a trial must not be compared with writes before it.
     private LatencyMean Judged => _phase == Phase.Open ? _round.Slower : _before.IsOfWrites ? _round.Writes : _round.Reads;
 
-    private long Minimum => Math.Max(Turns.ShareMin, _round.LightDemand);
+    private long Minimum => Math.Max(FairShareLimiter.ShareMin, _round.LightDemand);
 
     /// <summary>Notes the latency of a small write on a nearly idle member.</summary>
     public void NoteUnloaded(TimeSpan latency)
@@ -105,7 +105,7 @@ internal sealed class ShareController(TimeProvider clock)
     }
 
     /// <summary>Removes the limit. Called instead of <see cref="Tick"/> while there is only one caller.</summary>
-    public void Lift()
+    public void RemoveLimit()
     {
         // Only the floor of a failed trial outlasts its load, so that writers who come in bursts do not pay for a trial each time.
         _floor = _phase == Phase.Open ? _floor : TimeSpan.Zero;
@@ -147,7 +147,7 @@ internal sealed class ShareController(TimeProvider clock)
         _floor = Now < _verdictExpires ? _floor : TimeSpan.Zero;
         _wasLastCallSlow = load.Slower.Count > 0 ? IsSlow(load.Slower.Value) : _wasLastCallSlow;
         if (Share == Unlimited)
-            Share = Math.Max(2 * load.Demand, Turns.ShareAtFirst);
+            Share = Math.Max(2 * load.Demand, FairShareLimiter.InitialShare);
         else if (!_wasLastCallSlow && _slowRound is null)
             Share = Math.Max(Share, 2 * Math.Min(load.Demand, Share));
     }
@@ -155,7 +155,7 @@ internal sealed class ShareController(TimeProvider clock)
     private void EndOpenRound(TimeSpan latency)
     {
         // A large unused share would admit the whole next flood. A tick is too short to tell, because group commit ends calls in batches.
-        Share = Math.Max(Math.Min(Share, 2 * _round.Demand), Turns.ShareAtFirst);
+        Share = Math.Max(Math.Min(Share, 2 * _round.Demand), FairShareLimiter.InitialShare);
         _wasLastCallSlow &= latency > TimeSpan.Zero;
 
         // Another member's trial may have lowered the second round's latency, and succeeds only if this member runs a trial too.
@@ -183,7 +183,7 @@ internal sealed class ShareController(TimeProvider clock)
 
         // The backlog must drain first, also that of other members, whose trials begin up to a round later. Calls that wait behind it still
         // show the latency before the trial, which may not have reached its peak when the trial began.
-        if (Now - _phaseBegan < (2 * RoundMin) + Min(_before.Latency + latency, 2 * Turns.WaitMax))
+        if (Now - _phaseBegan < (2 * RoundMin) + Min(_before.Latency + latency, 2 * FairShareLimiter.WaitMax))
         {
             _floor = _before.Latency = Max(_before.Latency, latency);
             return;
@@ -201,8 +201,8 @@ internal sealed class ShareController(TimeProvider clock)
         }
 
         // A stall that has passed looks like a success too, so this verdict must soon be confirmed.
-        _verdictExpires = Now + Patience;
-        Enter(Phase.Holding, Math.Max(Minimum, (long)(_before.Running * (_floor / _before.Latency))));
+        _verdictExpires = Now + GracePeriod;
+        Enter(Phase.Throttling, Math.Max(Minimum, (long)(_before.Running * (_floor / _before.Latency))));
     }
 
     private void EndHoldingRound(TimeSpan latency)
@@ -226,7 +226,7 @@ internal sealed class ShareController(TimeProvider clock)
         // An expired verdict needs new proof: the share grows until the light callers are slow again, or nobody waits.
         double factor = Now >= _verdictExpires ? 2 : Math.Clamp(Best * (TrialGainMin / GainMin) / latency, 0.5, 2);
         Share = Math.Max(Minimum, (long)(Math.Min(Share, _round.Demand) * factor));
-        if (Now - _helpedAt >= Patience)
+        if (Now - _helpedAt >= GracePeriod)
         {
             // While the load lasts, keeping the floor avoids another trial that would fail.
             _floor = latency > TimeSpan.Zero ? _floor : TimeSpan.Zero;

@@ -25,7 +25,7 @@ internal sealed record UserLimits
 /// A token bucket that holds one period's amount. System.Threading.RateLimiting counts in 32 bits and cannot use the member's clock.
 /// Not thread-safe.
 /// </summary>
-internal sealed class Allowance(Rate rate)
+internal sealed class TokenBucket(Rate rate)
 {
     private double _used;
     private long _usedAt;

@@ -11,7 +11,7 @@ namespace Etcd.Server.Alarms;
 /// command without a known action or alarm does nothing. Apply thread only. A malformed payload throws,
 /// because the log is then corrupt.
 /// </summary>
-internal sealed class AlarmApplier(AlarmBoard board, Func<long> currentRevision)
+internal sealed class AlarmApplier(AlarmStore board, Func<long> currentRevision)
 {
     /// <summary>Applies an AlarmRequest; the outcome lists the alarms concerned.</summary>
     public ApplyOutcome Apply(ReadOnlyMemory<byte> payload)
@@ -32,7 +32,7 @@ internal sealed class AlarmApplier(AlarmBoard board, Func<long> currentRevision)
             case Action.Activate when alarm.Kind != AlarmKind.None:
                 board.Raise(alarm);
                 return [alarm];
-            case Action.Deactivate when board.Lower(alarm):
+            case Action.Deactivate when board.Disarm(alarm):
                 return [alarm];
             default:
                 return [];

@@ -11,7 +11,7 @@ internal static class AlarmCommands
     public static byte[] Raise(RaisedAlarm alarm) => Request(Action.Activate, alarm);
 
     /// <summary>An AlarmRequest that disarms an alarm.</summary>
-    public static byte[] Lower(RaisedAlarm alarm) => Request(Action.Deactivate, alarm);
+    public static byte[] Disarm(RaisedAlarm alarm) => Request(Action.Deactivate, alarm);
 
     /// <summary>An AlarmRequest that only lists the alarms.</summary>
     public static byte[] List() => Request(Action.Get, default);

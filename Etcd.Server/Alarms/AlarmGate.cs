@@ -9,12 +9,12 @@ namespace Etcd.Server.Alarms;
 /// Refuses committed commands while alarms are raised, identically on all members. CORRUPT refuses all changes of
 /// keys or leases, except lease checkpoints; NOSPACE refuses everything that needs more space. Apply thread.
 /// </summary>
-internal sealed class AlarmGate(AlarmBoard board)
+internal sealed class AlarmGate(AlarmStore board)
 {
     /// <summary>The error for a refused command; null if it is allowed.</summary>
     public EtcdError? Refuse(in CommandReader command)
     {
-        if (board.IsQuiet)
+        if (board.IsEmpty)
             return null;
 
         if (board.Has(AlarmKind.Corrupt) && ChangesKeysOrLeases(command.Field))

@@ -18,7 +18,7 @@ namespace Etcd.Server.Api;
 /// <param name="Local">This member's watches and leases.</param>
 /// <param name="Changes">Membership changes.</param>
 /// <param name="Alarms">Alarms and the quota.</param>
-/// <param name="LeaseTime">Lease TTLs, on whichever member tracks them.</param>
+/// <param name="LeaseRenewals">Lease TTLs, on whichever member tracks them.</param>
 /// <param name="Ids">Generates a lease id if the client did not choose one.</param>
 /// <param name="Options">Limits.</param>
 /// <param name="Stopping">Cancelled when the member begins to stop; ends all streams.</param>
@@ -29,14 +29,14 @@ internal sealed record ApiContext(
     IWatchesAndLeases Local,
     IMemberChanges Changes,
     IAlarms Alarms,
-    ILeaseTime LeaseTime,
+    ILeaseRenewals LeaseRenewals,
     RequestIds Ids,
     ApiOptions Options,
     CancellationToken Stopping)
 {
     public required IDowngrades Downgrades { get; init; }
 
-    public required IRestores Restores { get; init; }
+    public required ILiveRestores LiveRestores { get; init; }
 
     /// <summary>Returns the name of the member's lineage in its archive, once it is known; null without an archive.</summary>
     public Func<string?>? ArchiveLineage { get; init; }
@@ -61,7 +61,7 @@ internal sealed record ApiContext(
     public ManagedUsers? ManagedUsers { get; init; }
 
     /// <summary>Null without --audit-log.</summary>
-    public AuditLog? Audit { get; init; }
+    public AuditLogger? Audit { get; init; }
 }
 
 /// <summary>Limits of the API that flags set.</summary>

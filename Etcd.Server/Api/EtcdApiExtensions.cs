@@ -54,7 +54,7 @@ internal static class EtcdApiExtensions
             // CallRoutes answers calls of unknown services.
             grpc.IgnoreUnknownServices = true;
         });
-        services.AddSingleton(_ => new PasswordHasher(api.Auth.Options.PasswordCost, api.Admission.Refusals));
+        services.AddSingleton(_ => new PasswordHasher(api.Auth.Options.PasswordCost, api.Admission.RefusalRecorder));
         services.AddSingleton<SignIns>();
         services.AddGenerated<AuthService>(Protocol.Etcdserverpb.Auth.BindService);
         services.AddGenerated<LeaseService>(Protocol.Etcdserverpb.Lease.BindService);
@@ -125,5 +125,5 @@ internal static class EtcdApiExtensions
         where TService : class => services.Configure<GrpcServiceOptions<TService>>(static options => options.SuppressCreatingService = true);
 
     private static void MapNotFound(this IEndpointRouteBuilder app) =>
-        app.MapFallback("{**path}", Reply.NotFoundAsync);
+        app.MapFallback("{**path}", HttpResponses.NotFoundAsync);
 }

@@ -30,7 +30,7 @@ internal sealed class CompactionMetrics(TimeProvider clock)
     /// <param name="store">The store.</param>
     /// <param name="hasEnded">Whether the step completed a compaction.</param>
     /// <returns>The compaction, if it is complete.</returns>
-    internal CompactionEnd? Count(long began, MvccStore store, bool hasEnded)
+    internal CompletedCompaction? Count(long began, MvccStore store, bool hasEnded)
     {
         Pauses.Observe(clock.GetElapsedTime(began).TotalMilliseconds);
         _began = _began == 0 ? began : _began;
@@ -41,7 +41,7 @@ internal sealed class CompactionMetrics(TimeProvider clock)
         long dropped = store.DroppedVersions;
         Totals.Observe(took.TotalMilliseconds);
         Volatile.Write(ref _lastEnded, clock.GetUtcNow().ToUnixTimeSeconds());
-        var end = new CompactionEnd(store.FinishedCompactRevision, took, dropped - _dropped);
+        var end = new CompletedCompaction(store.FinishedCompactRevision, took, dropped - _dropped);
         _began = 0;
         _dropped = dropped;
         return end;
@@ -52,4 +52,4 @@ internal sealed class CompactionMetrics(TimeProvider clock)
 /// <param name="Revision">The revision that was compacted to.</param>
 /// <param name="Took">The duration.</param>
 /// <param name="Dropped">The number of key versions dropped.</param>
-internal readonly record struct CompactionEnd(long Revision, TimeSpan Took, long Dropped);
+internal readonly record struct CompletedCompaction(long Revision, TimeSpan Took, long Dropped);

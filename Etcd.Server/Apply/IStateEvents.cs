@@ -14,7 +14,7 @@ internal interface IStateEvents : IStoreEvents
     {
     }
 
-    void OnCompacted(CompactionEnd end)
+    void OnCompacted(CompletedCompaction end)
     {
     }
 
@@ -23,7 +23,7 @@ internal interface IStateEvents : IStoreEvents
     /// <param name="replaced">The last revision of the replaced ones.</param>
     /// <param name="revision">The first revision of the new ones.</param>
     /// <param name="keptLeases">Whether the current leases and their keys were kept.</param>
-    void OnStateSwitched(PreparedName state, long replaced, long revision, bool keptLeases)
+    void OnStateSwitched(PreparedStateName state, long replaced, long revision, bool keptLeases)
     {
     }
 

@@ -68,7 +68,7 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
     public void Number(int field, long value)
     {
         if (value != 0)
-            _length += ProtoWriter.WriteVarintField(Room(2 * ProtoWriter.VarintSizeMax), field, (ulong)value);
+            _length += ProtoWriter.WriteVarintField(GetSpan(2 * ProtoWriter.VarintSizeMax), field, (ulong)value);
     }
 
     /// <summary>Writes a bool; false is omitted.</summary>
@@ -79,14 +79,14 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
     {
         int size = ProtoWriter.BytesFieldSize(field, value.Length);
         if (TryGrow(size))
-            _length += ProtoWriter.WriteBytesField(Room(size), field, value);
+            _length += ProtoWriter.WriteBytesField(GetSpan(size), field, value);
     }
 
     /// <summary>Begins a nested message.</summary>
     /// <returns>A mark for <see cref="End"/>.</returns>
     public int Begin(int field)
     {
-        _length += ProtoWriter.WriteTag(Room(ProtoWriter.VarintSizeMax), field, ProtoWireType.LengthDelimited);
+        _length += ProtoWriter.WriteTag(GetSpan(ProtoWriter.VarintSizeMax), field, ProtoWireType.LengthDelimited);
         return _length++;
     }
 
@@ -97,7 +97,7 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
         int extra = ProtoWriter.VarintSize((uint)length) - 1;
         if (extra > 0)
         {
-            Room(extra);
+            GetSpan(extra);
             _bytes.AsSpan(mark + 1, length).CopyTo(_bytes.AsSpan(mark + 1 + extra));
             _length += extra;
         }
@@ -106,7 +106,7 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
     }
 
     // Numbers and nested messages are written even after a refusal. They take a few bytes for each operation of the request.
-    private Span<byte> Room(int bytes)
+    private Span<byte> GetSpan(int bytes)
     {
         if (!TryGrow(bytes) && _length + bytes + 1 > _bytes.Length)
             Array.Resize(ref _bytes, _length + bytes + KeptBytesMax);
@@ -127,20 +127,20 @@ internal sealed class ResponseBuffer(int bytesMax = Limits.WholeResponseBytesMax
         long size = Math.Max(needed, Math.Min(2L * _bytes.Length, bytesMax));
         if (_memory is { } memory && size > KeptBytesMax)
         {
-            long reserved = memory[Use.Response] / memory.ResponseCopies;
+            long reserved = memory[MemoryUse.Response] / memory.ResponseCopies;
 
             // Growing only by what is needed would copy a huge array for every further key.
             size = needed <= reserved ? Math.Min(size, reserved)
-                : memory.TryHold(Use.Response, size * memory.ResponseCopies) ? size
+                : memory.TryHold(MemoryUse.Response, size * memory.ResponseCopies) ? size
                 : Math.Max(needed, Math.Min(size, _bytes.Length + (_bytes.Length / 8L)));
-            long missing = (size * memory.ResponseCopies) - memory[Use.Response];
-            Refusal = missing > 0 ? memory.Add(Use.Response, missing) : null;
+            long missing = (size * memory.ResponseCopies) - memory[MemoryUse.Response];
+            Refusal = missing > 0 ? memory.Add(MemoryUse.Response, missing) : null;
         }
 
         if (Refusal is not null)
             return false;
 
-        byte[] grown = Heap.Bytes((int)size);
+        byte[] grown = LargeArrayAllocator.Bytes((int)size);
         _bytes.AsSpan(0, _length).CopyTo(grown);
         _bytes = grown;
         return true;

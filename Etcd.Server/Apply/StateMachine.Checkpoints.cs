@@ -19,7 +19,7 @@ internal sealed partial class StateMachine
     // How often to check for finished disk work when no entries are applied.
     private static readonly TimeSpan DiskPoll = TimeSpan.FromMilliseconds(2);
 
-    private const string DamagedText = "the store is corrupt";
+    private const string CorruptText = "the store is corrupt";
 
     // After a full disk, retry once 1/RetryShare of the entries for a checkpoint have been applied.
     private const long RetryShare = 10;
@@ -46,7 +46,7 @@ internal sealed partial class StateMachine
     /// False while no checkpoint can succeed, because the entries that free space or raise an alarm must still be applied.
     /// </remarks>
     public bool IsBacklogged => _store.UnwrittenBytes >= Checkpoints.UnwrittenBytesMax
-        && _store is { HasDisk: true, IsAbandoned: false, IsDamaged: false } && CanCheckpoint;
+        && _store is { HasDisk: true, IsAbandoned: false, IsCorrupt: false } && CanCheckpoint;
 
     /// <summary>
     /// Returns the space freed by compaction to the file system; completes when that is done. Readers and writers continue. Thread-safe;
@@ -69,7 +69,7 @@ internal sealed partial class StateMachine
     /// soon after.
     /// </summary>
     /// <returns>Fails with <see cref="IOException"/> if the disk is full, or records are lost.</returns>
-    public Task WriteAgainAsync(string file)
+    public Task RewriteFileAsync(string file)
     {
         TaskCompletionSource done = TaskSource.New();
         _toWriteAgain.Enqueue((file, done));
@@ -135,16 +135,16 @@ internal sealed partial class StateMachine
 
                 break;
             case DiskOutcome.Other:
-                Pace?.EndCopy(_last.Index);
+                Throttle?.EndCopy(_last.Index);
                 break;
             case DiskOutcome.OutOfSpace:
                 _notBefore = new LogIndex(_last.Index.Value + (ulong)Math.Max(1, Checkpoints.Entries / RetryShare));
                 EndDefragments(static d => d.TryFail(new IOException("no space left on device")));
                 Events.OnStoreDiskFull();
                 break;
-            case DiskOutcome.Damaged:
+            case DiskOutcome.Corrupt:
                 // The repair will request new work when it is done.
-                EndDefragments(static d => d.TryFail(new IOException(DamagedText)));
+                EndDefragments(static d => d.TryFail(new IOException(CorruptText)));
                 break;
         }
     }
@@ -157,9 +157,9 @@ internal sealed partial class StateMachine
 
     private void BeginDefragments()
     {
-        if (_store.IsDamaged)
+        if (_store.IsCorrupt)
         {
-            EndDefragments(static d => d.TryFail(new IOException(DamagedText)));
+            EndDefragments(static d => d.TryFail(new IOException(CorruptText)));
             RefuseWorkOnFiles();
             return;
         }
@@ -167,7 +167,7 @@ internal sealed partial class StateMachine
         while (_toWriteAgain.TryDequeue(out (string File, TaskCompletionSource Done) again))
         {
             _notBefore = default;
-            _store.WriteAgain(again.File);
+            _store.RewriteFile(again.File);
             _defragments.Add(again.Done);
         }
 
@@ -192,16 +192,16 @@ internal sealed partial class StateMachine
     private void RefuseWorkOnFiles()
     {
         while (_toWriteAgain.TryDequeue(out (string File, TaskCompletionSource Done) again))
-            again.Done.TryFail(new IOException(DamagedText));
+            again.Done.TryFail(new IOException(CorruptText));
 
         while (_defragmentsAsked.TryDequeue(out TaskCompletionSource? asked))
-            asked.TryFail(new IOException(DamagedText));
+            asked.TryFail(new IOException(CorruptText));
     }
 
     private StoreWork MaintainStore()
     {
         if (!_store.HasDisk)
-            return Rests ? StoreWork.Waiting : RunStore();
+            return IsThrottled ? StoreWork.Waiting : RunStore();
 
         if (_store.IsAbandoned)
         {
@@ -215,7 +215,7 @@ internal sealed partial class StateMachine
             BeginCheckpoint();
 
         // Start file copies first, even while throttled, because one checkpoint covers many of them.
-        if (Rests)
+        if (IsThrottled)
             return StoreWork.Waiting;
 
         StoreWork work = RunStore();
@@ -226,7 +226,7 @@ internal sealed partial class StateMachine
     }
 
     // If the store falls behind, it must catch up: space then matters more than speed.
-    private bool Rests => Pace?.Rest > TimeSpan.Zero && !_store.IsBehind;
+    private bool IsThrottled => Throttle?.Pause > TimeSpan.Zero && !_store.IsBehind;
 
     private StoreWork RunStore()
     {
@@ -244,15 +244,15 @@ internal sealed partial class StateMachine
 
     private StoreWork RunStoreInItsTime()
     {
-        if (Pace is null)
+        if (Throttle is null)
             return _store.RunOnce();
 
-        long began = Pace.Now;
+        long began = Throttle.Now;
         bool wrote = _store.IsWriting;
         StoreWork work = _store.RunOnce();
-        Pace.Count(began, _last.Index);
+        Throttle.RecordWork(began, _last.Index);
         if (!wrote && _store.IsWriting)
-            Pace.BeginCopy();
+            Throttle.BeginCopy();
 
         return work;
     }

@@ -8,7 +8,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Apply;
@@ -33,7 +33,7 @@ internal sealed partial class StateMachine : IStateSnapshots
     }
 
     /// <inheritdoc/>
-    public ReadOnlyMemory<byte> MembershipData => MembershipStore.Encode(_cluster.Current);
+    public ReadOnlyMemory<byte> MembershipData => V2MembershipStore.Encode(_cluster.Current);
 
     /// <inheritdoc/>
     ISnapshotContent IStateSnapshots.Export(LogIndex applied, Term term) => Export(applied, term);
@@ -61,7 +61,7 @@ internal sealed partial class StateMachine : IStateSnapshots
         var state = new StateExport(buckets, EtcdVersion.StorageOf(cluster.Version), history) { Index = applied, Term = term };
         // etcd 3.5 loads a remaining TTL from its database but resets it only in memory (lessor.go, shouldPersistCheckpoints), so it would
         // shorten renewals after every restart. The receiver's attributes prove nothing: etcd may just have replaced that member.
-        return cluster.AdmitsEtcd35 && !_leaseRoom.ForcesCheckpoints ? state.WithWholeLeases() : state;
+        return cluster.AdmitsEtcd35 && !_leaseRoom.ForcesCheckpoints ? state.WithLeaseTtlsReset() : state;
     }
 
     /// <inheritdoc/>
@@ -101,7 +101,7 @@ internal sealed partial class StateMachine : IStateSnapshots
         }
         catch (Exception e)
         {
-            store.GiveUp();
+            store.Discard();
             if (e is FileSystemException { Error: FileSystemError.NoSpace })
                 Events.OnStoreDiskFull();
 
@@ -144,7 +144,7 @@ internal sealed partial class StateMachine : IStateSnapshots
     /// <summary>As <see cref="Load"/>, but loads all intact data from another store's folder that may be corrupt.</summary>
     /// <param name="folder">The folder, which is only read.</param>
     /// <param name="tell">Receives a message for each corrupt part.</param>
-    public void LoadSound(StoreFolder folder, Action<string> tell)
+    public void LoadIntact(StoreFolder folder, Action<string> tell)
     {
         StoreImport store = _store.NewImport();
         StoreSalvage.Read(folder, store, tell);

@@ -12,7 +12,7 @@ namespace Etcd.Server.Apply;
 
 /// <content>
 /// A live restore: a prepared state replaces all keys and leases, at one entry of the log. The members, users, alarms and
-/// cluster version are kept. In one mode, so are the leases and their keys (<see cref="KeptLeases"/>).
+/// cluster version are kept. In one mode, so are the leases and their keys (<see cref="LeasePreservingRestore"/>).
 /// <para>The replicated state holds one number for this: the ID of the state that the cluster can switch to
 /// (<see cref="PreparedState"/>). A prepared state can be used once, and a later one replaces it. It is discarded when a member
 /// joins, because that member lacks it. It is also discarded when a member turns out to run etcd or an older release, because
@@ -21,7 +21,7 @@ namespace Etcd.Server.Apply;
 internal sealed partial class StateMachine
 {
     // The last entry with a command that etcd and older versions lack.
-    private LogIndex _lastOwn;
+    private LogIndex _lastExtensionCommand;
     private ulong _prepared;
 
     /// <summary>The states that the cluster may switch to.</summary>
@@ -39,7 +39,7 @@ internal sealed partial class StateMachine
     /// Whether a checkpoint is due soon, although little has changed. That is the case after a command that older releases do not
     /// know: once a checkpoint covers it, they can open the data directory without reading it.
     /// </summary>
-    private bool WantsCheckpoint => _store.WantsCheckpoint || _checkpointed < _lastOwn;
+    private bool WantsCheckpoint => _store.WantsCheckpoint || _checkpointed < _lastExtensionCommand;
 
     /// <summary>Applies a command of a restore.</summary>
     /// <returns>
@@ -48,23 +48,23 @@ internal sealed partial class StateMachine
     /// </returns>
     private ApplyOutcome Restore(in CommandReader command)
     {
-        _lastOwn = _last.Index;
+        _lastExtensionCommand = _last.Index;
         NeedsMaintenance = true;
         if (command.Field == CommandFields.PrepareState)
         {
-            Withdraw();
+            DiscardPreparedState();
             Volatile.Write(ref _prepared, _last.Index.Value);
             return Answer((long)_last.Index.Value);
         }
 
-        PreparedName name = RestoreCommands.Read(command.Payload.Span);
+        PreparedStateName name = RestoreCommands.Read(command.Payload.Span);
         if (name.Id != PreparedState || name.Id == LogIndex.Zero)
             return new ApplyOutcome(_store.WorkingRevision);
 
         if (CommandFields.IsSwitch(command.Field))
             return SwitchTo(name, keepsLeases: command.Field == CommandFields.SwitchKeepingLeases);
 
-        Withdraw();
+        DiscardPreparedState();
         return Answer(_store.WorkingRevision);
     }
 
@@ -76,7 +76,7 @@ internal sealed partial class StateMachine
     }
 
     /// <summary>Discards the prepared state, if there is one.</summary>
-    private void Withdraw()
+    private void DiscardPreparedState()
     {
         LogIndex prepared = PreparedState;
         if (prepared == LogIndex.Zero)
@@ -87,7 +87,7 @@ internal sealed partial class StateMachine
         Prepared.Withdraw(prepared);
     }
 
-    private ApplyOutcome SwitchTo(PreparedName name, bool keepsLeases)
+    private ApplyOutcome SwitchTo(PreparedStateName name, bool keepsLeases)
     {
         (PreparedState state, LeaseReport? report) = TakePrepared(name, keepsLeases);
         // The entries applied earlier in this batch belong to the old state.
@@ -113,22 +113,22 @@ internal sealed partial class StateMachine
         return Answer(replaced, report);
     }
 
-    private (PreparedState State, LeaseReport? Report) TakePrepared(PreparedName name, bool keepsLeases)
+    private (PreparedState State, LeaseReport? Report) TakePrepared(PreparedStateName name, bool keepsLeases)
     {
         PreparedState? state = null;
         try
         {
             state = Prepared.Take(name);
-            return (state, keepsLeases ? KeptLeases.MergeInto(state, _store, _leaseRoom) : null);
+            return (state, keepsLeases ? LeasePreservingRestore.MergeInto(state, _store, _leaseRoom) : null);
         }
         catch (Exception e) when (e is IOException or InvalidDataException)
         {
-            state?.Import.Store.GiveUp();
+            state?.Import.Store.Discard();
             // The other members have the state. As for any lost records, the repair fetches it from one of them.
             var lost = new StoreException(
                 StoreError.Corrupt, $"the state for the restore cannot be read: {e.Message}", (e as FileSystemException)?.Path ?? name.ToString());
             if (_store.HasDisk)
-                _store.ReportDamage(lost);
+                _store.ReportCorruption(lost);
 
             throw lost;
         }

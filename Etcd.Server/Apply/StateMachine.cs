@@ -75,7 +75,7 @@ internal sealed partial class StateMachine : IStateMachine
     }
 
     /// <summary>Limits the share of time for <see cref="Maintain"/>; null for no limit.</summary>
-    public WorkPace? Pace { get; init; }
+    public BackgroundWorkThrottle? Throttle { get; init; }
 
     public IStateEvents Events { get; init; } = IStateEvents.None;
 
@@ -85,7 +85,7 @@ internal sealed partial class StateMachine : IStateMachine
     /// <summary>Tracks who writes to the cluster; may be null. It has no effect on the state.</summary>
     public ClusterWriters? Writers { get; init; }
 
-    public AlarmBoard Alarms { get; } = new();
+    public AlarmStore Alarms { get; } = new();
 
     public AuthStore Auth { get; }
 
@@ -123,7 +123,7 @@ internal sealed partial class StateMachine : IStateMachine
         EtcdError? refusal = _membership.Apply(command);
         change = new ConfChange(command.Kind, refusal is null ? command.Id : MemberId.None);
         if (refusal is null && command.AddsMember)
-            Withdraw();
+            DiscardPreparedState();
 
         return refusal is null ? new ApplyOutcome(_store.WorkingRevision) : new ApplyOutcome(refusal, _store.WorkingRevision);
     }
@@ -140,7 +140,7 @@ internal sealed partial class StateMachine : IStateMachine
     {
         _store.Abandon();
         // Work on files is no longer undone, and the repair may be waiting for some.
-        EndDefragments(static d => d.TryFail(new IOException(DamagedText)));
+        EndDefragments(static d => d.TryFail(new IOException(CorruptText)));
     }
 
     /// <inheritdoc/>
@@ -163,7 +163,7 @@ internal sealed partial class StateMachine : IStateMachine
     /// <summary>
     /// Does the background work on the calling thread, between two batches: writes to the disk, and drops compacted versions.
     /// </summary>
-    public void MaintainAlone()
+    public void MaintainInline()
     {
         while (_store.RunDiskOnce() || ((NeedsMaintenance || IsBacklogged) && Maintain() == TimeSpan.Zero) || IsBacklogged)
         {
@@ -178,7 +178,7 @@ internal sealed partial class StateMachine : IStateMachine
         if (!command.User.IsEmpty && command.Field is CommandFields.Put or CommandFields.Txn or CommandFields.LeaseGrant)
             Writers?.Note(_permissions.CallerOf(command).Username, command.Payload.Length);
 
-        bool fits = _quota.HasRoomFor(command);
+        bool fits = _quota.HasSpaceFor(command);
         ApplyOutcome? outcome = Apply(command);
         if ((_unmeasuredBytes += command.Payload.Length) >= Limits.QuotaMeasureBytes)
         {
@@ -225,7 +225,7 @@ internal sealed partial class StateMachine : IStateMachine
                 return new ApplyOutcome(_store.WorkingRevision);
             case CommandFields.ClusterMemberAttrSet:
                 if (!AttributesCommand.Apply(command.Payload.Span, _cluster))
-                    Withdraw();
+                    DiscardPreparedState();
 
                 return new ApplyOutcome(_store.WorkingRevision);
             case CommandFields.DowngradeInfoSet:
@@ -236,7 +236,7 @@ internal sealed partial class StateMachine : IStateMachine
                 return Restore(command);
             case LegacyRequest.MethodField:
                 // Only etcd writes these.
-                Withdraw();
+                DiscardPreparedState();
                 LegacyRequest.Apply(command.Payload.Span, _cluster);
                 return new ApplyOutcome(_store.WorkingRevision);
             default:

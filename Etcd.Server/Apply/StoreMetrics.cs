@@ -14,7 +14,7 @@ internal sealed class StoreMetrics
     private long _txns;
 
     /// <summary>etcd_mvcc_range_total.</summary>
-    public Tally Ranges { get; } = new();
+    public StripedCounter Ranges { get; } = new();
 
     /// <summary>etcd_mvcc_put_total.</summary>
     public long Puts => Volatile.Read(ref _puts);

@@ -55,11 +55,11 @@ internal readonly record struct TimelineName(DateTimeOffset Began, ulong Cluster
 /// <param name="Revision">The store's revision.</param>
 /// <param name="Second">When the state was taken, in Unix time. Never earlier than the timestamp of any entry in it.</param>
 /// <param name="Member">The member that took it.</param>
-internal readonly record struct StateName(LogIndex Index, long Revision, long Second, MemberId Member)
+internal readonly record struct FullStateName(LogIndex Index, long Revision, long Second, MemberId Member)
 {
     public const string Extension = ".json";
 
-    public static bool TryParse(string name, out StateName parsed)
+    public static bool TryParse(string name, out FullStateName parsed)
     {
         parsed = default;
         if (!name.EndsWith(Extension, StringComparison.Ordinal)
@@ -72,7 +72,7 @@ internal readonly record struct StateName(LogIndex Index, long Revision, long Se
             return false;
         }
 
-        parsed = new StateName(new LogIndex(at), main, time, new MemberId(id));
+        parsed = new FullStateName(new LogIndex(at), main, time, new MemberId(id));
         return true;
     }
 
@@ -87,11 +87,11 @@ internal readonly record struct StateName(LogIndex Index, long Revision, long Se
 /// <param name="Second">
 /// The time of the chunk's last request, in Unix time. Older releases store the time at which they wrote the chunk.
 /// </param>
-internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Revision, long Second)
+internal readonly record struct LogChunkName(LogIndex First, LogIndex Last, long Revision, long Second)
 {
     private const string Extension = ".wal.gz";
 
-    public static bool TryParse(string name, out PieceName parsed)
+    public static bool TryParse(string name, out LogChunkName parsed)
     {
         parsed = default;
         if (!name.EndsWith(Extension, StringComparison.Ordinal)
@@ -105,7 +105,7 @@ internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Re
             return false;
         }
 
-        parsed = new PieceName(new LogIndex(from), new LogIndex(to), main, time);
+        parsed = new LogChunkName(new LogIndex(from), new LogIndex(to), main, time);
         return true;
     }
 
@@ -121,7 +121,7 @@ internal readonly record struct PieceName(LogIndex First, LogIndex Last, long Re
 /// <param name="Index">The last archived entry.</param>
 /// <param name="Second">No later entry was committed before this second, in Unix time; zero if that was not confirmed.</param>
 /// <param name="Age">For how many seconds the lineage has been archived, by monotonic clocks. Setting a clock does not change it.</param>
-internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
+internal readonly record struct ProgressMarkName(LogIndex Index, long Second, long Age)
 {
     /// <summary>
     /// The maximum clock skew. If two clocks differ by more, one of them is wrong. The store detects that within a minute.
@@ -134,11 +134,11 @@ internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
     /// Whether the age crosses an hour boundary, or the wall clock jumps, between this mark and the next. Retention and readers
     /// need such marks, so they are kept.
     /// </summary>
-    public bool IsFarFrom(MarkName next) =>
+    public bool IsFarFrom(ProgressMarkName next) =>
         Age / SecondsPerHour != next.Age / SecondsPerHour
         || (Second != 0 && next.Second != 0 && Math.Abs(next.Second - Second) > SkewSecondsMax);
 
-    public static bool TryParse(string name, out MarkName parsed)
+    public static bool TryParse(string name, out ProgressMarkName parsed)
     {
         parsed = default;
         if (name.Split('-') is not [var index, var second, var age]
@@ -149,7 +149,7 @@ internal readonly record struct MarkName(LogIndex Index, long Second, long Age)
             return false;
         }
 
-        parsed = new MarkName(new LogIndex(at), time, seconds);
+        parsed = new ProgressMarkName(new LogIndex(at), time, seconds);
         return true;
     }
 

@@ -15,9 +15,9 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     public Timeline Current => Timelines.Last(static t => t.WasRestorable);
 
     /// <summary>The marks of all its timelines.</summary>
-    public IEnumerable<MarkName> Marks => Timelines.SelectMany(static t => t.Marks);
+    public IEnumerable<ProgressMarkName> Marks => Timelines.SelectMany(static t => t.Marks);
 
-    /// <summary>The highest <see cref="MarkName.Age"/> among the lineage's marks.</summary>
+    /// <summary>The highest <see cref="ProgressMarkName.Age"/> among the lineage's marks.</summary>
     public long Age => Marks.Select(static m => m.Age).DefaultIfEmpty().Max();
 
     /// <summary>Whether the lineage has, or once had, a complete state to restore from.</summary>

@@ -13,8 +13,8 @@ namespace Etcd.Server.Archive;
 /// </summary>
 /// <param name="Name">Its name.</param>
 /// <param name="States">The complete states, oldest first.</param>
-/// <param name="Pieces">The log chunks, ordered by their first entry.</param>
-internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateName> States, IReadOnlyList<PieceName> Pieces)
+/// <param name="Chunks">The log chunks, ordered by their first entry.</param>
+internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<FullStateName> States, IReadOnlyList<LogChunkName> Chunks)
 {
     private const int Version = 1;
     private const string VersionField = "version";
@@ -22,7 +22,7 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateNa
     private delegate bool Parser<T>(string name, out T parsed);
 
     /// <summary>The marks, oldest first. The first one is written after the first state. Older versions write none.</summary>
-    public IReadOnlyList<MarkName> Marks { get; init; } = [];
+    public IReadOnlyList<ProgressMarkName> Marks { get; init; } = [];
 
     /// <summary>The objects directly in its folder: the description, and <see cref="TagNames"/>.</summary>
     public IReadOnlyList<string> Tags { get; init; } = [];
@@ -37,7 +37,7 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateNa
     public bool WasRestorable => States.Count > 0 || Marks.Count > 0;
 
     /// <summary>The last chunk of the log that continues the newest state without a gap; null if there is none.</summary>
-    public PieceName? End => field ??= SinceNewestState().Select(static p => (PieceName?)p).LastOrDefault();
+    public LogChunkName? End => field ??= SinceNewestState().Select(static p => (LogChunkName?)p).LastOrDefault();
 
     /// <summary>The last entry that it has or once had.</summary>
     public LogIndex LastIndex => new(Max(static s => s.Index.Value, static p => p.Last.Value, static m => m.Index.Value));
@@ -49,10 +49,10 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateNa
     public long LastSecond => LastSecondUpTo(long.MaxValue);
 
     /// <summary>The time of its last request.</summary>
-    public long LastWrite => Pieces.Count > 0 ? Pieces.MaxBy(static p => p.Last.Value).Second : LastSecond;
+    public long LastWrite => Chunks.Count > 0 ? Chunks.MaxBy(static p => p.Last.Value).Second : LastSecond;
 
     /// <summary>A fingerprint that changes whenever a leader writes to the timeline.</summary>
-    public string Activity => $"{Name}/{LastIndex}/{States.Count}/{(Marks is [.., var mark] ? mark.ToString() : "")}";
+    public string ActivityFingerprint => $"{Name}/{LastIndex}/{States.Count}/{(Marks is [.., var mark] ? mark.ToString() : "")}";
 
     /// <summary>Describes the timeline for an operator who must choose between two histories.</summary>
     public string Describe() => string.Create(
@@ -63,7 +63,7 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateNa
     /// Whether the timeline was written by a deployment at other peer URLs than these founders'. False if it has no
     /// <see cref="TagNames.Founder"/> tags, because its origin is then unknown.
     /// </summary>
-    public bool IsElsewhere(IEnumerable<MemberId> founders) => Tags.Any(TagNames.IsFounder) && !founders.Select(TagNames.Founder).Any(Tags.Contains);
+    public bool IsFromOtherDeployment(IEnumerable<MemberId> founders) => Tags.Any(TagNames.IsFounder) && !founders.Select(TagNames.Founder).Any(Tags.Contains);
 
     /// <summary>
     /// The latest time in the timeline's object names. Times after the limit came from a wrong clock and are ignored.
@@ -91,7 +91,7 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateNa
 
     /// <summary>Checks that this release supports the format of a timeline.</summary>
     /// <exception cref="InvalidDataException">The format is newer, or the timeline's description is missing or corrupt.</exception>
-    public static void RequireKnown(IArchiveTarget target, TimelineName name)
+    public static void RequireSupportedFormat(IArchiveTarget target, TimelineName name)
     {
         try
         {
@@ -122,33 +122,33 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateNa
     public static Timeline Read(IArchiveTarget target, TimelineName name, LogIndex from = default)
     {
         // The log is listed last. Marks and states are written after the log reaches them, so they never claim more than was listed.
-        IReadOnlyList<MarkName> marks = ReadMarks(target, name, from);
-        List<StateName> states = Parse<StateName>(target.List(name.States), StateName.TryParse);
-        List<PieceName> pieces = Parse<PieceName>(target.List(name.Log, Before(from)), PieceName.TryParse);
+        IReadOnlyList<ProgressMarkName> marks = ReadMarks(target, name, from);
+        List<FullStateName> states = Parse<FullStateName>(target.List(name.States), FullStateName.TryParse);
+        List<LogChunkName> pieces = Parse<LogChunkName>(target.List(name.Log, Before(from)), LogChunkName.TryParse);
         return new Timeline(name, states, pieces) { Marks = marks, Tags = [.. target.List(name + "/").Where(static n => !n.EndsWith('/'))] };
     }
 
     /// <summary>Lists a timeline's marks from an entry on, oldest first.</summary>
-    public static IReadOnlyList<MarkName> ReadMarks(IArchiveTarget target, TimelineName name, LogIndex from) =>
-        [.. Parse<MarkName>(target.List(name.Marks, Before(from)), MarkName.TryParse).OrderBy(static m => (m.Index.Value, m.Age, m.Second))];
+    public static IReadOnlyList<ProgressMarkName> ReadMarks(IArchiveTarget target, TimelineName name, LogIndex from) =>
+        [.. Parse<ProgressMarkName>(target.List(name.Marks, Before(from)), ProgressMarkName.TryParse).OrderBy(static m => (m.Index.Value, m.Age, m.Second))];
 
     /// <summary>The chunks from the newest state's last entry on, up to the end or the first gap.</summary>
-    public IEnumerable<PieceName> SinceNewestState() => States.Count == 0 ? [] : After(new LogIndex(States[^1].Index.Value - 1));
+    public IEnumerable<LogChunkName> SinceNewestState() => States.Count == 0 ? [] : After(new LogIndex(States[^1].Index.Value - 1));
 
     /// <summary>The last entry up to which the log after an index has no gap.</summary>
-    public LogIndex Reach(LogIndex index) => After(index).Select(static p => p.Last).LastOrDefault(index);
+    public LogIndex LastContiguousIndex(LogIndex index) => After(index).Select(static p => p.Last).LastOrDefault(index);
 
     /// <summary>The chunks that together have all entries after an index, as few as possible, up to the end or the first gap.</summary>
-    public IEnumerable<PieceName> After(LogIndex index)
+    public IEnumerable<LogChunkName> After(LogIndex index)
     {
         int at = 0;
         while (true)
         {
-            PieceName? best = null;
-            for (; at < Pieces.Count && Pieces[at].First.Value <= index.Value + 1; at++)
+            LogChunkName? best = null;
+            for (; at < Chunks.Count && Chunks[at].First.Value <= index.Value + 1; at++)
             {
-                if (Pieces[at].Last > index && !(best?.Last >= Pieces[at].Last))
-                    best = Pieces[at];
+                if (Chunks[at].Last > index && !(best?.Last >= Chunks[at].Last))
+                    best = Chunks[at];
             }
 
             if (best is not { } next)
@@ -174,6 +174,6 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<StateNa
         return all;
     }
 
-    private T Max<T>(Func<StateName, T> ofState, Func<PieceName, T> ofPiece, Func<MarkName, T> ofMark)
-        where T : struct => States.Select(ofState).Concat(Pieces.Select(ofPiece)).Concat(Marks.Select(ofMark)).DefaultIfEmpty().Max();
+    private T Max<T>(Func<FullStateName, T> ofState, Func<LogChunkName, T> ofPiece, Func<ProgressMarkName, T> ofMark)
+        where T : struct => States.Select(ofState).Concat(Chunks.Select(ofPiece)).Concat(Marks.Select(ofMark)).DefaultIfEmpty().Max();
 }

@@ -9,11 +9,11 @@ namespace Etcd.Server.Archive;
 internal static class TimelineEntries
 {
     /// <summary>The entries of a chunk, up to any corruption; empty if the chunk has been deleted.</summary>
-    public static List<Entry> EntriesOf(this Timeline timeline, PieceName piece, IArchiveTarget target) =>
-        target.Read(timeline.Name.Log + piece) is { } content ? LogPiece.Decode(piece, content).Entries : [];
+    public static List<Entry> EntriesOf(this Timeline timeline, LogChunkName piece, IArchiveTarget target) =>
+        target.Read(timeline.Name.Log + piece) is { } content ? LogChunkCodec.Decode(piece, content).Entries : [];
 
     /// <summary>Reads the entry at an index; null if the timeline's log lacks it.</summary>
-    public static Entry? EntryAt(this Timeline timeline, LogIndex index, IArchiveTarget target) => timeline.Pieces
+    public static Entry? EntryAt(this Timeline timeline, LogIndex index, IArchiveTarget target) => timeline.Chunks
         .Where(piece => piece.First <= index && index <= piece.Last)
         .SelectMany(piece => timeline.EntriesOf(piece, target))
         .Where(entry => entry.Index == index)

@@ -11,8 +11,8 @@ namespace Etcd.Server.Auth;
 /// read nothing written after a permission was revoked. Tokens are invalidated before the change that ends them is visible: read the
 /// revision first and then look up the token, and you never combine an old token with a new revision.</para>
 /// </summary>
-/// <param name="tokens">This member's tokens; invalidated by changes here.</param>
-internal sealed class AuthStore(ITokens tokens)
+/// <param name="tokenProvider">This member's tokens; invalidated by changes here.</param>
+internal sealed class AuthStore(ITokenProvider tokenProvider)
 {
     private AuthSnapshot _current = AuthSnapshot.Initial;
 
@@ -25,7 +25,7 @@ internal sealed class AuthStore(ITokens tokens)
     /// <summary>The state as of the last applied change.</summary>
     public AuthSnapshot Current => Volatile.Read(ref _current);
 
-    public ITokens Tokens { get; } = tokens;
+    public ITokenProvider TokenProvider { get; } = tokenProvider;
 
     /// <summary>Receives each new state before it is visible. It must not block.</summary>
     public Action<AuthSnapshot>? OnChanging { get; init; }
@@ -37,7 +37,7 @@ internal sealed class AuthStore(ITokens tokens)
         if (state.Revision != _current.Revision || !state.IsEnabled)
         {
             // A token's user may have changed the password in between, and this member did not see it.
-            Tokens.Clear();
+            TokenProvider.Clear();
         }
 
         // The streams of users whose password has not changed must continue.
@@ -72,7 +72,7 @@ internal sealed class AuthStore(ITokens tokens)
         if (!_current.IsEnabled)
             return;
 
-        Tokens.Clear();
+        TokenProvider.Clear();
         Publish(_current.With(enabled: false));
     }
 
@@ -104,7 +104,7 @@ internal sealed class AuthStore(ITokens tokens)
         if (!_current.Users.ContainsKey(name))
             return EtcdErrors.UserNotFound;
 
-        Tokens.InvalidateUser(name);
+        TokenProvider.InvalidateUser(name);
         Publish(_current.With(users: _current.Users.Remove(name)));
         return null;
     }
@@ -121,7 +121,7 @@ internal sealed class AuthStore(ITokens tokens)
         if (!none && passwordHash is null)
             return EtcdErrors.NoPasswordUser;
 
-        Tokens.InvalidateUser(name);
+        TokenProvider.InvalidateUser(name);
         PutUser(user with { PasswordHash = none ? [] : passwordHash!, PasswordRevision = _current.Revision + 1 });
         return null;
     }

@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Auth;
 
 /// <summary>A verified token of an issuer (--auth-issuers). Only its user enters the replicated log.</summary>
-/// <param name="Token">The token, with its holder's <see cref="TokenChoice">choice</see>.</param>
+/// <param name="Token">The token, with its holder's <see cref="TokenUserChoice">choice</see>.</param>
 /// <param name="User">The chosen user, or else that of the first rule that matches; it may not exist.</param>
 /// <param name="Issuer">The claim <c>iss</c>.</param>
 /// <param name="Subject">The claim <c>sub</c>.</param>

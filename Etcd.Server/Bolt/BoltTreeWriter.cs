@@ -7,7 +7,7 @@ namespace Etcd.Server.Bolt;
 /// <summary>Writes the nodes of one bucket's tree one by one, in the order of its plan.</summary>
 internal sealed class BoltTreeWriter
 {
-    private readonly BoltPlan _plan;
+    private readonly BoltTreeLayout _plan;
     private readonly BoltCursor _content;
     private readonly uint _elementFlags;
     private ulong _page;
@@ -17,7 +17,7 @@ internal sealed class BoltTreeWriter
     private FirstKeys _below = new(0);
     private FirstKeys _keys;
 
-    public BoltTreeWriter(BoltPlan plan, BoltCursor content, uint elementFlags)
+    public BoltTreeWriter(BoltTreeLayout plan, BoltCursor content, uint elementFlags)
     {
         _plan = plan;
         _content = content;
@@ -29,15 +29,15 @@ internal sealed class BoltTreeWriter
     /// <summary>Size of the next node; 0 after the last one.</summary>
     public int NextBytes => _level > _plan.Branches.Count ? 0 : checked((int)(Next.Pages * BoltFormat.PageBytes));
 
-    private BoltPlan.Node Next => Level[_node];
+    private BoltTreeLayout.Node Next => Level[_node];
 
-    private IReadOnlyList<BoltPlan.Node> Level => _level == 0 ? _plan.Leaves : _plan.Branches[_level - 1];
+    private IReadOnlyList<BoltTreeLayout.Node> Level => _level == 0 ? _plan.Leaves : _plan.Branches[_level - 1];
 
     /// <summary>Writes the next node.</summary>
     /// <param name="bytes">The node's buffer, filled with zeros.</param>
     public void WriteNext(Span<byte> bytes)
     {
-        BoltPlan.Node node = Next;
+        BoltTreeLayout.Node node = Next;
         _keys.Begin(_page);
         if (_level == 0)
             WriteLeaf(node, bytes);
@@ -59,7 +59,7 @@ internal sealed class BoltTreeWriter
         _keys = new FirstKeys(_level > _plan.Branches.Count ? 0 : Level.Count);
     }
 
-    private void WriteLeaf(BoltPlan.Node leaf, Span<byte> bytes)
+    private void WriteLeaf(BoltTreeLayout.Node leaf, Span<byte> bytes)
     {
         BoltFormat.WritePageHeader(bytes, _page, BoltFormat.Leaf, leaf.Count, (long)leaf.Pages - 1);
         int element = BoltFormat.PageHeaderBytes;
@@ -87,7 +87,7 @@ internal sealed class BoltTreeWriter
         Invariant.Check(data == leaf.Bytes, "a leaf holds what its plan says");
     }
 
-    private void WriteBranch(BoltPlan.Node branch, Span<byte> bytes)
+    private void WriteBranch(BoltTreeLayout.Node branch, Span<byte> bytes)
     {
         BoltFormat.WritePageHeader(bytes, _page, BoltFormat.Branch, branch.Count, (long)branch.Pages - 1);
         _keys.Append(_below.Key(_child));

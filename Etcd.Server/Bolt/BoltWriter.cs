@@ -19,8 +19,8 @@ internal sealed class BoltWriter
     private const int MetaPages = 2;
 
     private readonly IReadOnlyList<BoltBucket> _buckets;
-    private readonly List<BoltPlan> _plans = [];
-    private readonly BoltPlan _root;
+    private readonly List<BoltTreeLayout> _plans = [];
+    private readonly BoltTreeLayout _root;
     private readonly ulong _pages;
 
     /// <summary>Computes the layout of a database.</summary>
@@ -31,12 +31,12 @@ internal sealed class BoltWriter
         ulong next = MetaPages;
         foreach (BoltBucket bucket in _buckets)
         {
-            var plan = BoltPlan.Of(bucket.Open(), next);
+            var plan = BoltTreeLayout.Of(bucket.Open(), next);
             _plans.Add(plan);
             next += plan.Pages;
         }
 
-        _root = BoltPlan.Of(RootEntries().Open(), next);
+        _root = BoltTreeLayout.Of(RootEntries().Open(), next);
         _pages = next + _root.Pages;
     }
 
@@ -47,7 +47,7 @@ internal sealed class BoltWriter
     /// <param name="target">Receives chunks of about 256 KiB.</param>
     public void WriteTo(Stream target)
     {
-        foreach (ReadOnlyMemory<byte> piece in Pieces())
+        foreach (ReadOnlyMemory<byte> piece in Chunks())
             target.Write(piece.Span);
     }
 
@@ -55,7 +55,7 @@ internal sealed class BoltWriter
     /// Returns the file in chunks of about 256 KiB, for callers that wait between chunks without blocking a thread. A chunk is valid
     /// until the next one is requested.
     /// </summary>
-    public IEnumerable<ReadOnlyMemory<byte>> Pieces()
+    public IEnumerable<ReadOnlyMemory<byte>> Chunks()
     {
         using var output = new PageOutput(BufferBytes);
         WriteMeta(output, 0, Transaction);

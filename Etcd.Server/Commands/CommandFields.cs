@@ -42,12 +42,12 @@ internal static class CommandFields
     /// <summary>Whether this version knows the command.</summary>
     public static bool IsKnown(int field) => field is (>= Put and <= LeaseCheckpoint) or AuthEnable or (>= AuthDisable and <= AuthStatus)
         or (>= AuthUserAdd and <= AuthRoleList) or (>= AuthRoleAdd and <= AuthRoleRevokePermission)
-        or (>= ClusterVersionSet and <= DowngradeInfoSet) || IsOwn(field);
+        or (>= ClusterVersionSet and <= DowngradeInfoSet) || IsExtension(field);
 
     /// <summary>
     /// Whether the command is an extension that etcd, and releases of this server without live restores, do not know.
     /// </summary>
-    public static bool IsOwn(int field) => field is >= SwitchState and <= SwitchKeepingLeases;
+    public static bool IsExtension(int field) => field is >= SwitchState and <= SwitchKeepingLeases;
 
     /// <summary>Whether the command switches to a prepared state, in either mode.</summary>
     public static bool IsSwitch(int field) => field is SwitchState or SwitchKeepingLeases;

@@ -47,7 +47,7 @@ internal static class LegacyRequest
     /// <summary>Whether the request is about a client's key in the old API, which this server does not support.</summary>
     /// <param name="data">The entry's data.</param>
     /// <exception cref="ProtoFormatException">The data is malformed.</exception>
-    public static bool IsClients(ReadOnlySpan<byte> data) => Read(data).Path.StartsWith(ClientsPath, StringComparison.Ordinal);
+    public static bool IsClientRequest(ReadOnlySpan<byte> data) => Read(data).Path.StartsWith(ClientsPath, StringComparison.Ordinal);
 
     private static (string Method, string Path, string Value) Read(ReadOnlySpan<byte> data)
     {

@@ -138,7 +138,7 @@ internal sealed class RaftCommand
         Span<byte> prefix = stackalloc byte[16];
         int tagLength = ProtoWriter.WriteVarint(prefix, ((ulong)kind << 3) | 2);
         int prefixLength = tagLength + ProtoWriter.WriteVarint(prefix[tagLength..], (ulong)payloadLength);
-        _buffer = Heap.Bytes(prefixLength + payloadLength + HeaderBytesMax + userRoom);
+        _buffer = LargeArrayAllocator.Bytes(prefixLength + payloadLength + HeaderBytesMax + userRoom);
         prefix[..prefixLength].CopyTo(_buffer);
         _payloadStart = prefixLength;
         _payloadLength = payloadLength;

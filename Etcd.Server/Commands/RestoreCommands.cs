@@ -17,7 +17,7 @@ internal static class RestoreCommands
     private const int IdField = 1;
     private const int HashField = 2;
 
-    public static byte[] Switch(PreparedName state)
+    public static byte[] Switch(PreparedStateName state)
     {
         byte[] hash = Convert.FromHexString(state.Sha256);
         byte[] payload = new byte[ProtoWriter.VarintFieldSize(IdField, state.Id.Value) + ProtoWriter.BytesFieldSize(HashField, hash.Length)];
@@ -35,7 +35,7 @@ internal static class RestoreCommands
 
     /// <summary>Reads a switch, or a WithdrawState, which has no hash.</summary>
     /// <exception cref="ProtoFormatException">The payload is malformed, so the log is corrupt.</exception>
-    public static PreparedName Read(ReadOnlySpan<byte> payload)
+    public static PreparedStateName Read(ReadOnlySpan<byte> payload)
     {
         ulong id = 0;
         string hash = "";
@@ -51,6 +51,6 @@ internal static class RestoreCommands
                 reader.Skip(tag);
         }
 
-        return new PreparedName(new LogIndex(id), hash);
+        return new PreparedStateName(new LogIndex(id), hash);
     }
 }

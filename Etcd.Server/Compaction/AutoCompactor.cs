@@ -51,7 +51,7 @@ internal sealed class AutoCompactor(
 
     private async Task CompactAsync(long revision, Term led)
     {
-        CompactionLog.CompactionStarting(log, kind, revision);
+        CompactionLogMessages.CompactionStarting(log, kind, revision);
         long began = clock.GetTimestamp();
         bool succeeded = true;
         try
@@ -66,11 +66,11 @@ internal sealed class AutoCompactor(
         catch (EtcdErrorException e)
         {
             succeeded = false;
-            CompactionLog.CompactionFailed(log, kind, revision, schedule.RetryInterval.ToString(), e.Error.Text);
+            CompactionLogMessages.CompactionFailed(log, kind, revision, schedule.RetryInterval.ToString(), e.Error.Text);
         }
 
         if (succeeded)
-            CompactionLog.CompactionCompleted(log, kind, revision, clock.GetElapsedTime(began).ToString());
+            CompactionLogMessages.CompactionCompleted(log, kind, revision, clock.GetElapsedTime(began).ToString());
 
         lock (_gate)
             schedule.Done(revision, succeeded);

@@ -13,7 +13,6 @@ using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
-using Etcd.Server.Upkeep;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Composition;
@@ -37,8 +36,8 @@ internal sealed class ClusterServices
         (TimeProvider clock, ILogger log) = (context.Clock, context.Logger);
         (MemberNode node, IPeerConnections peers) = (replication.Node, replication.Peers);
         (MemberId self, ClusterState cluster) = (storage.MemberId, state.Cluster);
-        var leader = new LeaderCalls(node, cluster, peers, clock, settings.Node);
-        Changes = new MemberChanges(new ChangeParts
+        var leader = new LeaderForwarder(node, cluster, peers, clock, settings.Node);
+        Changes = new MemberChanges(new MemberChangeDependencies
         {
             Self = self,
             Node = node,
@@ -51,15 +50,15 @@ internal sealed class ClusterServices
             Log = log,
         });
         LeaseRouter = new LeaseRouter(node, state.Leases, peers.Calls, leader);
-        Leadership = new LeadershipWatch(node, self, cluster, settings.Tick, settings.ElectionTicks, clock, log);
+        Leadership = new LeadershipMonitor(node, self, cluster, settings.Tick, settings.ElectionTicks, clock, log);
         Downgrades = new Downgrades(node, cluster, log);
         Versions = new VersionMonitor(node, cluster, self, options.ClaimedVersion, Downgrades, options.DowngradeCheckTime, peers.Calls, clock, log);
-        Attributes = new OwnAttributes(
+        Attributes = new AttributePublisher(
             node, cluster, self, options.Name, [.. options.AdvertiseClientUrls.Select(u => u.Text)], clock, log, context.Stopping);
-        Alarms = new MemberAlarms(node, self, state.Machine.Alarms, state.Quota, admission.Refusals);
+        Alarms = new MemberAlarms(node, self, state.Machine.Alarms, state.Quota, admission.RefusalRecorder);
         Reserve = new SpaceReserve(state.Quota, options.QuotaReservePercent, () => Math.Max(1, state.Members.Count), admission);
         Metadata = new MetadataSize(state.Auth, cluster, state.Machine.Alarms, admission);
-        Upkeep = new MemberUpkeep(options, state.Quota, Reserve, admission, new RepairParts
+        Maintenance = new BackgroundMaintenance(options, state.Quota, Reserve, admission, new RepairDependencies
         {
             Self = self,
             Node = node,
@@ -76,14 +75,14 @@ internal sealed class ClusterServices
             Clock = clock,
             Log = log,
         });
-        Restores = new Restores(new RestoreParts
+        RestoreCoordinator = new RestoreCoordinator(new RestoreDependencies
         {
             Self = self,
             Node = node,
             Machine = state.Machine,
             Store = state.Store,
             Leases = state.Leases,
-            Refusals = admission.Refusals,
+            RefusalRecorder = admission.RefusalRecorder,
             States = state.Prepared,
             Cluster = cluster,
             Peers = peers,
@@ -99,13 +98,13 @@ internal sealed class ClusterServices
 
     public LeaseRouter LeaseRouter { get; }
 
-    public LeadershipWatch Leadership { get; }
+    public LeadershipMonitor Leadership { get; }
 
     public Downgrades Downgrades { get; }
 
     public VersionMonitor Versions { get; }
 
-    public OwnAttributes Attributes { get; }
+    public AttributePublisher Attributes { get; }
 
     public MemberAlarms Alarms { get; }
 
@@ -113,7 +112,7 @@ internal sealed class ClusterServices
 
     public MetadataSize Metadata { get; }
 
-    public MemberUpkeep Upkeep { get; }
+    public BackgroundMaintenance Maintenance { get; }
 
-    public Restores Restores { get; }
+    public RestoreCoordinator RestoreCoordinator { get; }
 }

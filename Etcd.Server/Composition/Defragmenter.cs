@@ -15,14 +15,14 @@ internal sealed class Defragmenter(MemberContext context, ReplicatedState state,
     {
         (ILogger log, string path) = (context.Logger, context.Options.EffectiveDataDir);
         (long began, long bytesBefore) = (context.Clock.GetTimestamp(), Store.SizeBytes);
-        MemberLog.Defragmenting(log, path, bytesBefore, Store.SizeInUseBytes);
+        MemberLogMessages.Defragmenting(log, path, bytesBefore, Store.SizeInUseBytes);
         Task done = state.Machine.DefragmentAsync();
         node.ExpectMaintenance();
         try
         {
             await done.WaitAsync(context.Stopping);
             (string took, long bytes) = (GoDuration.ToText(context.Clock.GetElapsedTime(began)), Store.SizeBytes);
-            MemberLog.Defragmented(log, path, bytes - bytesBefore, bytes, Store.SizeInUseBytes, took);
+            MemberLogMessages.Defragmented(log, path, bytes - bytesBefore, bytes, Store.SizeInUseBytes, took);
         }
         catch (OperationCanceledException)
         {
@@ -36,12 +36,12 @@ internal sealed class Defragmenter(MemberContext context, ReplicatedState state,
         long megabytes = context.Options.BootstrapDefragMegabytes;
         if (megabytes > 0 && (Store.SizeBytes - Store.SizeInUseBytes) >> 20 >= megabytes)
         {
-            MemberLog.DefragmentingFirst(context.Logger, Store.SizeBytes, Store.SizeInUseBytes);
+            MemberLogMessages.DefragmentingFirst(context.Logger, Store.SizeBytes, Store.SizeInUseBytes);
             await RunAsync();
         }
         else if (megabytes > 0)
         {
-            MemberLog.SkippingDefragmentation(context.Logger, Store.SizeBytes, Store.SizeInUseBytes, megabytes << 20);
+            MemberLogMessages.SkippingDefragmentation(context.Logger, Store.SizeBytes, Store.SizeInUseBytes, megabytes << 20);
         }
     }
 }

@@ -26,7 +26,7 @@ internal sealed class LeadershipHandover(
     {
         if (Node.LeadsIn == default)
         {
-            LeadershipLog.TransferSkipped(context.Logger, self.ToString(), Leader.ToString(), "local server is not leader");
+            LeadershipLogMessages.TransferSkipped(context.Logger, self.ToString(), Leader.ToString(), "local server is not leader");
             await CatchUpAsync();
             return;
         }
@@ -34,7 +34,7 @@ internal sealed class LeadershipHandover(
         Member[] voters = [.. state.Members.Where(m => !m.IsLearner)];
         if (voters.Length < 2)
         {
-            LeadershipLog.TransferSkipped(context.Logger, self.ToString(), Leader.ToString(), "single voting member cluster");
+            LeadershipLogMessages.TransferSkipped(context.Logger, self.ToString(), Leader.ToString(), "single voting member cluster");
             return;
         }
 
@@ -54,7 +54,7 @@ internal sealed class LeadershipHandover(
         }
         catch (EtcdErrorException e)
         {
-            LeadershipLog.TransferFailed(context.Logger, self.ToString(), e.Error.Text);
+            LeadershipLogMessages.TransferFailed(context.Logger, self.ToString(), e.Error.Text);
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class LeadershipHandover(
     {
         if (Leader.IsNone || replication.Peers.ActiveFor(Leader) is null)
         {
-            LeadershipLog.NotCaughtUp(context.Logger, self.ToString(), "no leader is connected");
+            LeadershipLogMessages.NotCaughtUp(context.Logger, self.ToString(), "no leader is connected");
             return;
         }
 
@@ -75,7 +75,7 @@ internal sealed class LeadershipHandover(
         catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)
         {
             // The others may be stopping too. Offline tools report the entries that remain uncommitted.
-            LeadershipLog.NotCaughtUp(context.Logger, self.ToString(), e is EtcdErrorException ? e.Message : "timed out");
+            LeadershipLogMessages.NotCaughtUp(context.Logger, self.ToString(), e is EtcdErrorException ? e.Message : "timed out");
         }
     }
 

@@ -9,7 +9,6 @@ using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
-using Etcd.Server.Upkeep;
 using Etcd.Server.Wal;
 
 namespace Etcd.Server.Composition;
@@ -34,7 +33,7 @@ internal sealed class MemberArchive
     // In Unix milliseconds; negative while the peers are first being asked.
     private long _peersServedUntil;
 
-    public MemberArchive(MemberContext context, MemberStorage storage, ReplicatedState state, MemberReplication replication, MemberUpkeep upkeep)
+    public MemberArchive(MemberContext context, MemberStorage storage, ReplicatedState state, MemberReplication replication, BackgroundMaintenance upkeep)
     {
         (_context, _storage, _state, _replication) = (context, storage, state, replication);
         Writer = OpenWriter(upkeep);
@@ -66,12 +65,12 @@ internal sealed class MemberArchive
 
         // A member that stops during its replay has an old state.
         MemberNode node = _replication.Node;
-        bool isSound = !node.Failed.IsFaulted && !node.IsDamaged && node.Applied > _storage.RecoveredCommit;
+        bool isSound = !node.Failed.IsFaulted && !node.IsCorrupt && node.Applied > _storage.RecoveredCommit;
         TimeSpan timeout = _context.Options.ArchivePace.StopTimeout;
-        Task<string?> finished = LongWork.RunAsync(() => Writer.Finish(isSound ? _state.Machine.ExportApplied : null), CancellationToken.None);
+        Task<string?> finished = LongRunningWork.RunAsync(() => Writer.Finish(isSound ? _state.Machine.ExportApplied : null), CancellationToken.None);
         await finished.WaitAtMostAsync(timeout, _context.Clock, CancellationToken.None);
         if ((finished.IsCompleted ? await finished : $"timed out after {GoDuration.ToText(timeout)}") is { } error)
-            ArchiveLog.Unfinished(_context.Logger, error);
+            ArchiveLogMessages.Unfinished(_context.Logger, error);
 
         _abandoned.CancelInline();
     }
@@ -87,7 +86,7 @@ internal sealed class MemberArchive
         while (!writer.Checked.IsCompleted && writer.IsWatching);
     }
 
-    private ArchiveWriter? OpenWriter(MemberUpkeep upkeep)
+    private ArchiveWriter? OpenWriter(BackgroundMaintenance upkeep)
     {
         (MemberSettings settings, ServerOptions options, IFileSystem files) = (_context.Settings, _context.Options, _context.Host.Files);
         (TimeProvider clock, MemberId self, ClusterState cluster) = (_context.Clock, _storage.MemberId, _state.Cluster);
@@ -107,20 +106,20 @@ internal sealed class MemberArchive
         MemberId[] here = options.AutoBootstrap
             ? [.. ClusterBootstrap.Listed(options).Select(static m => m.Id)]
             : [FounderIdAt(InitialCluster.Advertised(options))];
-        var switched = new SwitchedStates(clock);
+        var switched = new PinnedRestoreStates(clock);
         _state.Machine.AfterSwitch = switched.Add;
-        return new ArchiveWriter(new ArchiveParts
+        return new ArchiveWriter(new ArchiveDependencies
         {
-            Place = options.Archive,
+            Location = options.Archive,
             Target = target,
-            Deletes = new ArchiveDeletes(target, options.ArchivePace, clock, _context.Logger),
-            Options = options.ArchivePace with { PieceBytes = Math.Min(options.ArchivePace.PieceBytes, settings.Memory.PieceBytes) },
+            Deletes = new ArchiveDeleter(target, options.ArchivePace, clock, _context.Logger),
+            Options = options.ArchivePace with { ChunkBytes = Math.Min(options.ArchivePace.ChunkBytes, settings.Memory.ChunkBytes) },
             Node = _replication.Node,
             Store = _state.Store,
             Owner = new MemberMetadata(self, _storage.Recovered.ClusterId),
             // The membership in a copied data directory has the original's URLs, even for the member itself.
             Founders = () => options.AutoBootstrap ? here : [.. here, .. OtherMembers().Select(m => FounderIdAt(m.PeerUrls))],
-            Here = here,
+            ConfiguredFounders = here,
             ListsAllMembers = options.AutoBootstrap,
             QuietTime = ClusterArchive.QuietTime(options),
             MayServeDespite = surplus => _replication.ApplyLifecycleRules(new ArchiveFacts(surplus, ServedUntil())),
@@ -139,7 +138,7 @@ internal sealed class MemberArchive
             Stopping = _context.Stopping,
             Abandoned = _abandoned.Token,
             Status = new ArchiveStatus(clock),
-            Switched = switched,
+            PinnedRestores = switched,
         });
     }
 

@@ -40,7 +40,7 @@ internal sealed class MemberAuth
     /// <param name="audit">Records the changes; null without an audit log.</param>
     /// <param name="started">Completes when the member has joined a quorum.</param>
     /// <param name="stopping">Cancels the work.</param>
-    public async Task EnableAsync(MemberNode node, AuditLog? audit, Task started, CancellationToken stopping)
+    public async Task EnableAsync(MemberNode node, AuditLogger? audit, Task started, CancellationToken stopping)
     {
         if (_context.Options.InitialRootPassword is not { } password)
             return;
@@ -66,7 +66,7 @@ internal sealed class MemberAuth
         foreach (string user in _context.Options.UserLimits.Keys.Where(static name => name != UserLimits.Everyone))
         {
             if (Callers.IsEnabled ? !Callers.Current.Users.ContainsKey(user) : !Callers.Options.ByCertificate)
-                AdmissionLog.UnknownUser(_context.Logger, user);
+                AdmissionLogMessages.UnknownUser(_context.Logger, user);
         }
     }
 
@@ -86,8 +86,8 @@ internal sealed class MemberAuth
         if (options.InitialIssuers is not { } issuers)
             return null;
 
-        var folder = new FolderFiles(_context.Host.Files, settings.Folders.Member, !options.UnsafeNoFsync);
-        var parts = new IssuerParts(folder, metrics.IssuerFailures, metrics.SignInFailures, _context.Clock, _context.Logger, _context.Stopping);
-        return new ExternalTokens(options.AuthIssuers, issuers, settings.Memory.QueueBytes / 2, parts);
+        var folder = new DirectoryFiles(_context.Host.Files, settings.Folders.Member, !options.UnsafeNoFsync);
+        var dependencies = new IssuerDependencies(folder, metrics.IssuerFailures, metrics.SignInFailures, _context.Clock, _context.Logger, _context.Stopping);
+        return new ExternalTokens(options.AuthIssuers, issuers, settings.Memory.QueueBytes / 2, dependencies);
     }
 }

@@ -8,9 +8,8 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
 using Etcd.Server.Raft;
 using Etcd.Server.Storage;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Disk;
-using Etcd.Server.Upkeep;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Composition;
@@ -20,29 +19,29 @@ namespace Etcd.Server.Composition;
 /// These components need their handler when they are constructed, so they are attached afterward. The store can raise events while it is
 /// still being loaded. The node and the background maintenance do not exist then, and do not need to know.
 /// </remarks>
-internal sealed class MemberEvents(MemberContext context, MemberStorage storage, SlowRequestLog slowRequests) : IMemberEvents
+internal sealed class MemberEvents(MemberContext context, MemberStorage storage, SlowRequestLogger slowRequests) : IMemberEvents
 {
     private readonly IMemberHost _host = context.Host;
     private readonly ILogger _log = context.Logger;
     private readonly MemberSettings _settings = context.Settings;
-    private StateLog _stateLog = null!;
+    private StateChangeLogger _stateChangeLogger = null!;
     private SpaceQuota _quota = null!;
-    private LogRelease _release = null!;
+    private LogRetention _release = null!;
     private MemberNode? _node;
-    private MemberUpkeep? _upkeep;
+    private BackgroundMaintenance? _upkeep;
 
     private string Self => storage.MemberId.ToString();
 
     /// <summary>Must be called before the state is loaded.</summary>
-    public void Attach(ReplicatedState state) => (_stateLog, _quota) = (new StateLog(_log, state.Store), state.Quota);
+    public void Attach(ReplicatedState state) => (_stateChangeLogger, _quota) = (new StateChangeLogger(_log, state.Store), state.Quota);
 
     public void Attach(MemberNode node)
     {
-        _release = new LogRelease(_host.Files, storage.Recovered.Wal, _settings.Options.MaxWals);
+        _release = new LogRetention(_host.Files, storage.Recovered.Wal, _settings.Options.MaxWals);
         _node = node;
     }
 
-    public void Attach(MemberUpkeep upkeep) => _upkeep = upkeep;
+    public void Attach(BackgroundMaintenance upkeep) => _upkeep = upkeep;
 
     void IMemberEvents.OnLogWork() => _host.Wake(MemberStep.Log);
 
@@ -52,7 +51,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
 
     void IStoreEvents.OnHistoryReleased() => _node?.ExpectMaintenance();
 
-    void IStoreEvents.OnDamage(StoreDamage damage) => _upkeep?.OnDamage(damage);
+    void IStoreEvents.OnCorruption(StoreCorruption damage) => _upkeep?.OnCorruption(damage);
 
     // A restart cannot read the terms of the entries that a checkpoint or a snapshot has replaced, so they are saved first.
     void IStoreEvents.BeforeCheckpoint() => storage.SaveTerms();
@@ -65,45 +64,45 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
             return;
 
         _release.OnCheckpoint(mark.Index, _node);
-        _stateLog.Saved(mark.Index);
+        _stateChangeLogger.Saved(mark.Index);
     }
 
-    void IStateEvents.OnStoreDiskFull() => MemberLog.DiskFull(_log, storage.Recovered.Store.FolderPath);
+    void IStateEvents.OnStoreDiskFull() => MemberLogMessages.DiskFull(_log, storage.Recovered.Store.FolderPath);
 
-    void IStateEvents.OnCompacted(CompactionEnd end) => _stateLog.Compacted(end);
+    void IStateEvents.OnCompacted(CompletedCompaction end) => _stateChangeLogger.Compacted(end);
 
-    void IStateEvents.OnStateSwitched(PreparedName state, long replaced, long revision, bool keptLeases) =>
-        _stateLog.Switched(state, replaced, revision, keptLeases);
+    void IStateEvents.OnStateSwitched(PreparedStateName state, long replaced, long revision, bool keptLeases) =>
+        _stateChangeLogger.Switched(state, replaced, revision, keptLeases);
 
-    void IMemberEvents.OnLogProven(LogIndex index)
+    void IMemberEvents.OnLogDurable(LogIndex index)
     {
         if (!_settings.Options.UnsafeNoFsync)
-            storage.Recovered.End.Note(index);
+            storage.Recovered.End.Record(index);
     }
 
-    void IMemberEvents.OnSnapshotDiskFull() => MemberLog.DiskFull(_log, storage.Recovered.Snapshots.Directory);
+    void IMemberEvents.OnSnapshotDiskFull() => MemberLogMessages.DiskFull(_log, storage.Recovered.Snapshots.Directory);
 
-    void IMemberEvents.OnSnapshotInstalling(Snapshot snapshot, LogIndex applied) => _stateLog.Applying(snapshot, applied);
+    void IMemberEvents.OnSnapshotInstalling(Snapshot snapshot, LogIndex applied) => _stateChangeLogger.Applying(snapshot, applied);
 
-    void IMemberEvents.OnSnapshotInstalled(Snapshot snapshot) => _stateLog.Applied(snapshot);
+    void IMemberEvents.OnSnapshotInstalled(Snapshot snapshot) => _stateChangeLogger.Applied(snapshot);
 
     void IMemberEvents.OnQuotaExceeded()
     {
         if (_quota.IsIndexFull)
-            QuotaLog.IndexFull(_log, _quota.IndexBytes, _quota.IndexBytesMax, MemoryBudget.LimitFor(_quota.IndexBytes));
+            QuotaLogMessages.IndexFull(_log, _quota.IndexBytes, _quota.IndexBytesMax, MemoryBudget.LimitFor(_quota.IndexBytes));
         else
-            QuotaLog.BeyondQuota(_log, _quota.Bytes, HumanBytes.Of(_quota.Bytes), EtcdErrors.NoSpace.Text);
+            QuotaLogMessages.BeyondQuota(_log, _quota.Bytes, HumanBytes.Of(_quota.Bytes), EtcdErrors.NoSpace.Text);
     }
 
-    void IMemberEvents.OnRevokeFailed(LeaseId lease, EtcdError error) => MemberLog.LeaseRevokeFailed(_log, lease.ToString(), error.Text);
+    void IMemberEvents.OnRevokeFailed(LeaseId lease, EtcdError error) => MemberLogMessages.LeaseRevokeFailed(_log, lease.ToString(), error.Text);
 
-    void IMemberEvents.OnOutage(Outage outage) => MemberLog.CannotServe(_log, Self, outage.Cause);
+    void IMemberEvents.OnOutage(Outage outage) => MemberLogMessages.CannotServe(_log, Self, outage.Cause);
 
-    void IMemberEvents.OnOutageEnded(TimeSpan duration) => MemberLog.ServesAgain(_log, Self, GoDuration.ToText(duration));
+    void IMemberEvents.OnOutageEnded(TimeSpan duration) => MemberLogMessages.ServesAgain(_log, Self, GoDuration.ToText(duration));
 
-    void IMemberEvents.OnFastElection(MemberId leader) => LeadershipLog.FastElection(_log, Self, leader.ToString());
+    void IMemberEvents.OnFastElection(MemberId leader) => LeadershipLogMessages.FastElection(_log, Self, leader.ToString());
 
-    void IMemberEvents.OnHandover(MemberId target, string cause) => LeadershipLog.HandingOver(_log, Self, target.ToString(), cause);
+    void IMemberEvents.OnHandover(MemberId target, string cause) => LeadershipLogMessages.HandingOver(_log, Self, target.ToString(), cause);
 
     void IMemberEvents.OnSlowRequest(in SlowRequest request) => slowRequests.Applied(request);
 

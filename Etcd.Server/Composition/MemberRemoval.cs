@@ -24,7 +24,7 @@ internal sealed class MemberRemoval(MemberContext context, MemberId self, Member
     {
         // Stop the node, because it may still have a quorum of others that do not know. The exception is a removal that a client has
         // requested through this member: that client is still owed a response.
-        if ((replication.HasReplayed || replication.Node.IsDamaged) && _removed.TrySetResult() && changes.OwnRemoval.IsCompleted)
+        if ((replication.HasReplayed || replication.Node.IsCorrupt) && _removed.TrySetResult() && changes.OwnRemoval.IsCompleted)
             replication.Node.Stop();
     }
 

@@ -33,7 +33,7 @@ internal sealed class MemberReplication
         (MemberSettings settings, IMemberHost host, MemberId self) = (context.Settings, context.Host, storage.MemberId);
         Ids = new RequestIds(self, context.Clock.GetUtcNow());
         Incarnations = new Incarnations(self, storage.Starts, state.Cluster, context.Logger);
-        History = new HistoryCheck(self, storage.Terms, state.Cluster, facts => ApplyLifecycleRules(facts), context.Logger);
+        History = new HistoryCheck(self, storage.Terms, state.Cluster, lifecycleFacts => ApplyLifecycleRules(lifecycleFacts), context.Logger);
         var identity = new PeerIdentity(self, storage.Recovered.ClusterId, storage.PeerUrls, context.Options.ClaimedVersion)
         {
             Incarnations = Incarnations,
@@ -43,11 +43,11 @@ internal sealed class MemberReplication
         CorruptionAtStart = storage.LoadInto(state);
 
         (RecoveredMember recovered, MvccStore store) = (storage.Recovered, state.Store);
-        var parts = new MemberParts
+        var dependencies = new NodeDependencies
         {
             Raft = new RaftNode(settings.Raft(self) with { Terms = storage.Terms }, recovered.Log),
             AppliedTerm = recovered.Log.Snapshot?.Term ?? default,
-            Damage = CorruptionAtStart,
+            Corruption = CorruptionAtStart,
             Log = new WalLogStore(recovered.Wal),
             IsDirectoryInPlace = storage.Guard.IsInPlace,
             Snapshots = new SnapshotStore(recovered.Snapshots),
@@ -59,7 +59,7 @@ internal sealed class MemberReplication
             Auth = state.Auth,
             Peers = Peers,
             KnownPeers = bootstrap.KnownPeers,
-            Completions = host.Completions,
+            CompletionScheduler = host.CompletionScheduler,
             Ids = Ids,
             Admission = admission,
             Clock = context.Clock,
@@ -67,7 +67,7 @@ internal sealed class MemberReplication
             Options = settings.Node,
             Events = events,
         };
-        Node = new MemberNode(host.Observe(parts, recovered));
+        Node = new MemberNode(host.Observe(dependencies, recovered));
     }
 
     public MemberNode Node { get; }
@@ -94,23 +94,23 @@ internal sealed class MemberReplication
 
     /// <summary>Stops the member immediately if the decision is to withdraw. Any thread; never blocks.</summary>
     /// <returns>Whether the member may continue.</returns>
-    public bool ContinuesAfter(Decision decision)
+    public bool ContinuesAfter(LifecycleDecision lifecycleDecision)
     {
-        if (decision.Step != NextStep.Withdraw)
+        if (lifecycleDecision.Step != LifecycleStep.Withdraw)
             return true;
 
-        Node.Fail(decision.Fault is { } fault ? new WrongHistoryException(fault, decision.Reason) : new ClusterStartException(decision.Reason));
+        Node.Fail(lifecycleDecision.Fault is { } fault ? new WrongHistoryException(fault, lifecycleDecision.Reason) : new ClusterStartException(lifecycleDecision.Reason));
         return false;
     }
 
     /// <summary>Lets the lifecycle rules decide on new facts, and stops the member if it must withdraw. Does nothing during the replay.</summary>
     /// <returns>Whether the decision is to resume.</returns>
-    public bool ApplyLifecycleRules(Facts facts)
+    public bool ApplyLifecycleRules(LifecycleFacts lifecycleFacts)
     {
         if (!HasReplayed)
             return false;
 
-        Decision decision = _context.Settings.Rules(_context.Options, facts);
-        return ContinuesAfter(decision) && decision.Step == NextStep.Resume;
+        LifecycleDecision lifecycleDecision = _context.Settings.Rules(_context.Options, lifecycleFacts);
+        return ContinuesAfter(lifecycleDecision) && lifecycleDecision.Step == LifecycleStep.Resume;
     }
 }

@@ -23,17 +23,17 @@ internal sealed class MemberReporter(
     /// <param name="cancellation">Cancels the wait.</param>
     public async Task<MemberReport> ReportAsync(bool catchesUp, CancellationToken cancellation)
     {
-        bool hasQuorum = (replication.HasReplayed || Node.IsDamaged) && !Node.Leader.IsNone && await HasQuorumAsync(catchesUp, cancellation);
+        bool hasQuorum = (replication.HasReplayed || Node.IsCorrupt) && !Node.Leader.IsNone && await HasQuorumAsync(catchesUp, cancellation);
         return Describe() with { HasQuorum = hasQuorum };
     }
 
     /// <summary>Reports the members, the terms, and the applied index with its revision.</summary>
     public MemberReport Describe()
     {
-        if (removal.Failure is not null || (!replication.HasReplayed && !Node.IsDamaged))
+        if (removal.Failure is not null || (!replication.HasReplayed && !Node.IsCorrupt))
             return new MemberReport(MemberState.Starting);
 
-        string? damage = Node.IsDamaged ? "its store waits for a repair"
+        string? damage = Node.IsCorrupt ? "its store waits for a repair"
             : Node.Outage == Outage.DataDirectory ? Outage.DataDirectory.Cause
             : state.Machine.Alarms.Contains(new RaisedAlarm(storage.MemberId, AlarmKind.Corrupt)) ? "it has a CORRUPT alarm"
             : null;

@@ -31,10 +31,10 @@ internal sealed class MemberStartup(
     private readonly TaskCompletionSource _started = TaskSource.New();
     private readonly TaskCompletionSource _serving = TaskSource.New();
 
-    /// <inheritdoc cref="EtcdMember.Started"/>
+    /// <inheritdoc cref="ServerMember.Started"/>
     public Task Started => _started.Task;
 
-    /// <inheritdoc cref="EtcdMember.Serving"/>
+    /// <inheritdoc cref="ServerMember.Serving"/>
     public Task Serving => _serving.Task;
 
     private MemberNode Node => replication.Node;
@@ -65,7 +65,7 @@ internal sealed class MemberStartup(
     }
 
     /// <param name="audit">Records the changes to users; null without an audit log.</param>
-    public async Task PrepareToServeAsync(AuditLog? audit)
+    public async Task PrepareToServeAsync(AuditLogger? audit)
     {
         try
         {
@@ -83,7 +83,7 @@ internal sealed class MemberStartup(
             if (!Started.IsCompleted)
             {
                 stopping.ThrowIfCancellationRequested();
-                MemberLog.NotReadyInTime(context.Logger);
+                MemberLogMessages.NotReadyInTime(context.Logger);
                 await WhenStoreIsIntactAsync();
                 await Node.WhenApplied(storage.RecoveredCommit);
             }
@@ -103,7 +103,7 @@ internal sealed class MemberStartup(
             if (Node.Failed.IsFaulted)
                 throw EtcdErrors.Stopped.ToException();
 
-            MemberLog.Ready(context.Logger);
+            MemberLogMessages.Ready(context.Logger);
             _serving.TrySetResult();
         }
         catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)
@@ -124,7 +124,7 @@ internal sealed class MemberStartup(
     /// <summary>If the store was corrupt at startup, the member has nothing to serve until another one has sent it the state.</summary>
     private async Task WhenStoreIsIntactAsync()
     {
-        while (Node.IsDamaged)
+        while (Node.IsCorrupt)
             await Task.Delay(TimeSpan.FromMilliseconds(Options.HeartbeatMilliseconds), context.Clock, context.Stopping);
     }
 
@@ -154,7 +154,7 @@ internal sealed class MemberStartup(
         }
         catch (EtcdErrorException e) when (e.Error != EtcdErrors.Stopped)
         {
-            MembershipLog.ClusterVersionFailed(context.Logger, e.Error.Text);
+            MembershipLogMessages.ClusterVersionFailed(context.Logger, e.Error.Text);
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed class MemberStartup(
 
         try
         {
-            await services.Upkeep.CheckAtStartAsync(context.Stopping);
+            await services.Maintenance.CheckAtStartAsync(context.Stopping);
         }
         catch (StoreException)
         {

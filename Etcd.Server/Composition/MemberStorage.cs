@@ -19,7 +19,7 @@ internal sealed class MemberStorage
     private readonly MemberContext _context;
 
     /// <summary>Opens and locks the data directory, or creates it.</summary>
-    public MemberStorage(MemberContext context, ClusterBootstrap bootstrap, SlowRequestLog slowRequests)
+    public MemberStorage(MemberContext context, ClusterBootstrap bootstrap, SlowRequestLogger slowRequests)
     {
         _context = context;
         (MemberSettings settings, ServerOptions options, IFileSystem files) = (context.Settings, context.Options, context.Host.Files);
@@ -33,14 +33,14 @@ internal sealed class MemberStorage
             settings.Wal with { Metrics = WalMetrics },
             options.ForceNewCluster && !bootstrap.IsForceRefused,
             settings.Memory);
-        Guard = new DirectoryGuard(Recovered.Wal, Recovered.Store, file => MemberLog.DirectoryMissing(context.Logger, file));
+        Guard = new DirectoryGuard(Recovered.Wal, Recovered.Store, file => MemberLogMessages.DirectoryMissing(context.Logger, file));
         Starts = bootstrap.Starts ?? new StartRecords(files, settings.Folders.Member, syncs);
 
         // A restored snapshot has term 1 until its first election.
         if (Recovered.IsNew || Starts.PendingMember == Recovered.Id || (Recovered.Log.HardState.Term.Value == 1 && Starts.Since == 0))
             Starts.NoteSince(context.Clock);
 
-        Starts.TakePart();
+        Starts.MarkParticipating();
         RecordUnannouncedIncarnation(bootstrap.Self);
         Contacts = new ContactsFile(files, settings.Folders.Member, syncs);
         TermsFile = new TermsFile(files, settings.Folders.Member, syncs);
@@ -83,7 +83,7 @@ internal sealed class MemberStorage
         state.Prepared.Recover(Recovered.Log.Applied, state.Machine.PreparedState);
         if (Recovered.HasLongLog)
         {
-            RecoveredLog rest = LongLog.Replay(
+            RecoveredLog rest = StreamingLogReplay.Replay(
                 _context.Host.Files, _context.Settings.Folders.Wal, Recovered.Log, state.Machine, state.Store, Terms, ref corruption);
             Recovered = Recovered with { Log = rest };
         }
@@ -97,8 +97,8 @@ internal sealed class MemberStorage
         if (Recovered.Forced is null)
             return;
 
-        Starts.Acquit();
-        Starts.SpendForce();
+        Starts.ClearVerdict();
+        Starts.MarkForceUsed();
     }
 
     /// <summary>Drops the recovered entries, which only recovery needs. Keeping them would hold the whole log in memory.</summary>
@@ -109,21 +109,21 @@ internal sealed class MemberStorage
     {
         ILogger log = _context.Logger;
         if (Recovered.Repair is { } repair)
-            MemberLog.Repaired(log, repair.File, repair.Offset, repair.Backup);
+            MemberLogMessages.Repaired(log, repair.File, repair.Offset, repair.Backup);
 
         string cluster = Recovered.ClusterId.ToString("x", System.Globalization.CultureInfo.InvariantCulture);
         if (Recovered.Forced is { } forced)
         {
-            MemberLog.ForcedRestart(
+            MemberLogMessages.ForcedRestart(
                 log, cluster, MemberId.ToString(), forced.Unconfirmed, forced.Removed.Select(m => m.ToString()), RecoveredCommit.Value);
         }
         else if (Recovered.IsNew)
         {
-            MemberLog.LocalMember(log, MemberId.ToString(), cluster);
+            MemberLogMessages.LocalMember(log, MemberId.ToString(), cluster);
         }
         else
         {
-            MemberLog.Restarting(log, cluster, MemberId.ToString(), RecoveredCommit.Value);
+            MemberLogMessages.Restarting(log, cluster, MemberId.ToString(), RecoveredCommit.Value);
         }
     }
 
@@ -131,13 +131,13 @@ internal sealed class MemberStorage
     {
         if (Recovered.Etcd is { } etcd)
         {
-            MemberLog.TookOver(
+            MemberLogMessages.TookOver(
                 _context.Logger, Recovered.EtcdFile.FilePath, Recovered.KeptEtcdFile!, etcd.ClusterVersion ?? "", etcd.Revision, etcd.Keys,
                 etcd.Leases, etcd.Users, etcd.Membership.Members.Count, etcd.Mark.Index.Value, etcd.LogEnd.Value);
         }
         else if (Recovered.KeptEtcdFile is { } kept)
         {
-            MemberLog.PassedOver(_context.Logger, Recovered.EtcdFile.FilePath, kept);
+            MemberLogMessages.PassedOver(_context.Logger, Recovered.EtcdFile.FilePath, kept);
         }
     }
 

@@ -28,11 +28,11 @@ internal sealed class MemberTicker(
         replication.Node.Tick();
         // There may be any number of tokens, so they are expired on another thread.
         if (auth.IsEnabled && ++_ticks % context.Settings.Node.StallTicks == 0)
-            context.Host.Completions.Post(new WorkItem(auth.Tokens.RunOnce));
+            context.Host.CompletionScheduler.Post(new WorkItem(auth.TokenProvider.RemoveExpired));
 
         AdvanceElection();
         services.Leadership.Tick();
-        services.Upkeep.Tick();
+        services.Maintenance.Tick();
         services.Attributes.Tick();
         services.Versions.Tick();
         bool isLeasePrimary = leases.IsPrimary;
@@ -44,7 +44,7 @@ internal sealed class MemberTicker(
         }
 
         if (reached > _peersReached)
-            services.Upkeep.OnPeerReached();
+            services.Maintenance.OnPeerReached();
 
         _wasLeasePrimary = isLeasePrimary;
         _peersReached = reached;
@@ -69,7 +69,7 @@ internal sealed class MemberTicker(
         {
             _ticksToAdvance = 0;
             int ticks = context.Settings.ElectionTicks - TicksLeftToWait;
-            MemberLog.ElectionAdvanced(context.Logger, self.ToString(), ticks, context.Settings.ElectionTicks, active);
+            MemberLogMessages.ElectionAdvanced(context.Logger, self.ToString(), ticks, context.Settings.ElectionTicks, active);
             for (int i = 0; i < ticks; i++)
                 replication.Node.Tick();
         }

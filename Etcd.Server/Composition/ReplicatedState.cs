@@ -39,7 +39,7 @@ internal sealed class ReplicatedState
         Machine = new StateMachine(Store, Leases, Cluster, options.MaxLearners, Quota, Auth)
         {
             Checkpoints = settings.Checkpoints,
-            Pace = new WorkPace(clock),
+            Throttle = new BackgroundWorkThrottle(clock),
             CompactionMetrics = CompactionMetrics,
             Writers = admission.Writers,
             Events = events,

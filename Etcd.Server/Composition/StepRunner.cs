@@ -2,18 +2,17 @@ using Etcd.Server.Archive.Writing;
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Node;
-using Etcd.Server.Upkeep;
 
 namespace Etcd.Server.Composition;
 
 /// <summary>Runs a member's blocking steps for the host's threads, and stops the member if the store's or the watch hub's step fails.</summary>
 internal sealed class StepRunner(
-    ServerOptions options, DirectoryGuard directory, ReplicatedState state, MemberNode node, MemberUpkeep upkeep, ArchiveWriter? archive)
+    ServerOptions options, DirectoryGuard directory, ReplicatedState state, MemberNode node, BackgroundMaintenance upkeep, ArchiveWriter? archive)
 {
     // Only the thread of the store's step uses it.
     private Exception? _storeFailure;
 
-    /// <inheritdoc cref="EtcdMember.Run"/>
+    /// <inheritdoc cref="ServerMember.Run"/>
     public TimeSpan Run(MemberStep step) => step switch
     {
         MemberStep.Log => node.RunLogOnce() ? TimeSpan.Zero : Timeout.InfiniteTimeSpan,

@@ -29,7 +29,7 @@ internal static class LogLossCheck
                 $"wal: there is no log in {folders.Wal}, but one in {other}: --wal-dir has changed. Move its files to {folders.Wal}, or correct the flag");
         }
 
-        if (database.IsEtcds && EtcdState.ReadDatabase(database) is not null)
+        if (database.IsEtcdDatabase && EtcdState.ReadDatabase(database) is not null)
         {
             throw new TakeOverException(
                 $"found etcd's database {database.FilePath}, but no log in {folders.Wal}: the log is lost, or --wal-dir differs from etcd's",
@@ -64,7 +64,7 @@ internal static class LogLossCheck
     /// <param name="log">The log's contents.</param>
     /// <param name="hasState">Whether reading started from a state.</param>
     /// <param name="end">The index that the log had reached, at least.</param>
-    public static void RefuseShort(MemberFolders folders, Replay log, bool hasState, LogIndex end)
+    public static void RefuseShort(MemberFolders folders, WalReplay log, bool hasState, LogIndex end)
     {
         if (log.LastIndex < end)
         {

@@ -50,13 +50,13 @@ internal sealed record RecoveredMember(
     : IDisposable
 {
     /// <summary>The changes that made the log that of a new cluster; usually null.</summary>
-    public ForcedCluster? Forced { get; init; }
+    public ForcedNewCluster? Forced { get; init; }
 
-    /// <summary>Whether entries lack their data, so that <see cref="LongLog"/> must replay them.</summary>
+    /// <summary>Whether entries lack their data, so that <see cref="StreamingLogReplay"/> must replay them.</summary>
     public bool HasLongLog { get; init; }
 
     /// <summary>Records, outside the log, how far it has come.</summary>
-    public required LogEnd End { get; init; }
+    public required LogEndFile End { get; init; }
 
     /// <summary>The location of etcd's database.</summary>
     public required EtcdDatabaseFile EtcdFile { get; init; }
@@ -78,7 +78,7 @@ internal sealed record RecoveredMember(
     public StoreException? InstallInto(IStateSnapshots state)
     {
         StoreException? damage = Install(state);
-        KeptEtcdFile = EtcdFile.TakePlace();
+        KeptEtcdFile = EtcdFile.ReplaceWithGuardFile();
         return damage;
     }
 
@@ -134,7 +134,7 @@ internal static class MemberRecovery
     /// <param name="folders">The folders; created if missing.</param>
     /// <param name="bootstrap">The member's identity if it has no log yet.</param>
     /// <param name="options">Options for writing the log.</param>
-    /// <param name="forceNewCluster">Whether to turn a member with data into a cluster of its own; see <see cref="ForcedCluster"/>.</param>
+    /// <param name="forceNewCluster">Whether to turn a member with data into a cluster of its own; see <see cref="ForcedNewCluster"/>.</param>
     /// <param name="budget">Limits the entries in memory; see <see cref="RecoveredMember.HasLongLog"/>. Null for no limit.</param>
     /// <exception cref="WalException">The log is corrupt or in use by another process, or the snapshot that it needs is missing.</exception>
     /// <exception cref="TakeOverException">etcd left a state that cannot be taken over.</exception>
@@ -146,14 +146,14 @@ internal static class MemberRecovery
         var store = StoreFolder.Open(files, folders.Store, syncs: options.SyncMode == SyncMode.Full);
         var snapshots = new SnapshotDirectory(files, folders.Snapshots);
         var database = new EtcdDatabaseFile(files, folders.Snapshots, syncs: options.SyncMode == SyncMode.Full);
-        LogIndex end = LogEnd.Read(files, folders.Store);
+        LogIndex end = LogEndFile.Read(files, folders.Store);
         if (!WriteAheadLog.Exists(files, folders.Wal))
         {
             LogLossCheck.RefuseMissing(files, folders, snapshots, database, store, end);
             WriteAheadLog.Create(files, folders.Wal, new MemberMetadata(bootstrap.Id, bootstrap.ClusterId).Encode(), options).Dispose();
         }
 
-        EtcdState? etcd = database.IsEtcds ? FindEtcds(files, folders, database, store, snapshots) : null;
+        EtcdState? etcd = database.IsEtcdDatabase ? FindEtcdState(files, folders, database, store, snapshots) : null;
         Snapshot? snapshot = NewestSnapshot(files, folders.Wal, snapshots, etcd?.Mark.Index ?? store.Mark?.Index ?? default);
         if (snapshot?.Index > etcd?.Mark.Index)
         {
@@ -171,13 +171,13 @@ internal static class MemberRecovery
             MarkOf(start),
             options,
             log => LogLossCheck.RefuseShort(folders, log, start is not null, end),
-            budget is null ? null : LongLog.Selector(budget, () => isLong = true));
-        LogEnd? note = null;
+            budget is null ? null : StreamingLogReplay.Selector(budget, () => isLong = true));
+        LogEndFile? note = null;
         try
         {
             var owner = MemberMetadata.Decode(found.Metadata.Span);
             store.Begin(owner.ClusterId, owner.Member);
-            etcd?.RequireRoom(files, folders.Store);
+            etcd?.RequireDiskSpace(files, folders.Store);
             snapshots.Create();
             if (etcd is null)
                 snapshots.DeleteUnfinished(snapshot?.Index ?? default);
@@ -189,7 +189,7 @@ internal static class MemberRecovery
                 snapshots.PurgeBefore(start == snapshot ? start.Index : start.Index.Next);
             }
 
-            note = LogEnd.Open(files, folders.Store);
+            note = LogEndFile.Open(files, folders.Store);
             RecoveredMember member = Read(found, start, snapshots, store, bootstrap, database, note) with { Etcd = etcd, HasLongLog = isLong };
             return forceNewCluster && !member.IsNew ? Force(member, bootstrap) : member;
         }
@@ -206,10 +206,10 @@ internal static class MemberRecovery
     /// Finds the state that etcd left, if it should be used: the log must continue it without a gap, and the store must either not connect to
     /// the log or lack data from this state.
     /// </summary>
-    private static EtcdState? FindEtcds(
+    private static EtcdState? FindEtcdState(
         IFileSystem files, MemberFolders folders, EtcdDatabaseFile database, StoreFolder store, SnapshotDirectory snapshots)
     {
-        WriteAheadLog.RequireFree(files, folders.Wal);
+        WriteAheadLog.RequireUnlocked(files, folders.Wal);
         CheckpointMark? own = store.Mark is { } mark && Continues(files, folders.Wal, mark) ? mark : null;
         try
         {
@@ -239,7 +239,7 @@ internal static class MemberRecovery
     {
         // The log may now end earlier than before.
         member.End.Clear();
-        (RecoveredLog log, ForcedCluster what) = ForcedCluster.Rewrite(member.Wal, member.Id, member.Log, bootstrap.ForcedUrls);
+        (RecoveredLog log, ForcedNewCluster what) = ForcedNewCluster.Rewrite(member.Wal, member.Id, member.Log, bootstrap.ForcedUrls);
         return member with { Log = log, Forced = what };
     }
 
@@ -269,7 +269,7 @@ internal static class MemberRecovery
         : new WalSnapshotMark(snapshot.Index, snapshot.Term, snapshot.Configuration);
 
     private static RecoveredMember Read(
-        WalOpenResult found, Snapshot? snapshot, SnapshotDirectory snapshots, StoreFolder store, MemberBootstrap bootstrap, EtcdDatabaseFile database, LogEnd end)
+        WalOpenResult found, Snapshot? snapshot, SnapshotDirectory snapshots, StoreFolder store, MemberBootstrap bootstrap, EtcdDatabaseFile database, LogEndFile end)
     {
         var metadata = MemberMetadata.Decode(found.Metadata.Span);
         // Without a hard state, the member has never promised anything: any entries are the start of a torn first write.

@@ -11,7 +11,7 @@ internal sealed class AuditOutput(ILogOutput output, TimeProvider clock, ILogger
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(1);
 
     private readonly QueuedOutput _queue = new(
-        new Guarded(output, new LogThrottle(clock, TimeSpan.FromMinutes(1)), logger),
+        new Guarded(output, new LoggerThrottle(clock, TimeSpan.FromMinutes(1)), logger),
         count => Line(Encoding.UTF8.GetBytes($"{{\"time\":\"{clock.GetUtcNow().UtcDateTime:O}\",\"dropped\":{count}}}\n")),
         LoggerMetrics.DroppedAuditRecords);
 
@@ -22,13 +22,13 @@ internal sealed class AuditOutput(ILogOutput output, TimeProvider clock, ILogger
     public void Dispose()
     {
         if (!_queue.Complete(FlushTimeout))
-            AuditOutputLog.NotFlushed(logger);
+            AuditOutputLogMessages.NotFlushed(logger);
     }
 
     private static OutputLine Line(byte[] bytes) => new(LogLevel.Information, "audit", bytes);
 
     /// <summary>Reports failed writes. A full disk may have taken part of a line, so the next write starts a new one.</summary>
-    private sealed class Guarded(ILogOutput output, LogThrottle throttle, ILogger logger) : ILogOutput
+    private sealed class Guarded(ILogOutput output, LoggerThrottle throttle, ILogger logger) : ILogOutput
     {
         private bool _hasFailed;
 
@@ -43,7 +43,7 @@ internal sealed class AuditOutput(ILogOutput output, TimeProvider clock, ILogger
             {
                 _hasFailed = true;
                 if (throttle.IsDue())
-                    AuditOutputLog.WriteFailed(logger, e.Message);
+                    AuditOutputLogMessages.WriteFailed(logger, e.Message);
 
                 throw;
             }

@@ -14,7 +14,7 @@ internal sealed class QueuedOutput
 {
     private readonly ILogOutput _output;
     private readonly Func<long, OutputLine> _describeGap;
-    private readonly Tally _droppedTotal;
+    private readonly StripedCounter _droppedTotal;
     private readonly Thread _writer;
 
     // Guards the fields below. Never held during a write.
@@ -28,7 +28,7 @@ internal sealed class QueuedOutput
     /// <param name="output">The output. The writer thread disposes of it, since closing a file can block too.</param>
     /// <param name="describeGap">Formats the line that reports a number of dropped lines.</param>
     /// <param name="droppedTotal">The metric that counts them.</param>
-    public QueuedOutput(ILogOutput output, Func<long, OutputLine> describeGap, Tally droppedTotal)
+    public QueuedOutput(ILogOutput output, Func<long, OutputLine> describeGap, StripedCounter droppedTotal)
     {
         _output = output;
         _describeGap = describeGap;

@@ -32,7 +32,7 @@ internal sealed class RotatingFile : ILogOutput
         _file = LogOutput.OpenFile(_path);
         // A pipe has no length, and renaming a link such as /dev/stdout would break it.
         _canRotate = _file.CanSeek && _path is not ("/dev/stdout" or "/dev/stderr");
-        Tidy();
+        CleanUpOldFiles();
     }
 
     private string Folder => Path.GetDirectoryName(_path)!;
@@ -59,12 +59,12 @@ internal sealed class RotatingFile : ILogOutput
         try
         {
             if (File.Exists(_path))
-                File.Move(_path, NextOld());
+                File.Move(_path, NextBackupPath());
 
             FileStream full = _file;
             _file = LogOutput.OpenFile(_path);
             full.Dispose();
-            Tidy();
+            CleanUpOldFiles();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -73,7 +73,7 @@ internal sealed class RotatingFile : ILogOutput
     }
 
     /// <summary>Two files that fill up within a millisecond need different names.</summary>
-    private string NextOld()
+    private string NextBackupPath()
     {
         for (DateTime time = Now; ; time = time.AddMilliseconds(1))
         {
@@ -88,7 +88,7 @@ internal sealed class RotatingFile : ILogOutput
     private DateTime Now => _rotation.UsesLocalTime ? _clock.GetLocalNow().DateTime : _clock.GetUtcNow().DateTime;
 
     /// <summary>Runs in the background, one run at a time, so that logging does not wait for it.</summary>
-    private void Tidy()
+    private void CleanUpOldFiles()
     {
         if (_rotation.DaysMax > 0 || _rotation.FilesMax > 0 || _rotation.Compresses)
             _tidying = _tidying.ContinueWith(_ => CleanUpOnce(), CancellationToken.None, TaskContinuationOptions.None, TaskScheduler.Default);

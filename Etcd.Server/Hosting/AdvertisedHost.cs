@@ -30,11 +30,11 @@ internal static class AdvertisedHost
 
         if (detect() is not { } host)
         {
-            HostingLog.NoDefaultHost(log, "could not find default route");
+            HostingLogMessages.NoDefaultHost(log, "could not find default route");
             return options;
         }
 
-        HostingLog.DefaultHost(log, host.ToString());
+        HostingLogMessages.DefaultHost(log, host.ToString());
         return options with
         {
             InitialAdvertisePeerUrls = peer is null ? options.InitialAdvertisePeerUrls : [At(host, peer)],

@@ -24,14 +24,14 @@ namespace Etcd.Server.Hosting;
 internal static class ClientServer
 {
     // Reserved on top of what the peer port needs: clients never take the last file descriptors from the other members.
-    private const int FilesSpared = 64;
+    private const int ReservedFileDescriptors = 64;
 
     /// <summary>The server on --listen-client-urls: gRPC and HTTP. Requests wait until the member has started.</summary>
     /// <param name="options">The flags.</param>
     /// <param name="member">The member.</param>
     /// <param name="logging">Creates its loggers.</param>
     /// <param name="load">Decides which threads serve calls; null for that of the process.</param>
-    public static WebApplication Build(ServerOptions options, EtcdMember member, ILoggerFactory logging, SocketThreadLoad? load = null)
+    public static WebApplication Build(ServerOptions options, ServerMember member, ILoggerFactory logging, SocketThreadLoad? load = null)
     {
         bool separates = options.ListenClientHttpUrls.Count > 0;
         TlsPort? tls = ClientTls.For(options, [.. options.ListenClientUrls, .. options.ListenClientHttpUrls]);
@@ -41,20 +41,20 @@ internal static class ClientServer
             logging.CreateLogger("Etcd.Server.Listeners"),
             options.SocketThreadCalls);
         WebApplicationBuilder builder = NewBuilder(
-            logging, options.ListenClientUrls, options, tls, listen => ConfigurePort(listen, options, socketThread, separates ? new PortTraffic(IsGrpc: true) : null));
+            logging, options.ListenClientUrls, options, tls, listen => ConfigurePort(listen, options, socketThread, separates ? new PortTrafficFilter(IsGrpc: true) : null));
         if (separates)
         {
             builder.WebHost.ConfigureKestrel((_, kestrel) => kestrel.ListenAdmitting(
-                [.. options.ListenClientHttpUrls.Select(EtcdEndpoint.From)], tls, listen => ConfigurePort(listen, options, socketThread, new PortTraffic(IsGrpc: false))));
+                [.. options.ListenClientHttpUrls.Select(EtcdEndpoint.From)], tls, listen => ConfigurePort(listen, options, socketThread, new PortTrafficFilter(IsGrpc: false))));
         }
 
         builder.Services.Configure<EtcdListenerOptions>(listeners =>
         {
-            listeners.ConnectionsMax = FileLimit.ConnectionsMax(options) ?? int.MaxValue;
+            listeners.ConnectionsMax = FileDescriptorLimit.ConnectionsMax(options) ?? int.MaxValue;
             listeners.Admit = ConnectionScope.Admitting(member.Admission, listeners.ConnectionsMax);
             listeners.ConnectionsHeadroom = ConnectionScope.HeadroomMax;
-            listeners.OnConnectionsMax = () => member.Admission.Refusals.Count(Refusal.Connections);
-            listeners.FilesSpared = FilesSpared;
+            listeners.OnConnectionsMax = () => member.Admission.RefusalRecorder.Count(Refusal.Connections);
+            listeners.ReservedFileDescriptors = ReservedFileDescriptors;
             listeners.PrepareConnections = socketThread.Prepare;
         });
         builder.AddServerTelemetry(options.DistributedTracing);
@@ -64,7 +64,7 @@ internal static class ClientServer
         app.UseStreamReuseWorkaround();
         socketThread.Prepare(app);
         if (separates)
-            PortTraffic.Separate(app);
+            PortTrafficFilter.Separate(app);
 
         app.UseWhenStarted(member.Serving);
         app.UseCallRouting();
@@ -78,14 +78,14 @@ internal static class ClientServer
     }
 
     /// <summary>The server on --listen-metrics-urls, which also answers before the member has started; null if there are no such URLs.</summary>
-    public static WebApplication? BuildForMetrics(ServerOptions options, EtcdMember member, ILoggerFactory logging)
+    public static WebApplication? BuildForMetrics(ServerOptions options, ServerMember member, ILoggerFactory logging)
     {
         if (options.ListenMetricsUrls.Count == 0)
             return null;
 
         WebApplicationBuilder builder = NewBuilder(
             logging, options.ListenMetricsUrls, options, ClientTls.For(options, options.ListenMetricsUrls));
-        builder.Services.Configure<EtcdListenerOptions>(static listeners => listeners.FilesSpared = FilesSpared);
+        builder.Services.Configure<EtcdListenerOptions>(static listeners => listeners.ReservedFileDescriptors = ReservedFileDescriptors);
         builder.Services.AddRoutingCore();
         WebApplication app = builder.Build();
         app.UseStreamReuseWorkaround();
@@ -114,7 +114,7 @@ internal static class ClientServer
         MemoryBudget memory = ProcessHeap.BudgetFor(options);
         builder.Services.Configure<SocketTransportOptions>(sockets => KestrelDefaults.Apply(sockets, memory));
         if (options.SocketReusePort)
-            builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.CreateBoundListenSocket = SharedPorts.Bind);
+            builder.Services.Configure<SocketTransportOptions>(static sockets => sockets.CreateBoundListenSocket = ReusePortSocket.Bind);
 
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = TimeSpan.FromSeconds(1));
         builder.WebHost.ConfigureKestrel((_, kestrel) =>
@@ -134,7 +134,7 @@ internal static class ClientServer
         return builder;
     }
 
-    private static void ConfigurePort(ListenOptions listen, ServerOptions options, SocketThreadCalls socketThread, PortTraffic? traffic)
+    private static void ConfigurePort(ListenOptions listen, ServerOptions options, SocketThreadCalls socketThread, PortTrafficFilter? traffic)
     {
         if (traffic is not null)
         {
@@ -145,7 +145,7 @@ internal static class ClientServer
             });
         }
 
-        listen.Use(AnyAuthority.On);
+        listen.Use(AuthorityHeaderRepair.On);
         if (options.GrpcKeepAliveMinTime > TimeSpan.Zero)
             listen.Use(new PingLimit(options.GrpcKeepAliveMinTime, TimeProvider.System).On);
 
@@ -162,10 +162,10 @@ internal static class ClientServer
         {
             await started.WaitAsync(http.RequestAborted);
         }
-        catch (EtcdErrorException) when (CallAnswer.IsCall(http.Request))
+        catch (EtcdErrorException) when (CallStatus.IsCall(http.Request))
         {
             // An aborted stream is Internal to gRPC clients, which retry only Unavailable.
-            await CallAnswer.EndAsync(http, EtcdErrors.Stopped.ToStatus());
+            await CallStatus.EndAsync(http, EtcdErrors.Stopped.ToStatus());
             return;
         }
         catch (EtcdErrorException)

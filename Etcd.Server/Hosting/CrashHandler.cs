@@ -24,12 +24,12 @@ internal static class CrashHandler
         AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
         {
             if (thrown.Exception is OutOfMemoryException and not InsufficientMemoryException && !HeapGuard.WillRetry && ReleaseReserve())
-                HostingLog.OutOfMemory(log, budget.HeapBytes, budget.LimitToRestart(budget.UsableBytes));
+                HostingLogMessages.OutOfMemory(log, budget.HeapBytes, budget.LimitToRestart(budget.UsableBytes));
         };
         AppDomain.CurrentDomain.UnhandledException += (_, crash) =>
         {
             new Thread(KillLater) { Name = "etcd-crash", IsBackground = true }.Start();
-            HostingLog.Crashed(log, crash.ExceptionObject as Exception);
+            HostingLogMessages.Crashed(log, crash.ExceptionObject as Exception);
             provider.Dispose();
         };
     }

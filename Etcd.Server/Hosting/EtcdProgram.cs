@@ -63,7 +63,7 @@ internal static class EtcdProgram
         if (parsed.Options.MemoryLimitBytes > 0)
             ProcessHeap.Limit(parsed.Options.MemoryLimitBytes);
 
-        Heap.Current = new HeapGuard(ProcessHeap.Budget.HeapBytes);
+        LargeArrayAllocator.Current = new HeapGuard(ProcessHeap.Budget.HeapBytes);
         if (SystemRootUse.CanSkip(parsed.Options, EnvironmentVariables()))
             SystemRoots.Skip();
 
@@ -113,13 +113,13 @@ internal static class EtcdProgram
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None));
         ILogger log = logging.CreateLogger("Etcd.Server.EtcdMember");
         foreach (string warning in parsed.Warnings)
-            HostingLog.FlagWarning(log, warning);
+            HostingLogMessages.FlagWarning(log, warning);
 
         foreach (string warning in DeprecatedFlags.Warnings(parsed.Set))
-            HostingLog.FlagDeprecated(log, warning);
+            HostingLogMessages.FlagDeprecated(log, warning);
 
         if (options.WithoutEffect.Count > 0)
-            HostingLog.WithoutEffect(log, options.WithoutEffect);
+            HostingLogMessages.WithoutEffect(log, options.WithoutEffect);
 
         try
         {
@@ -129,25 +129,25 @@ internal static class EtcdProgram
             or System.Security.Cryptography.CryptographicException or UnauthorizedAccessException or InsufficientMemoryException)
         {
             // Errors that an operator can cause and fix: a port in use, or a data directory that is corrupt, locked or not ours.
-            HostingLog.FailedToStart(log, e);
+            HostingLogMessages.FailedToStart(log, e);
             return 1;
         }
     }
 
     private static async Task<int> ServeAsync(ServerOptions options, ILoggerFactory logging, ILogger log)
     {
-        HostingLog.Starting(log, EffectiveSettings.Of(options, EtcdVersion.Server));
-        FileLimit.EnsureEnough(options);
+        HostingLogMessages.Starting(log, EffectiveSettings.Of(options, EtcdVersion.Server));
+        FileDescriptorLimit.EnsureEnough(options);
         // Find a port that is in use before writing anything.
         if (!options.SocketReusePort)
             ListenCheck.EnsureFree([.. options.ListenPeerUrls, .. options.ListenClientUrls, .. options.ListenClientHttpUrls, .. options.ListenMetricsUrls]);
 
-        options = SelfSigned.Provide(options, TimeProvider.System, log) with { TlsFiles = new TlsFiles(log) };
+        options = SelfSignedCertificates.Provide(options, TimeProvider.System, log) with { TlsFiles = new TlsFiles(log) };
         var stop = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using var signals = new StopSignals(signal =>
         {
             if (!stop.Task.IsCompleted)
-                HostingLog.SignalReceived(log, signal);
+                HostingLogMessages.SignalReceived(log, signal);
 
             return stop.TrySetResult();
         });
@@ -156,7 +156,7 @@ internal static class EtcdProgram
         CancellationToken token = stopping.Token;
         Task<int> running = Task.Run(() => ports.RunAsync(token));
         await Task.WhenAny(running, stop.Task);
-        ServiceManager.Notify(ServiceState.Stopping, log);
+        SystemdNotify.Notify(ServiceState.Stopping, log);
         await stopping.CancelAsync();
         // Opening or recovering a large directory takes long. Exiting meanwhile is as safe as a kill: the next start begins again.
         await running.WaitAtMostAsync(TimeSpan.FromMilliseconds(500), TimeProvider.System, CancellationToken.None);

@@ -7,7 +7,7 @@ namespace Etcd.Server.Hosting;
 /// arrays just then, one may get an <see cref="OutOfMemoryException"/> although half of the heap is free (docs/sizing.md#memory-use).
 /// </summary>
 /// <param name="heapBytes">The heap's limit.</param>
-internal sealed class HeapGuard(long heapBytes) : Heap
+internal sealed class HeapGuard(long heapBytes) : LargeArrayAllocator
 {
     private const long MiB = 1 << 20;
 
@@ -35,16 +35,16 @@ internal sealed class HeapGuard(long heapBytes) : Heap
         lock (_gate)
         {
             // The array may exceed the margin by itself, and its content is usually copied next.
-            MakeRoom(2L * length);
+            CollectIfNeeded(2L * length);
             return AllocateOrCollect(length);
         }
     }
 
-    protected override void MakeRoom() => MakeRoom(0);
+    protected override void CollectIfNeeded() => CollectIfNeeded(0);
 
     private bool IsCheckDue(long comingBytes) => GC.GetTotalAllocatedBytes() + comingBytes >= Volatile.Read(ref _nextCheck);
 
-    private void MakeRoom(long comingBytes)
+    private void CollectIfNeeded(long comingBytes)
     {
         if (!IsCheckDue(comingBytes))
             return;
@@ -68,7 +68,7 @@ internal sealed class HeapGuard(long heapBytes) : Heap
 
     private byte[] AllocateOrCollect(int length)
     {
-        MakeRoom();
+        CollectIfNeeded();
         try
         {
             s_willRetry = true;

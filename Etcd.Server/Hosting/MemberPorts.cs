@@ -21,7 +21,7 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly ServerOptions _options = PeerTls.NamePeers(flags, OsFileSystem.Instance);
-    private readonly TaskCompletionSource<EtcdMember> _started = TaskSource.New<EtcdMember>();
+    private readonly TaskCompletionSource<ServerMember> _started = TaskSource.New<ServerMember>();
     private WebApplication? _idle;
     private WebApplication? _clients;
     private WebApplication? _metrics;
@@ -44,17 +44,17 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
     public PeerPort? Peers { get; private set; }
 
     /// <summary>Completes with the first member that is served on these ports.</summary>
-    public Task<EtcdMember> Started => _started.Task;
+    public Task<ServerMember> Started => _started.Task;
 
     /// <inheritdoc cref="MemberDriver.RunAsync"/>
     public async Task<int> RunAsync(CancellationToken stop)
     {
         using var calls = new ReportCalls(_options);
-        LifecycleParts parts = calls.PartsWith(log);
-        Status = new ProcessStatus(parts);
+        LifecycleDependencies dependencies = calls.DependenciesWith(log);
+        Status = new ProcessStatus(dependencies);
         try
         {
-            return await new MemberDriver(parts, Status, this) { HandsOver = !IsEmbedded }.RunAsync(stop);
+            return await new MemberDriver(dependencies, Status, this) { HandsOver = !IsEmbedded }.RunAsync(stop);
         }
         finally
         {
@@ -75,11 +75,11 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
         _idle = WaitingServer.Build(_options, logging, () => (Status!.State, Status.WithdrawnData));
         await _idle.StartAsync();
         if (!IsEmbedded)
-            ServiceManager.Notify(ServiceState.Ready, log);
+            SystemdNotify.Notify(ServiceState.Ready, log);
     }
 
     /// <inheritdoc/>
-    public EtcdMember Open(ClusterBootstrap bootstrap)
+    public ServerMember Open(ClusterBootstrap bootstrap)
     {
         // A wrong certificate must fail before anything is written.
         if (HasPeerPort)
@@ -89,7 +89,7 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
     }
 
     /// <inheritdoc/>
-    public async Task ServeAsync(EtcdMember member)
+    public async Task ServeAsync(ServerMember member)
     {
         _clients = ClientServer.Build(_options, member, logging);
         _metrics = ClientServer.BuildForMetrics(_options, member, logging);
@@ -104,7 +104,7 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
         {
             await _metrics.StartAsync();
             foreach (EtcdEndpoint endpoint in EndpointsOf(_metrics.Services))
-                HostingLog.ServingMetrics(log, endpoint.ToString());
+                HostingLogMessages.ServingMetrics(log, endpoint.ToString());
         }
 
         _announcing = IsEmbedded ? null : AnnounceAsync(member);
@@ -158,7 +158,7 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
     private PeerPort PeerPort() => Peers ??= new PeerPort(_options, logging, http => StatusEndpoints.TryServe(http, Status!, _options.AutoBootstrap));
 
     /// <returns>The monitor that frees memory while the member is idle; null if the member never serves.</returns>
-    private async Task<IDisposable?> AnnounceAsync(EtcdMember member)
+    private async Task<IDisposable?> AnnounceAsync(ServerMember member)
     {
         await member.Serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!member.Serving.IsCompletedSuccessfully)
@@ -169,15 +169,15 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
             string traffic = _options.ListenClientHttpUrls.Count == 0 ? "grpc+http"
                 : _options.ListenClientHttpUrls.Any(u => u.Text == endpoint.ToString()) ? "http" : "grpc";
             if (endpoint.IsTls)
-                HostingLog.ServingSecurely(log, traffic, endpoint.ToString());
+                HostingLogMessages.ServingSecurely(log, traffic, endpoint.ToString());
             else
-                HostingLog.ServingInsecurely(log, traffic, endpoint.ToString());
+                HostingLogMessages.ServingInsecurely(log, traffic, endpoint.ToString());
         }
 
         foreach (EtcdEndpoint endpoint in EndpointsOf(Peers!.Services))
-            HostingLog.ServingPeers(log, endpoint.ToString());
+            HostingLogMessages.ServingPeers(log, endpoint.ToString());
 
-        ServiceManager.Notify(ServiceState.Ready, log);
-        return IdleMemory.OfProcess.Start(TimeSpan.FromMilliseconds(_options.ElectionMilliseconds), TimeProvider.System);
+        SystemdNotify.Notify(ServiceState.Ready, log);
+        return IdleMemoryTrimmer.OfProcess.Start(TimeSpan.FromMilliseconds(_options.ElectionMilliseconds), TimeProvider.System);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class MemberThreads : IMemberHost
 
     private readonly Func<PeerIdentity, Action, IPeerConnections> _connect;
     private readonly WorkerThread[] _threads;
-    private EtcdMember? _member;
+    private ServerMember? _member;
     private IAsyncDisposable? _ticker;
     private TimeSpan _sinceDirectoryCheck;
 
@@ -50,11 +50,11 @@ internal sealed class MemberThreads : IMemberHost
     public ILogger Log { get; }
 
     /// <inheritdoc/>
-    public ICompletions Completions { get; } = new ThreadPoolCompletions();
+    public ICompletionScheduler CompletionScheduler { get; } = new ThreadPoolCompletions();
 
     private IFaultInjector? Faults { get; init; }
 
-    /// <summary>Opens a member's data directory and builds the member. Nothing runs before <see cref="EtcdMember.Start"/>.</summary>
+    /// <summary>Opens a member's data directory and builds the member. Nothing runs before <see cref="ServerMember.Start"/>.</summary>
     /// <param name="options">The flags.</param>
     /// <param name="files">The file system.</param>
     /// <param name="clock">The clock.</param>
@@ -63,7 +63,7 @@ internal sealed class MemberThreads : IMemberHost
     /// <param name="leaseClock">The clock by which leases expire and writes are timed; null for <paramref name="clock"/>.</param>
     /// <exception cref="Wal.WalException">The write-ahead log is corrupt, or in use by another process.</exception>
     /// <exception cref="ClusterStartException">The flags conflict.</exception>
-    public static EtcdMember Open(
+    public static ServerMember Open(
         ServerOptions options,
         IFileSystem files,
         TimeProvider clock,
@@ -79,7 +79,7 @@ internal sealed class MemberThreads : IMemberHost
             Leases = leaseClock is null ? settings.Leases : settings.Leases with { Clock = leaseClock, RevokesPerTickMax = 100_000 },
             Watches = settings.Watches with
             {
-                ThreadPreemptions = ThreadSwitches.Preemptions,
+                ThreadPreemptions = ContextSwitchCounters.Preemptions,
                 RunNotifications = static work => ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false),
             },
         };
@@ -91,7 +91,7 @@ internal sealed class MemberThreads : IMemberHost
         AuditOutput? audit = options.AuditLog.Length == 0 ? null : new(LogOutput.Open(options.AuditLog, options.AuditLogRotation, clock), clock, log);
         try
         {
-            return new EtcdMember(settings, host, bootstrap ?? ClusterBootstrap.New(options)) { AuditOutput = audit };
+            return new ServerMember(settings, host, bootstrap ?? ClusterBootstrap.New(options)) { AuditOutput = audit };
         }
         catch
         {
@@ -104,7 +104,7 @@ internal sealed class MemberThreads : IMemberHost
     public IPeerConnections Connect(PeerIdentity self, Action removed) => _connect(self, removed);
 
     /// <inheritdoc/>
-    public void Start(EtcdMember member)
+    public void Start(ServerMember member)
     {
         _member = member;
         // Start the log thread last: the first entries that are applied are the members, and every thread must be running by then.
@@ -118,7 +118,7 @@ internal sealed class MemberThreads : IMemberHost
     public void Wake(MemberStep step) => _threads[(int)step].Wake();
 
     /// <inheritdoc/>
-    public void RunLong(Action work) => _ = LongWork.RunAsync(work, CancellationToken.None);
+    public void RunLong(Action work) => _ = LongRunningWork.RunAsync(work, CancellationToken.None);
 
     /// <inheritdoc/>
     public async ValueTask StopAsync()
@@ -158,16 +158,16 @@ internal sealed class MemberThreads : IMemberHost
     private static void AnnounceTakeOver(IFileSystem files, string folder, ILogger log)
     {
         var database = new EtcdDatabaseFile(files, folder, syncs: false);
-        if (!database.IsEtcds)
+        if (!database.IsEtcdDatabase)
             return;
 
         using Stream content = database.Open();
-        MemberLog.ReadingEtcds(log, database.FilePath, content.Length);
+        MemberLogMessages.ReadingEtcds(log, database.FilePath, content.Length);
         // One second per megabyte is ample.
-        ServiceManager.Notify(new ServiceState($"EXTEND_TIMEOUT_USEC={90_000_000 + content.Length}"), log);
+        SystemdNotify.Notify(new ServiceState($"EXTEND_TIMEOUT_USEC={90_000_000 + content.Length}"), log);
     }
 
-    private void Tick(EtcdMember member)
+    private void Tick(ServerMember member)
     {
         if (Faults is { IsPaused: true })
             return;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Lifecycle;
@@ -23,7 +23,7 @@ internal sealed class ReportCalls(ServerOptions options) : IReportCalls, IDispos
     private readonly PeerHttp _http = new(TimeSpan.FromSeconds(1) + options.SafeTimeout, PeerTls.ForClient(options), options.LocalAddress);
 
     /// <summary>The lifecycle's dependencies in production: the real file system and clock, and this client.</summary>
-    public LifecycleParts PartsWith(ILogger log) => new(
+    public LifecycleDependencies DependenciesWith(ILogger log) => new(
         options,
         OsFileSystem.Instance,
         new PeerCalls(_http, new PeerIdentity(MemberId.None, 0, InitialCluster.Advertised(options), options.ClaimedVersion)),
@@ -62,12 +62,12 @@ internal sealed class ReportCalls(ServerOptions options) : IReportCalls, IDispos
                 request.Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(order, ReportJson.Default.RecoveryOrder));
 
             using HttpResponseMessage response = await _http.Requests.SendAsync(request, cancellation);
-            return (response.StatusCode, await PeerAnswers.ReadAsync(response, ResponseBytesMax, cancellation));
+            return (response.StatusCode, await PeerResponseReader.ReadAsync(response, ResponseBytesMax, cancellation));
         }
         catch (Exception e) when (e is HttpRequestException or IOException or FormatException or OperationCanceledException)
         {
             cancellation.ThrowIfCancellationRequested();
-            throw new PeerCallException(Cause.OfRequest(e, url), e);
+            throw new PeerCallException(ConnectionErrorText.OfRequest(e, url), e);
         }
     }
 }

@@ -39,7 +39,7 @@ internal static class RequestText
 
     private static bool IsSet(IMessage message, FieldDescriptor field) => field switch
     {
-        _ when IsSecret(field) || (ManagedRecord.IsIn(message) && field.FieldType != FieldType.String) => false,
+        _ when IsSecret(field) || (ManagedUserRecord.IsIn(message) && field.FieldType != FieldType.String) => false,
         { ContainingOneof: { } one } => one.Accessor.GetCaseFieldDescriptor(message) == field,
         { IsRepeated: true } => true,
         _ => field.Accessor.GetValue(message) switch

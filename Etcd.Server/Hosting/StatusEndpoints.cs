@@ -13,7 +13,7 @@ internal static class StatusEndpoints
     /// <returns>Null if the request is for the member.</returns>
     public static Task? TryServe(HttpContext http, ProcessStatus status, bool recovers)
     {
-        if (PeerReply.Head(http.Request) is { Urls: { Length: > 0 } urls } head
+        if (PeerResponseWriter.Head(http.Request) is { Urls: { Length: > 0 } urls } head
             && PeerIdentity.TryParseId(head.From, out MemberId from) && PeerIdentity.TryParseId(head.ClusterId, out MemberId cluster))
         {
             status.OnDialed(new PeerAddress(from, urls.Split(',')), cluster.Value);
@@ -28,7 +28,7 @@ internal static class StatusEndpoints
         };
     }
 
-    private static async Task ReportAsync(HttpContext http, ProcessStatus status, bool forRecovery) => await PeerReply.BytesAsync(
+    private static async Task ReportAsync(HttpContext http, ProcessStatus status, bool forRecovery) => await PeerResponseWriter.BytesAsync(
         http, "application/json", JsonSerializer.SerializeToUtf8Bytes(await status.ReportAsync(forRecovery, http.RequestAborted), ReportJson.Default.MemberReport));
 
     private static async Task OrderAsync(HttpContext http, ProcessStatus status)
@@ -36,8 +36,8 @@ internal static class StatusEndpoints
         if (await FirstStartEndpoints.ReadAsync(http, static body => JsonSerializer.Deserialize(body.Span, ReportJson.Default.RecoveryOrder) ?? throw new JsonException()) is { } order)
         {
             await (await status.OrderAsync(order, http.RequestAborted) is { } refusal
-                ? PeerReply.ErrorAsync(http, StatusCodes.Status409Conflict, refusal)
-                : PeerReply.BytesAsync(http, "application/json", "{}"u8.ToArray()));
+                ? PeerResponseWriter.ErrorAsync(http, StatusCodes.Status409Conflict, refusal)
+                : PeerResponseWriter.BytesAsync(http, "application/json", "{}"u8.ToArray()));
         }
     }
 }

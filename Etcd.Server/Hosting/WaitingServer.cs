@@ -28,19 +28,19 @@ internal static class WaitingServer
 
     private static Task AnswerAsync(HttpContext http, string version, (MemberState State, MemberReport? Withdrawn) status)
     {
-        if (CallAnswer.IsCall(http.Request))
-            return CallAnswer.EndAsync(http, EtcdErrors.NoLeader.ToStatus());
+        if (CallStatus.IsCall(http.Request))
+            return CallStatus.EndAsync(http, EtcdErrors.NoLeader.ToStatus());
 
         return http.Request.Path.Value switch
         {
             "/version" => VersionEndpoint.Handle(http, version, clusterVersion: null),
             "/health" => HealthEndpoint.ReplyAsync(http, http.Request.Query["serializable"] == "true" ? "" : HealthEndpoint.NoLeader),
-            "/livez" or "/livez/serializable_read" => Reply.TextAsync(http, "ok\n"),
-            "/metrics" => Reply.TextAsync(
+            "/livez" or "/livez/serializable_read" => HttpResponses.TextAsync(http, "ok\n"),
+            "/metrics" => HttpResponses.TextAsync(
                 http,
                 MetricsPage.WriteIdle(status.State, status.Withdrawn is { Damage: null } data ? (data.RevisionMax(), data.LastWrite) : null),
-                MetricText.ContentType),
-            _ => Reply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, EtcdErrors.NoLeader.Text),
+                PrometheusWriter.ContentType),
+            _ => HttpResponses.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, EtcdErrors.NoLeader.Text),
         };
     }
 }

@@ -12,21 +12,21 @@ namespace Etcd.Server.Integrity;
 /// disarmed, whichever member raised it, because the corrupt data is gone. That happens only once the hashes show that the new data
 /// equals that of most members, and no comparable member has different data. One caller at a time.
 /// </summary>
-internal sealed class CorruptAlarm(RepairParts parts)
+internal sealed class CorruptAlarm(RepairDependencies dependencies)
 {
-    private readonly RaisedAlarm _alarm = new(parts.Self, AlarmKind.Corrupt);
-    private readonly string _self = parts.Self.ToString();
+    private readonly RaisedAlarm _alarm = new(dependencies.Self, AlarmKind.Corrupt);
+    private readonly string _self = dependencies.Self.ToString();
     private Task _raising = Task.CompletedTask;
     private bool _hasRaised;
 
-    private bool IsRaised => parts.Machine.Alarms.Contains(_alarm);
+    private bool IsRaised => dependencies.Machine.Alarms.Contains(_alarm);
 
     /// <summary>Proposes the alarm unless it is raised; does not wait for it.</summary>
     public void Raise()
     {
         if (!IsRaised && _raising.IsCompleted)
         {
-            RepairLog.Raising(parts.Log, _self);
+            RepairLogMessages.Raising(dependencies.Log, _self);
             _hasRaised = true;
             _raising = ProposeAsync(AlarmCommands.Raise(_alarm));
         }
@@ -34,13 +34,13 @@ internal sealed class CorruptAlarm(RepairParts parts)
 
     /// <summary>Disarms the alarm if the data is proven good.</summary>
     /// <returns>Whether the alarm is disarmed; if not, try again later.</returns>
-    public async Task<bool> TryLowerAsync(CancellationToken stop)
+    public async Task<bool> TryDisarmAsync(CancellationToken stop)
     {
         try
         {
             // After this, everything proposed before is applied, including an alarm that this member raised before a restart.
             await _raising.WaitAsync(stop);
-            await parts.Hashes.LinearizeAsync(stop);
+            await dependencies.Hashes.LinearizeAsync(stop);
             if (!IsRaised && !_hasRaised)
                 return true;
 
@@ -52,8 +52,8 @@ internal sealed class CorruptAlarm(RepairParts parts)
             return false;
         }
 
-        RepairLog.Lowering(parts.Log, _self);
-        if (!await ProposeAsync(AlarmCommands.Lower(_alarm)))
+        RepairLogMessages.Lowering(dependencies.Log, _self);
+        if (!await ProposeAsync(AlarmCommands.Disarm(_alarm)))
             return false;
 
         _hasRaised = false;
@@ -62,9 +62,9 @@ internal sealed class CorruptAlarm(RepairParts parts)
 
     private async Task<bool> AgreesAsync(CancellationToken stop)
     {
-        (HistoryHash own, _) = await parts.Hashes.HashAsync(stop);
-        var equal = new HashSet<MemberId> { parts.Self };
-        IReadOnlyList<PeerHashAnswer> peers = await parts.Hashes.AskPeersAsync(own.Revision, stop);
+        (HistoryHash own, _) = await dependencies.Hashes.HashAsync(stop);
+        var equal = new HashSet<MemberId> { dependencies.Self };
+        IReadOnlyList<PeerHashResponse> peers = await dependencies.Hashes.AskPeersAsync(own.Revision, stop);
         if (Differs(own, peers, equal))
             return false;
 
@@ -72,7 +72,7 @@ internal sealed class CorruptAlarm(RepairParts parts)
         {
             // If the others have compacted up to this revision, they return the compaction's hash. It starts at the previous compaction, so
             // nothing here can be compared with it. The hash of their newest revision can, because nothing is written while the alarm is raised.
-            peers = await parts.Hashes.AskPeersAsync(0, stop);
+            peers = await dependencies.Hashes.AskPeersAsync(0, stop);
             if (Differs(own, peers.Where(p => p.Hash?.CurrentRevision == own.Revision), equal))
                 return false;
         }
@@ -81,16 +81,16 @@ internal sealed class CorruptAlarm(RepairParts parts)
     }
 
     /// <summary>Whether a comparable member has different data. Members with equal data are added to the set.</summary>
-    private bool Differs(HistoryHash own, IEnumerable<PeerHashAnswer> peers, HashSet<MemberId> equal)
+    private bool Differs(HistoryHash own, IEnumerable<PeerHashResponse> peers, HashSet<MemberId> equal)
     {
-        foreach (PeerHashAnswer peer in peers)
+        foreach (PeerHashResponse peer in peers)
         {
             if (peer.Hash is not { } theirs || theirs.CompactRevision != own.CompactRevision)
                 continue;
 
             if (theirs.Hash != own.Hash)
             {
-                RepairLog.StillDiffers(parts.Log, _self, peer.Member.ToString(), own.Revision, own.Hash, theirs.Hash);
+                RepairLogMessages.StillDiffers(dependencies.Log, _self, peer.Member.ToString(), own.Revision, own.Hash, theirs.Hash);
                 return true;
             }
 
@@ -104,12 +104,12 @@ internal sealed class CorruptAlarm(RepairParts parts)
     {
         try
         {
-            await parts.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, alarm));
+            await dependencies.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, alarm));
             return true;
         }
         catch (EtcdErrorException e)
         {
-            RepairLog.AlarmFailed(parts.Log, _self, e.Error.Text);
+            RepairLogMessages.AlarmFailed(dependencies.Log, _self, e.Error.Text);
             return false;
         }
     }

@@ -21,7 +21,7 @@ internal interface IHashSource
     Task<HistoryHash?> HashAtAsync(long revision, CancellationToken cancellation);
 
     /// <summary>The hashes of the other members' history up to a revision, in the order of their ids.</summary>
-    Task<IReadOnlyList<PeerHashAnswer>> AskPeersAsync(long revision, CancellationToken cancellation);
+    Task<IReadOnlyList<PeerHashResponse>> AskPeersAsync(long revision, CancellationToken cancellation);
 
     /// <summary>Completes when everything committed before the call is applied here. Faults as a linearizable read does.</summary>
     Task LinearizeAsync(CancellationToken cancellation);
@@ -36,4 +36,4 @@ internal interface IHashSource
 /// <param name="Urls">Its peer URLs.</param>
 /// <param name="Hash">Its hash; null if it returned no hash.</param>
 /// <param name="Refusal">Its error, if it refused.</param>
-internal sealed record PeerHashAnswer(MemberId Member, IReadOnlyList<string> Urls, PeerHash? Hash, EtcdError? Refusal = null);
+internal sealed record PeerHashResponse(MemberId Member, IReadOnlyList<string> Urls, PeerHash? Hash, EtcdError? Refusal = null);

@@ -28,15 +28,15 @@ internal sealed class IntegrityMonitor(
     public async Task CheckAtStartAsync(CancellationToken stop)
     {
         string self = hashes.Self.ToString();
-        IntegrityLog.InitialCheckStarting(log, self, timeout.ToString());
-        if (!await InitialCheck.PassesAsync(hashes, log, stop))
+        IntegrityLogMessages.InitialCheckStarting(log, self, timeout.ToString());
+        if (!await InitialCorruptionCheck.PassesAsync(hashes, log, stop))
         {
             var failure = new DataInconsistencyException($"{self} found data inconsistency with peers");
-            IntegrityLog.InitialCheckFailed(log, failure.Message);
+            IntegrityLogMessages.InitialCheckFailed(log, failure.Message);
             throw failure;
         }
 
-        IntegrityLog.InitialCheckPassed(log, self);
+        IntegrityLogMessages.InitialCheckPassed(log, self);
     }
 
     /// <summary>
@@ -52,14 +52,14 @@ internal sealed class IntegrityMonitor(
         if (options.CheckInterval == TimeSpan.Zero)
             return Task.CompletedTask;
 
-        IntegrityLog.PeriodicCheckEnabled(log, hashes.Self.ToString(), options.CheckInterval.ToString());
-        var check = new PeriodicCheck(hashes, log);
+        IntegrityLogMessages.PeriodicCheckEnabled(log, hashes.Self.ToString(), options.CheckInterval.ToString());
+        var check = new PeriodicCorruptionCheck(hashes, log);
         return Task.WhenAll(
             RunPeriodicallyAsync(options.CheckInterval, check.RunAsync, stop),
             RunPeriodicallyAsync(ReturnInterval, token => CheckReturnedAsync(check, token), stop));
     }
 
-    private async Task CheckReturnedAsync(PeriodicCheck check, CancellationToken stop)
+    private async Task CheckReturnedAsync(PeriodicCorruptionCheck check, CancellationToken stop)
     {
         try
         {
@@ -74,7 +74,7 @@ internal sealed class IntegrityMonitor(
     }
 
     private Task CheckCompactionsAsync(CancellationToken stop) => options.ChecksCompactions
-        ? RunPeriodicallyAsync(options.CompactionCheckInterval, new CompactionCheck(hashes, timeout, log).RunAsync, stop)
+        ? RunPeriodicallyAsync(options.CompactionCheckInterval, new CompactionHashCheck(hashes, timeout, log).RunAsync, stop)
         : Task.CompletedTask;
 
     private async Task RunPeriodicallyAsync(TimeSpan interval, Func<CancellationToken, Task> check, CancellationToken stop)
@@ -93,12 +93,12 @@ internal sealed class IntegrityMonitor(
             }
             catch (EtcdErrorException e)
             {
-                IntegrityLog.PeriodicCheckFailed(log, e.Error.Text);
+                IntegrityLogMessages.PeriodicCheckFailed(log, e.Error.Text);
             }
             catch (StoreException e)
             {
                 // This member's own data could not be read. The store repair already knows.
-                IntegrityLog.PeriodicCheckFailed(log, e.Message);
+                IntegrityLogMessages.PeriodicCheckFailed(log, e.Message);
             }
             catch (Exception e)
             {

@@ -11,7 +11,7 @@ using Etcd.Server.Storage.Hashes;
 namespace Etcd.Server.Integrity;
 
 /// <summary>The hashes of this member and of the members that it is connected to.</summary>
-internal sealed class MemberHashes(RepairParts parts) : IHashSource
+internal sealed class MemberHashes(RepairDependencies dependencies) : IHashSource
 {
     // The other members scan as much data, and may have slower disks. With the timeout alone, a large store would never return a hash in time.
     private const int TimesOwnHash = 4;
@@ -24,33 +24,33 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
     private long _ownHashTicks;
 
     /// <inheritdoc/>
-    public MemberId Self => parts.Self;
+    public MemberId Self => dependencies.Self;
 
     /// <inheritdoc/>
-    public IReadOnlyList<HistoryHash> CompactionHashes => parts.Store.CompactionHashes;
+    public IReadOnlyList<HistoryHash> CompactionHashes => dependencies.Store.CompactionHashes;
 
     /// <inheritdoc/>
     public async Task<(HistoryHash Hash, long Revision)> HashAsync(CancellationToken cancellation)
     {
-        long began = parts.Clock.GetTimestamp();
-        (ReadStatus status, HistoryHash hash, long revision) = await parts.Store.HashKvAsync(0, readsValues: false, cancellation);
+        long began = dependencies.Clock.GetTimestamp();
+        (ReadStatus status, HistoryHash hash, long revision) = await dependencies.Store.HashKvAsync(0, readsValues: false, cancellation);
         Invariant.Check(status == ReadStatus.Ok, "the current revision can always be read");
-        Volatile.Write(ref _ownHashTicks, parts.Clock.GetElapsedTime(began).Ticks);
+        Volatile.Write(ref _ownHashTicks, dependencies.Clock.GetElapsedTime(began).Ticks);
         return (hash, revision);
     }
 
     /// <inheritdoc/>
     public async Task<HistoryHash?> HashAtAsync(long revision, CancellationToken cancellation) =>
-        await parts.Store.HashKvAsync(revision, readsValues: false, cancellation) is { Status: ReadStatus.Ok } found ? found.Hash : null;
+        await dependencies.Store.HashKvAsync(revision, readsValues: false, cancellation) is { Status: ReadStatus.Ok } found ? found.Hash : null;
 
     /// <inheritdoc/>
-    public async Task<IReadOnlyList<PeerHashAnswer>> AskPeersAsync(long revision, CancellationToken cancellation) =>
-        await Task.WhenAll(parts.Cluster.Current.Members
-            .Where(m => m.Id != parts.Self && m.PeerUrls.Count > 0)
+    public async Task<IReadOnlyList<PeerHashResponse>> AskPeersAsync(long revision, CancellationToken cancellation) =>
+        await Task.WhenAll(dependencies.Cluster.Current.Members
+            .Where(m => m.Id != dependencies.Self && m.PeerUrls.Count > 0)
             .Select(m => AskAsync(m, revision, cancellation)));
 
     /// <inheritdoc/>
-    public async Task LinearizeAsync(CancellationToken cancellation) => await parts.Node.LinearizeAsync(cancellation);
+    public async Task LinearizeAsync(CancellationToken cancellation) => await dependencies.Node.LinearizeAsync(cancellation);
 
     /// <inheritdoc/>
     public void RaiseCorrupt(MemberId member)
@@ -59,34 +59,34 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
         if (!_raising.TryAdd(alarm, true))
             return;
 
-        if (parts.Machine.Alarms.Contains(alarm))
+        if (dependencies.Machine.Alarms.Contains(alarm))
             _raising.TryRemove(alarm, out _);
         else
             _ = RaiseAsync(alarm);
     }
 
-    private async Task<PeerHashAnswer> AskAsync(Member member, long revision, CancellationToken cancellation)
+    private async Task<PeerHashResponse> AskAsync(Member member, long revision, CancellationToken cancellation)
     {
-        if (parts.Peers.ActiveFor(member.Id) is null)
-            return new PeerHashAnswer(member.Id, member.PeerUrls, null);
+        if (dependencies.Peers.ActiveFor(member.Id) is null)
+            return new PeerHashResponse(member.Id, member.PeerUrls, null);
 
         TimeSpan scan = new TimeSpan(TimesOwnHash * Volatile.Read(ref _ownHashTicks))
-            + TimeSpan.FromSeconds(parts.Store.SizeInUseBytes / PeerBytesPerSecond);
-        using var limit = new CancellationTokenSource(parts.RequestTimeout + scan, parts.Clock);
+            + TimeSpan.FromSeconds(dependencies.Store.SizeInUseBytes / PeerBytesPerSecond);
+        using var limit = new CancellationTokenSource(dependencies.RequestTimeout + scan, dependencies.Clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, limit.Token);
         try
         {
-            PeerHash hash = await parts.Calls.HashKvAsync(member.PeerUrls, revision, either.Token);
-            return new PeerHashAnswer(member.Id, member.PeerUrls, hash);
+            PeerHash hash = await dependencies.Calls.HashKvAsync(member.PeerUrls, revision, either.Token);
+            return new PeerHashResponse(member.Id, member.PeerUrls, hash);
         }
         catch (EtcdErrorException e)
         {
-            return new PeerHashAnswer(member.Id, member.PeerUrls, null, e.Error);
+            return new PeerHashResponse(member.Id, member.PeerUrls, null, e.Error);
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            IntegrityLog.HashUnavailable(parts.Log, parts.Self.ToString(), revision, member.Id.ToString(), e.Message);
-            return new PeerHashAnswer(member.Id, member.PeerUrls, null);
+            IntegrityLogMessages.HashUnavailable(dependencies.Log, dependencies.Self.ToString(), revision, member.Id.ToString(), e.Message);
+            return new PeerHashResponse(member.Id, member.PeerUrls, null);
         }
     }
 
@@ -94,11 +94,11 @@ internal sealed class MemberHashes(RepairParts parts) : IHashSource
     {
         try
         {
-            await parts.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.Raise(alarm)));
+            await dependencies.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.Raise(alarm)));
         }
         catch (EtcdErrorException e)
         {
-            IntegrityLog.RaiseFailed(parts.Log, alarm.Member.ToString(), e.Error.Text);
+            IntegrityLogMessages.RaiseFailed(dependencies.Log, alarm.Member.ToString(), e.Error.Text);
         }
         finally
         {

@@ -94,10 +94,10 @@ internal sealed class StateDownload(IFileSystem files, string folder, IPeerCalls
             if (await ReadAsync(content, one, stop) == 0)
                 throw new PeerCallException("the response ended before the state");
 
-            if (one.Span[0] > PeerState.Begins)
+            if (one.Span[0] > PeerState.DataMarker)
                 throw new PeerCallException($"the response has {one.Span[0]} where the state should begin");
         }
-        while (one.Span[0] == PeerState.Waits);
+        while (one.Span[0] == PeerState.KeepAliveMarker);
     }
 
     private Task<int> ReadAsync(Stream content, Memory<byte> into, CancellationToken stop) =>

@@ -30,7 +30,7 @@ internal enum TransferResult
 /// member takes over, it keeps leading without a repair until the next try. Neither the download nor the catch-up to the state's index has a total
 /// time limit: each is aborted when it makes no more progress.
 /// </summary>
-internal sealed class StateTransfer(RepairParts parts)
+internal sealed class StateTransfer(RepairDependencies dependencies)
 {
     // On top of the request timeout, which covers a linearizable read without a quorum: time to pin the state, and for the network.
     private static readonly TimeSpan HeadMargin = TimeSpan.FromSeconds(10);
@@ -40,9 +40,9 @@ internal sealed class StateTransfer(RepairParts parts)
     private static readonly TimeSpan InstallStall = TimeSpan.FromSeconds(30);
 
     private readonly StateDownload _download = new(
-        parts.Files, parts.SnapshotFolder, parts.Calls, parts.RequestTimeout + HeadMargin, parts.Clock);
+        dependencies.Files, dependencies.SnapshotFolder, dependencies.Calls, dependencies.RequestTimeout + HeadMargin, dependencies.Clock);
 
-    private readonly string _self = parts.Self.ToString();
+    private readonly string _self = dependencies.Self.ToString();
 
     /// <summary>If this member leads, hands leadership over to the first member that accepts it.</summary>
     /// <param name="others">The candidates.</param>
@@ -51,16 +51,16 @@ internal sealed class StateTransfer(RepairParts parts)
     {
         foreach (Member target in others.Where(m => !m.IsLearner))
         {
-            if (parts.Node.LeadsIn == default)
+            if (dependencies.Node.LeadsIn == default)
                 return;
 
             try
             {
-                await parts.Node.TransferLeadershipAsync(target.Id, HandOverTimeout).WaitAsync(HandOverTimeout, parts.Clock, stop);
+                await dependencies.Node.TransferLeadershipAsync(target.Id, HandOverTimeout).WaitAsync(HandOverTimeout, dependencies.Clock, stop);
             }
             catch (Exception e) when (!stop.IsCancellationRequested && e is EtcdErrorException or TimeoutException)
             {
-                RepairLog.HandOverFailed(parts.Log, _self, e.Message);
+                RepairLogMessages.HandOverFailed(dependencies.Log, _self, e.Message);
             }
         }
     }
@@ -69,45 +69,45 @@ internal sealed class StateTransfer(RepairParts parts)
     public async Task<TransferResult> TakeFromAsync(Member source, CancellationToken stop)
     {
         // From here on, apply nothing that the incoming state may lack.
-        if (!parts.Node.HoldApply(default))
+        if (!dependencies.Node.HoldApply(default))
             return TransferResult.Leads;
 
-        RepairLog.Asking(parts.Log, _self, source.Id.ToString(), parts.Node.Applied.Value);
+        RepairLogMessages.Asking(dependencies.Log, _self, source.Id.ToString(), dependencies.Node.Applied.Value);
         try
         {
             using StateDownload.Received state = await _download.FromAsync(source.PeerUrls, HoldApplyAt, stop);
             if (!await InstallAsync(state, stop))
                 throw new TimeoutException($"this member did not reach entry {state.Index} or did not stop there");
 
-            parts.Metrics.CountRepairFromMember();
-            RepairLog.Repaired(parts.Log, _self, source.Id.ToString(), state.Index.Value, state.Term.Value, state.Bytes);
+            dependencies.Metrics.CountRepairFromMember();
+            RepairLogMessages.Repaired(dependencies.Log, _self, source.Id.ToString(), state.Index.Value, state.Term.Value, state.Bytes);
             return TransferResult.Taken;
         }
         catch (PeerBusyException e)
         {
-            RepairLog.Failed(parts.Log, _self, source.Id.ToString(), e.Message);
+            RepairLogMessages.Failed(dependencies.Log, _self, source.Id.ToString(), e.Message);
             return TransferResult.Busy;
         }
         catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)
         {
-            RepairLog.Failed(parts.Log, _self, source.Id.ToString(), e.Message);
+            RepairLogMessages.Failed(dependencies.Log, _self, source.Id.ToString(), e.Message);
             return TransferResult.NoSpace;
         }
         catch (Exception e) when (!stop.IsCancellationRequested
             && e is EtcdErrorException or IOException or InvalidDataException or TimeoutException or OperationCanceledException or HttpRequestException)
         {
-            RepairLog.Failed(parts.Log, _self, source.Id.ToString(), e.Message);
+            RepairLogMessages.Failed(dependencies.Log, _self, source.Id.ToString(), e.Message);
             return TransferResult.Failed;
         }
         finally
         {
-            parts.Node.ReleaseApply();
+            dependencies.Node.ReleaseApply();
         }
     }
 
     private void HoldApplyAt(LogIndex index)
     {
-        if (!parts.Node.HoldApply(index))
+        if (!dependencies.Node.HoldApply(index))
             throw new IOException("this member was elected leader and must keep applying entries");
     }
 
@@ -115,11 +115,11 @@ internal sealed class StateTransfer(RepairParts parts)
     private async Task<bool> InstallAsync(StateDownload.Received state, CancellationToken stop)
     {
         using var given = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        Task<bool> installing = parts.Node.ReplaceStateAsync(state.Index, state.Term, state.Open, given.Token);
+        Task<bool> installing = dependencies.Node.ReplaceStateAsync(state.Index, state.Term, state.Open, given.Token);
         (LogIndex Committed, LogIndex Applied) seen = Progress(state.Index);
         while (!installing.IsCompleted)
         {
-            await installing.WaitAtMostAsync(InstallStall, parts.Clock, stop);
+            await installing.WaitAtMostAsync(InstallStall, dependencies.Clock, stop);
             (LogIndex Committed, LogIndex Applied) now = Progress(state.Index);
             if (!installing.IsCompleted && (now == seen || stop.IsCancellationRequested))
             {
@@ -139,8 +139,8 @@ internal sealed class StateTransfer(RepairParts parts)
     // Cap both at the state's index: progress beyond it does not matter here.
     private (LogIndex Committed, LogIndex Applied) Progress(LogIndex index)
     {
-        LogIndex committed = parts.Node.Committed;
-        LogIndex applied = parts.Node.Applied;
+        LogIndex committed = dependencies.Node.Committed;
+        LogIndex applied = dependencies.Node.Applied;
         return (committed < index ? committed : index, applied < index ? applied : index);
     }
 }

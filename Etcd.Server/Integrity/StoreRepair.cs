@@ -6,7 +6,7 @@ using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Disk;
 using Microsoft.Extensions.Logging;
 
@@ -19,7 +19,7 @@ namespace Etcd.Server.Integrity;
 /// <para>If no member can be asked, this one logs it, raises a CORRUPT alarm about itself (<see cref="CorruptAlarm"/>), which stops writes as in etcd,
 /// and keeps serving what can be read. It retries periodically, because members may come back.</para>
 /// </summary>
-internal sealed class StoreRepair(RepairParts parts)
+internal sealed class StoreRepair(RepairDependencies dependencies)
 {
     // A failed attempt may coincide with a leader change, and at startup the peers take a while to connect. An alarm stops the cluster,
     // so wait for several failures.
@@ -29,31 +29,31 @@ internal sealed class StoreRepair(RepairParts parts)
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(30);
 
-    private readonly ConcurrentQueue<StoreDamage> _found = new();
+    private readonly ConcurrentQueue<StoreCorruption> _found = new();
     private readonly WakeSignal _wake = new();
-    private readonly StateTransfer _transfer = new(parts);
-    private readonly CorruptAlarm _alarm = new(parts);
+    private readonly StateTransfer _transfer = new(dependencies);
+    private readonly CorruptAlarm _alarm = new(dependencies);
     private readonly TaskCompletionSource _wholePass = TaskSource.New();
-    private readonly string _self = parts.Self.ToString();
+    private readonly string _self = dependencies.Self.ToString();
     private int _failures;
     private int _refusals;
 
     // The cleanup after a repair is pending, from this run of the member or an earlier one.
-    private bool _isUnsettled = parts.Folder.WasRepaired;
+    private bool _isCleanupPending = dependencies.Folder.WasRepaired;
 
     // An earlier run of the member found corruption that this run has not found yet.
-    private bool _hasUnseenDamage = parts.Folder.KnownDamage is not null;
+    private bool _hasUnseenCorruption = dependencies.Folder.KnownCorruption is not null;
 
     // A complete scrub found no corruption.
-    private bool _isWhole;
+    private bool _isIntact;
 
-    private bool IsBroken => parts.Store.IsDamaged || parts.Node.IsDamaged;
+    private bool IsBroken => dependencies.Store.IsCorrupt || dependencies.Node.IsCorrupt;
 
     /// <summary>Reports corruption, once per location. Any thread; returns immediately.</summary>
-    public void OnDamage(StoreDamage damage)
+    public void OnCorruption(StoreCorruption damage)
     {
-        parts.Metrics.CountDamage();
-        RepairLog.Found(parts.Log, _self, damage.File, damage.Offset ?? -1, damage.IsLost, damage.Reason);
+        dependencies.Metrics.CountCorruption();
+        RepairLogMessages.Found(dependencies.Log, _self, damage.File, damage.Offset ?? -1, damage.IsLost, damage.Reason);
         _found.Enqueue(damage);
         _wake.Set();
     }
@@ -74,7 +74,7 @@ internal sealed class StoreRepair(RepairParts parts)
             {
                 await WaitAsync(stop);
                 _wake.Reset();
-                while (_found.TryDequeue(out StoreDamage? damage))
+                while (_found.TryDequeue(out StoreCorruption? damage))
                     await RepairAsync(damage, stop);
             }
         }
@@ -85,7 +85,7 @@ internal sealed class StoreRepair(RepairParts parts)
         catch (Exception e) when (!stop.IsCancellationRequested)
         {
             // Not one of the failures that a repair can expect.
-            parts.Node.Fail(e);
+            dependencies.Node.Fail(e);
         }
     }
 
@@ -93,40 +93,40 @@ internal sealed class StoreRepair(RepairParts parts)
     private async Task WaitAsync(CancellationToken stop)
     {
         Task found = _wake.WaitAsync(stop);
-        if (_hasUnseenDamage)
+        if (_hasUnseenCorruption)
         {
             await Task.WhenAny(found, _wholePass.Task);
-            _hasUnseenDamage = found.IsCompleted;
-            _isUnsettled = _isWhole = !_hasUnseenDamage;
+            _hasUnseenCorruption = found.IsCompleted;
+            _isCleanupPending = _isIntact = !_hasUnseenCorruption;
         }
 
-        for (TimeSpan pause = FirstPause; _isUnsettled && !found.IsCompleted; pause = Longer(pause))
+        for (TimeSpan pause = FirstPause; _isCleanupPending && !found.IsCompleted; pause = Longer(pause))
         {
-            if (await _alarm.TryLowerAsync(stop))
+            if (await _alarm.TryDisarmAsync(stop))
             {
-                parts.Folder.ForgetDamage(_isWhole);
-                _isUnsettled = false;
+                dependencies.Folder.ForgetCorruption(_isIntact);
+                _isCleanupPending = false;
                 break;
             }
 
-            await found.WaitAtMostAsync(pause, parts.Clock, stop);
+            await found.WaitAtMostAsync(pause, dependencies.Clock, stop);
             stop.ThrowIfCancellationRequested();
         }
 
         await found;
     }
 
-    private async Task RepairAsync(StoreDamage damage, CancellationToken stop)
+    private async Task RepairAsync(StoreCorruption damage, CancellationToken stop)
     {
         if (!damage.IsLost && !IsBroken)
             await RepairFromMemoryAsync(damage.File, stop);
 
         if (IsBroken)
         {
-            _hasUnseenDamage = _isWhole = false;
-            parts.Folder.NoteDamage(damage);
+            _hasUnseenCorruption = _isIntact = false;
+            dependencies.Folder.NoteCorruption(damage);
             await RepairFromMembersAsync(stop);
-            _isUnsettled = true;
+            _isCleanupPending = true;
         }
     }
 
@@ -136,20 +136,20 @@ internal sealed class StoreRepair(RepairParts parts)
         {
             try
             {
-                Task again = parts.Machine.WriteAgainAsync(file);
-                parts.Node.ExpectMaintenance();
+                Task again = dependencies.Machine.RewriteFileAsync(file);
+                dependencies.Node.ExpectMaintenance();
                 await again.WaitAsync(stop);
-                parts.Metrics.CountRepairFromMemory();
-                RepairLog.RepairedFromMemory(parts.Log, _self, file);
+                dependencies.Metrics.CountRepairFromMemory();
+                RepairLogMessages.RepairedFromMemory(dependencies.Log, _self, file);
                 return;
             }
             catch (IOException e)
             {
-                parts.Metrics.CountRepairFailure();
-                RepairLog.MemoryRepairFailed(parts.Log, _self, file, e.Message);
+                dependencies.Metrics.CountRepairFailure();
+                RepairLogMessages.MemoryRepairFailed(dependencies.Log, _self, file, e.Message);
             }
 
-            await Task.Delay(pause, parts.Clock, stop);
+            await Task.Delay(pause, dependencies.Clock, stop);
         }
     }
 
@@ -160,22 +160,22 @@ internal sealed class StoreRepair(RepairParts parts)
         _failures = 0;
         while (!await TryAsync(stop))
         {
-            parts.Metrics.CountRepairFailure();
+            dependencies.Metrics.CountRepairFailure();
             if (_refusals >= RefusalsBeforeAlarm || _failures >= FailuresBeforeAlarm || !Others().Any())
                 _alarm.Raise();
 
-            await Task.Delay(pause, parts.Clock, stop);
+            await Task.Delay(pause, dependencies.Clock, stop);
             pause = Longer(pause);
         }
     }
 
     private async Task<bool> TryAsync(CancellationToken stop)
     {
-        Member[] sources = [.. Others().Where(CanBeAsked).OrderByDescending(m => m.Id == parts.Node.Leader)];
+        Member[] sources = [.. Others().Where(CanBeAsked).OrderByDescending(m => m.Id == dependencies.Node.Leader)];
         if (sources.Length == 0)
         {
             if (_failures++ == 0)
-                RepairLog.NoSource(parts.Log, _self, parts.Cluster.Current.Members.Count);
+                RepairLogMessages.NoSource(dependencies.Log, _self, dependencies.Cluster.Current.Members.Count);
 
             return !IsBroken;
         }
@@ -200,7 +200,7 @@ internal sealed class StoreRepair(RepairParts parts)
 
         if (!IsBroken)
         {
-            RepairLog.RepairedBySnapshot(parts.Log, _self);
+            RepairLogMessages.RepairedBySnapshot(dependencies.Log, _self);
             return true;
         }
 
@@ -216,15 +216,15 @@ internal sealed class StoreRepair(RepairParts parts)
 
     // Never copy the state of a member with a CORRUPT alarm: two of three members would then have the wrong data.
     private bool CanBeAsked(Member member) =>
-        parts.Peers.ActiveFor(member.Id) is not null && !parts.Machine.Alarms.Contains(new RaisedAlarm(member.Id, AlarmKind.Corrupt));
+        dependencies.Peers.ActiveFor(member.Id) is not null && !dependencies.Machine.Alarms.Contains(new RaisedAlarm(member.Id, AlarmKind.Corrupt));
 
-    private IEnumerable<Member> Others() => parts.Cluster.Current.Members.Where(m => m.Id != parts.Self && m.PeerUrls.Count > 0);
+    private IEnumerable<Member> Others() => dependencies.Cluster.Current.Members.Where(m => m.Id != dependencies.Self && m.PeerUrls.Count > 0);
 
     private static TimeSpan Longer(TimeSpan pause) => pause * 2 < PauseMax ? pause * 2 : PauseMax;
 }
 
 /// <summary>The components of the member that a repair uses.</summary>
-internal sealed record RepairParts
+internal sealed record RepairDependencies
 {
     public required MemberId Self { get; init; }
 

@@ -48,7 +48,7 @@ internal sealed class LeaseEntry(LeaseId id, long ttlSeconds)
     /// The sequence number of the last checkpoint proposed with a remaining TTL, until a zero checkpoint is known to follow it in the
     /// log; otherwise zero. It survives a demotion, because the member may become primary again while that checkpoint is in flight.
     /// </summary>
-    public long Remainder { get; set; }
+    public long PendingCheckpoint { get; set; }
 
     /// <summary>Its index in the heap; -1 if it is not in it.</summary>
     public int HeapIndex { get; set; } = -1;

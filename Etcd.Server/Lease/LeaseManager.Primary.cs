@@ -136,7 +136,7 @@ internal sealed partial class LeaseManager
             StartTime(lease, lease.TtlSeconds);
             Metrics.CountRenewal();
             // A checkpoint still on its way enters the log after this renewal, but has the remaining time from before it.
-            return new LeaseRenewal(LeaseStatus.Ok, lease.TtlSeconds, lease.CheckpointSeconds > 0 || lease.Remainder != 0, lease.Remainder);
+            return new LeaseRenewal(LeaseStatus.Ok, lease.TtlSeconds, lease.CheckpointSeconds > 0 || lease.PendingCheckpoint != 0, lease.PendingCheckpoint);
         }
     }
 
@@ -147,8 +147,8 @@ internal sealed partial class LeaseManager
     {
         lock (_gate)
         {
-            if (_leases.TryGetValue(id, out LeaseEntry? lease) && lease.Remainder == renewal.Remainder)
-                lease.Remainder = 0;
+            if (_leases.TryGetValue(id, out LeaseEntry? lease) && lease.PendingCheckpoint == renewal.PendingCheckpoint)
+                lease.PendingCheckpoint = 0;
         }
     }
 
@@ -319,7 +319,7 @@ internal sealed partial class LeaseManager
             long remaining = (lease.Expiry - now + _time.TimestampFrequency - 1) / _time.TimestampFrequency;
             if (remaining > 0 && remaining < lease.TtlSeconds)
             {
-                lease.Remainder = ++_lastRemainder;
+                lease.PendingCheckpoint = ++_lastRemainder;
                 into.Add(new LeaseRecord(lease.Id, lease.TtlSeconds, remaining));
             }
 

@@ -126,7 +126,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
                 {
                     ScheduleCheckpoint(lease);
                     // The primary also knows which checkpoints it has written.
-                    if (remainingSeconds > 0 && lease.Remainder == 0)
+                    if (remainingSeconds > 0 && lease.PendingCheckpoint == 0)
                         _foreignCheckpoints.Add(lease);
                 }
             }
@@ -166,7 +166,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
             leases[record.Id] = new LeaseEntry(record.Id, Math.Max(record.TtlSeconds, _options.TtlSecondsMin))
             {
                 CheckpointSeconds = record.RemainingSeconds,
-                Remainder = _leases.TryGetValue(record.Id, out LeaseEntry? known) ? known.Remainder : 0,
+                PendingCheckpoint = _leases.TryGetValue(record.Id, out LeaseEntry? known) ? known.PendingCheckpoint : 0,
             };
         }
 

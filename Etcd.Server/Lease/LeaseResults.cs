@@ -37,8 +37,8 @@ internal readonly record struct LeaseGrant(LeaseStatus Status, long TtlSeconds);
 /// The log contains, or will contain, a checkpoint from before the renewal. Before answering, the caller must propose a zero
 /// checkpoint after it, or the next leader would expire the lease too early.
 /// </param>
-/// <param name="Remainder">The number of a checkpoint that may not be in the log yet; zero if there is none.</param>
-internal readonly record struct LeaseRenewal(LeaseStatus Status, long TtlSeconds, bool HasCheckpoint = false, long Remainder = 0);
+/// <param name="PendingCheckpoint">The number of a checkpoint that may not be in the log yet; zero if there is none.</param>
+internal readonly record struct LeaseRenewal(LeaseStatus Status, long TtlSeconds, bool HasCheckpoint = false, long PendingCheckpoint = 0);
 
 /// <summary>The state of a lease.</summary>
 /// <param name="Status">Ok, NotFound or NotPrimary.</param>

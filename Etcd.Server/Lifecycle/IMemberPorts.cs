@@ -14,10 +14,10 @@ internal interface IMemberPorts
     Task ServeIdleAsync();
 
     /// <summary>Opens the data directory, which may take long.</summary>
-    EtcdMember Open(ClusterBootstrap bootstrap);
+    ServerMember Open(ClusterBootstrap bootstrap);
 
     /// <summary>Starts the member, and gives it all ports.</summary>
-    Task ServeAsync(EtcdMember member);
+    Task ServeAsync(ServerMember member);
 
     /// <summary>Refuses new calls. Completes when the pending ones have ended.</summary>
     Task CloseClientsAsync();

@@ -15,14 +15,14 @@ namespace Etcd.Server.Lifecycle;
 /// a new process would. Under --auto-bootstrap the process outlives its member, because an orchestrator would only restart a
 /// process that exits.
 /// </summary>
-internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, IMemberPorts ports)
+internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessStatus status, IMemberPorts ports)
 {
     // Requests that are still pending after this wait for something remote: a quorum, or a leader that may never come.
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
     // A verdict that has not been written to disk yet.
-    private Verdict? _unsaved;
+    private HistoryVerdict? _unsaved;
     private Member[] _peers = [];
     private bool _hasRun;
     private bool _hasNotedFailure;
@@ -30,7 +30,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     /// <summary>Whether a leader that is told to stop transfers its leadership first.</summary>
     public bool HandsOver { get; init; } = true;
 
-    private ServerOptions Options => parts.Options;
+    private ServerOptions Options => dependencies.Options;
 
     /// <summary>Returns the exit code. Throws if the member cannot start.</summary>
     public async Task<int> RunAsync(CancellationToken stop)
@@ -40,10 +40,10 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
             using var life = CancellationTokenSource.CreateLinkedTokenSource(stop, status.Ordered);
             try
             {
-                status.Show(MemberState.Starting);
+                status.Publish(MemberState.Starting);
                 if (status.Order is { } order)
                     await RecoverAsync(order, stop);
-                else if (await LiveAsync(life.Token) is { } exitCode)
+                else if (await RunLifetimeAsync(life.Token) is { } exitCode)
                     return exitCode;
             }
             catch (Exception e) when (e is OperationCanceledException or PeerCallException && life.IsCancellationRequested)
@@ -56,56 +56,56 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     }
 
     /// <returns>The exit code; null to start again from what the data directory holds.</returns>
-    private async Task<int?> LiveAsync(CancellationToken end)
+    private async Task<int?> RunLifetimeAsync(CancellationToken end)
     {
-        new RecoveredFolder(parts).Complete();
-        parts.Starts.Reload();
-        var survey = new PeerSurvey(parts, status, end);
-        if (!parts.HasData)
+        new RecoveredDirectory(dependencies).Complete();
+        dependencies.Starts.Reload();
+        var survey = new PeerFactsCollector(dependencies, status, end);
+        if (!dependencies.HasData)
         {
-            status.Show(MemberState.Waiting);
+            status.Publish(MemberState.Waiting);
             status.Forget(status.Dialers);
-            return await RunMemberAsync(await StayLiveAsync(ClusterBootstrap.FindAsync(parts, status, ports.ListenAsync, end)), survey, end);
+            return await RunMemberAsync(await ServeIdleWhileWaitingAsync(ClusterBootstrap.FindAsync(dependencies, status, ports.ListenAsync, end)), survey, end);
         }
 
         // A member that replays a long log must not look dead to an operator who recovers the cluster.
-        var stored = new StoredFacts(_unsaved ?? parts.Starts.Verdict, parts.Starts.HasSpentForce);
+        var stored = new UnopenedDataFacts(_unsaved ?? dependencies.Starts.HistoryVerdict, dependencies.Starts.WasForceUsed);
         if (Options.AutoBootstrap)
             await ports.ListenAsync();
 
-        Decision decision = await StayLiveAsync(DecideOnDataAsync(stored, survey));
-        if (decision.Step == NextStep.Withdraw)
-            return await WithdrawAsync(stored.Verdict!, survey, end);
+        LifecycleDecision lifecycleDecision = await ServeIdleWhileWaitingAsync(DecideOnDataAsync(stored, survey));
+        if (lifecycleDecision.Step == LifecycleStep.Withdraw)
+            return await WithdrawAsync(stored.HistoryVerdict!, survey, end);
 
-        return await RunMemberAsync(ClusterBootstrap.ForMemberWithData(Options) with { IsForceRefused = !decision.Forces }, survey, end);
+        return await RunMemberAsync(ClusterBootstrap.ForMemberWithData(Options) with { IsForceRefused = !lifecycleDecision.Forces }, survey, end);
     }
 
-    private async Task<Decision> DecideOnDataAsync(StoredFacts stored, PeerSurvey survey)
+    private async Task<LifecycleDecision> DecideOnDataAsync(UnopenedDataFacts stored, PeerFactsCollector survey)
     {
         // The flag must not overrule what the process has learned since it started.
         ServerOptions flags = _hasRun ? Options with { ForceNewCluster = false } : Options;
-        Decision decision;
-        while ((decision = parts.Rules(flags, stored)).Step == NextStep.Wait)
+        LifecycleDecision lifecycleDecision;
+        while ((lifecycleDecision = dependencies.Rules(flags, stored)).Step == LifecycleStep.Wait)
         {
-            status.Show(MemberState.Starting, Options.AutoBootstrap ? PeerSurvey.AnswerAsForced : null);
+            status.Publish(MemberState.Starting, Options.AutoBootstrap ? PeerFactsCollector.AnswerAsForced : null);
             stored = await survey.BeforeForcingAsync(stored);
         }
 
-        if (decision.Forces)
+        if (lifecycleDecision.Forces)
         {
-            parts.Starts.NoteSince(parts.Clock);
+            dependencies.Starts.NoteSince(dependencies.Clock);
         }
         else if (!Options.ForceNewCluster)
         {
-            parts.Starts.RenewForce();
+            dependencies.Starts.ResetForceUsed();
         }
-        else if (flags.ForceNewCluster && !decision.Forces)
+        else if (flags.ForceNewCluster && !lifecycleDecision.Forces)
         {
-            LifecycleLog.ForceRefused(parts.Log, decision.Reason);
-            parts.Starts.SpendForce();
+            LifecycleLogMessages.ForceRefused(dependencies.Log, lifecycleDecision.Reason);
+            dependencies.Starts.MarkForceUsed();
         }
 
-        return decision;
+        return lifecycleDecision;
     }
 
     /// <summary>
@@ -113,11 +113,11 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     /// clients and systemd, like a member without a quorum. Otherwise, the members of a new cluster could not be started one after
     /// the other.
     /// </summary>
-    private async Task<T> StayLiveAsync<T>(Task<T> asking)
+    private async Task<T> ServeIdleWhileWaitingAsync<T>(Task<T> asking)
     {
-        await asking.WaitAtMostAsync(Options.WaitClusterReadyTimeout, parts.Clock, CancellationToken.None);
+        await asking.WaitAtMostAsync(Options.WaitClusterReadyTimeout, dependencies.Clock, CancellationToken.None);
         while (!asking.IsCompleted && status.Answer is null)
-            await asking.WaitAtMostAsync(Pause, parts.Clock, CancellationToken.None);
+            await asking.WaitAtMostAsync(Pause, dependencies.Clock, CancellationToken.None);
 
         if (!asking.IsCompleted)
             await ports.ServeIdleAsync();
@@ -125,23 +125,23 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         return await asking;
     }
 
-    private async Task<int?> RunMemberAsync(ClusterBootstrap bootstrap, PeerSurvey survey, CancellationToken end)
+    private async Task<int?> RunMemberAsync(ClusterBootstrap bootstrap, PeerFactsCollector survey, CancellationToken end)
     {
         end.ThrowIfCancellationRequested();
-        status.Show(MemberState.Starting, status.Answer);
-        EtcdMember member = ports.Open(bootstrap with { Starts = parts.Starts });
+        status.Publish(MemberState.Starting, status.Answer);
+        ServerMember member = ports.Open(bootstrap with { Starts = dependencies.Starts });
         (_hasRun, _hasNotedFailure) = (true, false);
         try
         {
             // An operator has overruled the verdict, if there was one.
-            parts.Starts.Acquit();
-            parts.Starts.AddChecksum();
-            OpenFacts facts = await survey.BeforeStartAsync(member.Stored, ports.ListenAsync);
-            parts.Starts.NoteCopy(facts.Move is { IsOccupied: true, IsConfirmed: false });
-            if (member.ContinuesAfter(parts.Decide(facts)))
+            dependencies.Starts.ClearVerdict();
+            dependencies.Starts.AddChecksum();
+            OpenedDataFacts facts = await survey.BeforeStartAsync(member.Stored, ports.ListenAsync);
+            dependencies.Starts.NoteCopy(facts.PeerUrlChange is { IsOccupied: true, IsConfirmed: false });
+            if (member.ContinuesAfter(dependencies.Decide(facts)))
             {
-                if (facts.Move is { IsConfirmed: false } move)
-                    LifecycleLog.OtherUrls(parts.Log, member.MemberId.ToString(), InitialCluster.Advertised(Options), move.From);
+                if (facts.PeerUrlChange is { IsConfirmed: false } peerUrlChange)
+                    LifecycleLogMessages.OtherUrls(dependencies.Log, member.MemberId.ToString(), InitialCluster.Advertised(Options), peerUrlChange.From);
 
                 end.ThrowIfCancellationRequested();
                 await ServeAsync(member, end);
@@ -160,18 +160,18 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
             return 1;
 
         _peers = [.. member.Members.Where(m => m.Id != member.MemberId)];
-        HostingLog.Closed(parts.Log, Options.Name, Options.EffectiveDataDir);
+        HostingLogMessages.Closed(dependencies.Log, Options.Name, Options.EffectiveDataDir);
         return null;
     }
 
-    private async Task ServeAsync(EtcdMember member, CancellationToken end)
+    private async Task ServeAsync(ServerMember member, CancellationToken end)
     {
         member.NotePeersServed(null);
         await ports.ServeAsync(member);
-        status.Show(member);
+        status.Publish(member);
         using var watching = new CancellationTokenSource();
-        Task watch = new PeerWatch(parts, status, member).RunAsync(watching.Token);
-        await member.Ended.WaitAtMostAsync(Timeout.InfiniteTimeSpan, parts.Clock, end);
+        Task watch = new PeerHistoryMonitor(dependencies, status, member).RunAsync(watching.Token);
+        await member.Ended.WaitAtMostAsync(Timeout.InfiniteTimeSpan, dependencies.Clock, end);
         NoteFailure(member);
         watching.CancelInline();
 
@@ -181,14 +181,14 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         if (HandsOver && member.Failure is null)
             await member.HandOverAsync();
 
-        await closing.WaitAtMostAsync(AnswerTimeout, parts.Clock, CancellationToken.None);
+        await closing.WaitAtMostAsync(DrainTimeout, dependencies.Clock, CancellationToken.None);
         member.EndRequests();
         await closing;
         await watch;
     }
 
     /// <summary>Stores a verdict or logs an error, once, before a bad disk can hang the shutdown.</summary>
-    private void NoteFailure(EtcdMember member)
+    private void NoteFailure(ServerMember member)
     {
         if (_hasNotedFailure || member.Failure is not { } failure)
             return;
@@ -197,16 +197,16 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         switch (failure)
         {
             case WrongHistoryException proof:
-                _unsaved = new Verdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId);
+                _unsaved = new HistoryVerdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId);
                 if (TrySaveVerdict() is { } error)
-                    LifecycleLog.VerdictNotSaved(parts.Log, proof.Message, error);
+                    LifecycleLogMessages.VerdictNotSaved(dependencies.Log, proof.Message, error);
 
                 break;
             case ClusterStartException:
-                HostingLog.FailedToStart(parts.Log, failure);
+                HostingLogMessages.FailedToStart(dependencies.Log, failure);
                 break;
             default:
-                HostingLog.MemberFailed(parts.Log, failure);
+                HostingLogMessages.MemberFailed(dependencies.Log, failure);
                 break;
         }
     }
@@ -217,7 +217,7 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         try
         {
             if (_unsaved is not null)
-                parts.Starts.Condemn(_unsaved);
+                dependencies.Starts.SaveVerdict(_unsaved);
 
             _unsaved = null;
             return null;
@@ -228,47 +228,47 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
         }
     }
 
-    private async Task<int?> WithdrawAsync(Verdict verdict, PeerSurvey survey, CancellationToken end)
+    private async Task<int?> WithdrawAsync(HistoryVerdict historyVerdict, PeerFactsCollector survey, CancellationToken end)
     {
-        status.Show(verdict);
-        bool isRemoved = verdict.Fault == HistoryFault.Removed;
+        status.Publish(historyVerdict);
+        bool isRemoved = historyVerdict.Fault == HistoryFault.Removed;
         if (Options.AutoBootstrap || _unsaved is not null)
             await ports.ServeIdleAsync();
 
         if (isRemoved)
-            HostingLog.ServerError(parts.Log, EtcdMember.RemovedText);
+            HostingLogMessages.ServerError(dependencies.Log, ServerMember.RemovedText);
 
         // After an exit, the next process would serve the data again.
         while (TrySaveVerdict() is not null)
-            await Task.Delay(Pause, parts.Clock, end);
+            await Task.Delay(Pause, dependencies.Clock, end);
 
-        var facts = new WithdrawnFacts(verdict, await StoredLog.DescribeAsync(new(verdict.State), parts, end), Serving: []);
-        status.Show(verdict, facts.Own);
-        for (bool? wasAlone = null; ; await Task.Delay(2 * Pause, parts.Clock, end))
+        var facts = new WithdrawnFacts(historyVerdict, await StoredLogInspector.DescribeAsync(new(historyVerdict.State), dependencies, end), Serving: []);
+        status.Publish(historyVerdict, facts.Own);
+        for (bool? wasAlone = null; ; await Task.Delay(2 * Pause, dependencies.Clock, end))
         {
-            NextStep step = parts.Decide(facts = await survey.WhileWithdrawnAsync(facts, _peers)).Step;
-            if (step == NextStep.Replace)
+            LifecycleStep step = dependencies.Decide(facts = await survey.WhileWithdrawnAsync(facts, _peers)).Step;
+            if (step == LifecycleStep.Replace)
             {
-                LifecycleLog.SetAside(parts.Log, verdict.Evidence, parts.SetAside(isRemoved ? ".removed" : ".rolled-back"));
+                LifecycleLogMessages.SetAside(dependencies.Log, historyVerdict.Evidence, dependencies.SetAside(isRemoved ? ".removed" : ".rolled-back"));
                 return null;
             }
 
             if (wasAlone != (facts.Serving.Count == 0))
-                LifecycleLog.Withdrawn(parts.Log, Options.EffectiveDataDir, Advice.For(Options, facts));
+                LifecycleLogMessages.Withdrawn(dependencies.Log, Options.EffectiveDataDir, OperatorAdvice.For(Options, facts));
 
             if (!Options.AutoBootstrap)
                 break;
 
             if (isRemoved && wasAlone is null)
-                LifecycleLog.StaysRemoved(parts.Log, verdict.Member.ToString(), Options.EffectiveDataDir);
+                LifecycleLogMessages.StaysRemoved(dependencies.Log, historyVerdict.Member.ToString(), Options.EffectiveDataDir);
 
             wasAlone = facts.Serving.Count == 0;
-            if (step == NextStep.Withdraw)
-                await Task.Delay(Timeout.InfiniteTimeSpan, parts.Clock, end);
+            if (step == LifecycleStep.Withdraw)
+                await Task.Delay(Timeout.InfiniteTimeSpan, dependencies.Clock, end);
         }
 
         if (isRemoved)
-            HostingLog.DataMustBeRemoved(parts.Log);
+            HostingLogMessages.DataMustBeRemoved(dependencies.Log);
 
         return isRemoved ? 0 : 1;
     }
@@ -278,17 +278,17 @@ internal sealed class MemberDriver(LifecycleParts parts, ProcessStatus status, I
     {
         await ports.ListenAsync();
         await ports.ServeIdleAsync();
-        RecoveryLog.Recovering(parts.Log, order.DescribeSource());
+        RecoveryLogMessages.Recovering(dependencies.Log, order.DescribeSource());
         try
         {
-            RecoveredStart start = await new RecoveryRun(parts, order).RunAsync(stop);
-            RecoveryLog.Recovered(parts.Log, order.DescribeSource(), start.Restored, start.Revision, start.Leases, new MemberId(order.Member).ToString());
+            RecoveredStart start = await new RecoveryExecutor(dependencies, order).RunAsync(stop);
+            RecoveryLogMessages.Recovered(dependencies.Log, order.DescribeSource(), start.Restored, start.Revision, start.Leases, new MemberId(order.Member).ToString());
             _unsaved = null;
             status.EndRecovery(failure: null);
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException or InsufficientMemoryException)
         {
-            RecoveryLog.Failed(parts.Log, order.DescribeSource(), e.Message);
+            RecoveryLogMessages.Failed(dependencies.Log, order.DescribeSource(), e.Message);
             status.EndRecovery(e.Message);
         }
     }

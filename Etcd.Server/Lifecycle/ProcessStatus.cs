@@ -14,7 +14,7 @@ namespace Etcd.Server.Lifecycle;
 /// process runs. Any thread.
 /// </summary>
 #pragma warning disable CA1001 // The source has no timer, and requests may use it at any time.
-internal sealed class ProcessStatus(LifecycleParts parts)
+internal sealed class ProcessStatus(LifecycleDependencies dependencies)
 #pragma warning restore CA1001
 {
     private const int DialersMax = 64;
@@ -25,22 +25,22 @@ internal sealed class ProcessStatus(LifecycleParts parts)
     private readonly ConcurrentDictionary<MemberId, Member> _dialers = new();
     private readonly Lock _gate = new();
     private CancellationTokenSource _ordered = new();
-    private volatile Shown _shown = new(MemberState.Starting);
+    private volatile PublishedStatus _publishedStatus = new(MemberState.Starting);
     private (int Count, long At) _failures;
 
-    public MemberState State => Order is null ? _shown.State : MemberState.Recovering;
+    public MemberState State => Order is null ? _publishedStatus.State : MemberState.Recovering;
 
     /// <summary>The member, from its start until it has stopped.</summary>
-    public EtcdMember? Member => _shown.Member;
+    public ServerMember? Member => _publishedStatus.Member;
 
     /// <summary>The data of a member that has withdrawn, once it has been read.</summary>
-    public MemberReport? WithdrawnData => _shown.Data;
+    public MemberReport? WithdrawnData => _publishedStatus.Data;
 
     /// <summary>Answers empty members while there is no <see cref="Member"/>; null to let them wait.</summary>
-    public Func<FirstStartQuestion, FirstStartAnswer>? Answer => _shown.Answer;
+    public Func<FirstStartRequest, FirstStartResponse>? Answer => _publishedStatus.Answer;
 
     /// <summary>The members in --initial-cluster, except this one.</summary>
-    public Member[] Listed => field ??= [.. ClusterBootstrap.Listed(parts.Options).Where(m => m.Name != parts.Options.Name)];
+    public Member[] Listed => field ??= [.. ClusterBootstrap.Listed(dependencies.Options).Where(m => m.Name != dependencies.Options.Name)];
 
     /// <summary>The members with data that have dialed this process. The list may be older than the cluster.</summary>
     public Member[] Dialers => [.. _dialers.Values.OrderBy(static m => m.Id.Value)];
@@ -58,18 +58,18 @@ internal sealed class ProcessStatus(LifecycleParts parts)
 
     /// <summary>Whether it is too early to retry a failed recovery automatically.</summary>
     public bool IsBackingOff => _failures is ( > 0 and var count, var at)
-        && parts.Clock.GetElapsedTime(at).TotalSeconds < Math.Min(RetryPauseMax.TotalSeconds, RetryPause.TotalSeconds * Math.Pow(2, count - 1));
+        && dependencies.Clock.GetElapsedTime(at).TotalSeconds < Math.Min(RetryPauseMax.TotalSeconds, RetryPause.TotalSeconds * Math.Pow(2, count - 1));
 
-    public void Show(MemberState state, Func<FirstStartQuestion, FirstStartAnswer>? answer = null) => _shown = new(state, Answer: answer);
+    public void Publish(MemberState state, Func<FirstStartRequest, FirstStartResponse>? answer = null) => _publishedStatus = new(state, Answer: answer);
 
-    public void Show(EtcdMember member) => _shown = new(MemberState.Running, member);
+    public void Publish(ServerMember member) => _publishedStatus = new(MemberState.Running, member);
 
-    public void Show(Verdict verdict, MemberReport? data = null) => _shown = new(verdict.State, Verdict: verdict) { Data = data };
+    public void Publish(HistoryVerdict historyVerdict, MemberReport? data = null) => _publishedStatus = new(historyVerdict.State, HistoryVerdict: historyVerdict) { Data = data };
 
     public void OnDialed(PeerAddress peer, ulong cluster)
     {
         // Another cluster may still dial this URL.
-        ulong own = _shown.Member?.ClusterId ?? _shown.Verdict?.Cluster ?? cluster;
+        ulong own = _publishedStatus.Member?.ClusterId ?? _publishedStatus.HistoryVerdict?.Cluster ?? cluster;
         if (cluster == own && _dialers.Count < DialersMax)
             _dialers[peer.Member] = new Member(peer.Member, peer.Urls, IsLearner: false, peer.Urls[0], ClientUrls: []);
     }
@@ -88,11 +88,11 @@ internal sealed class ProcessStatus(LifecycleParts parts)
         if (Order is not null)
             return new MemberReport(MemberState.Recovering);
 
-        Shown shown = _shown;
-        MemberReport report = shown.Member is { } member ? await member.ReportAsync(catchesUp: !forRecovery, cancellation)
-            : new(shown.State) { IsBehindArchive = shown.Verdict?.Fault == HistoryFault.BehindArchive };
+        PublishedStatus publishedStatus = _publishedStatus;
+        MemberReport report = publishedStatus.Member is { } member ? await member.ReportAsync(catchesUp: !forRecovery, cancellation)
+            : new(publishedStatus.State) { IsBehindArchive = publishedStatus.HistoryVerdict?.Fault == HistoryFault.BehindArchive };
         if (forRecovery && report is { HasQuorum: false, Condition: not (MemberState.Waiting or MemberState.Starting) })
-            report = await StoredLog.DescribeAsync(report, parts, cancellation);
+            report = await StoredLogInspector.DescribeAsync(report, dependencies, cancellation);
 
         return report with { Failure = Failure };
     }
@@ -122,13 +122,13 @@ internal sealed class ProcessStatus(LifecycleParts parts)
     {
         lock (_gate)
         {
-            _failures = failure is null ? default : (_failures.Count + 1, parts.Clock.GetTimestamp());
+            _failures = failure is null ? default : (_failures.Count + 1, dependencies.Clock.GetTimestamp());
             (Failure, _ordered, Order) = (failure, new CancellationTokenSource(), null);
         }
     }
 
-    private sealed record Shown(
-        MemberState State, EtcdMember? Member = null, Verdict? Verdict = null, Func<FirstStartQuestion, FirstStartAnswer>? Answer = null)
+    private sealed record PublishedStatus(
+        MemberState State, ServerMember? Member = null, HistoryVerdict? HistoryVerdict = null, Func<FirstStartRequest, FirstStartResponse>? Answer = null)
     {
         public MemberReport? Data { get; init; }
     }

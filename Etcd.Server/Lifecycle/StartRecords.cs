@@ -41,7 +41,7 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
     private const string ChecksumPrefix = "#crc32 ";
     private const int ChecksumLength = 16;
 
-    private readonly FolderFiles _files = new(files, folder, syncs);
+    private readonly DirectoryFiles _files = new(files, folder, syncs);
     private readonly Lock _gate = new();
     private Dictionary<string, string>? _records;
 
@@ -52,10 +52,10 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
     public bool WasVoter => Value(Replaced) == Voter;
 
     /// <summary>Whether --force-new-cluster was set at the last start.</summary>
-    public bool HasSpentForce => Value(Forced) is not null;
+    public bool WasForceUsed => Value(Forced) is not null;
 
     /// <summary>Why this member's data must not be served; usually null.</summary>
-    public Verdict? Verdict => Value(History) is { } text ? Verdict.Parse(text) : null;
+    public HistoryVerdict? HistoryVerdict => Value(History) is { } text ? HistoryVerdict.Parse(text) : null;
 
     /// <summary>
     /// When this data began to serve its address through a first start, a recovery or a forced start, in Unix milliseconds; zero if
@@ -93,7 +93,7 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
     });
 
     /// <summary>Records that this member participates from now on. If its log is ever missing, the data was lost.</summary>
-    public void TakePart()
+    public void MarkParticipating()
     {
         if (Value(Own)?.Split(' ') is not [var self, var start])
             return;
@@ -124,13 +124,13 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
 
     public void EndReplacement() => Forget(Replaced);
 
-    public void SpendForce()
+    public void MarkForceUsed()
     {
-        if (!HasSpentForce)
+        if (!WasForceUsed)
             UnlessDiskIsFull(() => Change(static records => records[Forced] = "yes"));
     }
 
-    public void RenewForce() => UnlessDiskIsFull(() => Forget(Forced));
+    public void ResetForceUsed() => UnlessDiskIsFull(() => Forget(Forced));
 
     public void NoteOrigin(string kind, TimeProvider clock) =>
         UnlessDiskIsFull(() => Change(records => records[OriginKey] = $"{kind} {clock.GetUtcNow().ToUnixTimeSeconds()}"));
@@ -149,10 +149,10 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
             _records = null;
     }
 
-    public void Condemn(Verdict verdict) => Change(records => records[History] = verdict.Format());
+    public void SaveVerdict(HistoryVerdict historyVerdict) => Change(records => records[History] = historyVerdict.Format());
 
     /// <summary>Clears the verdict, because an operator has chosen this member's data.</summary>
-    public void Acquit() => Forget(History);
+    public void ClearVerdict() => Forget(History);
 
     /// <summary>Records that these removed members may join again under new IDs.</summary>
     /// <exception cref="FileSystemException">They could not be recorded.</exception>
@@ -178,7 +178,7 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
     /// <param name="isEmpty">Whether this member has no data.</param>
     /// <param name="isKnown">Whether the cluster's log proves that the other member has taken part.</param>
     /// <exception cref="FileSystemException">The start could not be recorded.</exception>
-    public FirstStartAnswer Answer(FirstStartQuestion question, bool isEmpty, bool isKnown)
+    public FirstStartResponse Answer(FirstStartRequest question, bool isEmpty, bool isKnown)
     {
         lock (_gate)
         {
@@ -188,11 +188,11 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
             if (!hasTakenPart && question.Start.Length > 0 && start is null)
                 Change(records => records[member] = question.Start);
 
-            return new FirstStartAnswer(isEmpty, hasTakenPart);
+            return new FirstStartResponse(isEmpty, hasTakenPart);
         }
     }
 
-    private static string ChecksumLine(string text) => $"{ChecksumPrefix}{CheckedLine.Checksum(text)}\n";
+    private static string ChecksumLine(string text) => $"{ChecksumPrefix}{ChecksummedLine.Checksum(text)}\n";
 
     private static bool HasChecksum(string text) =>
         text.Length > ChecksumLength && text[^ChecksumLength..].StartsWith(ChecksumPrefix, StringComparison.Ordinal);

@@ -26,7 +26,7 @@ internal interface IMemberEvents : IStateEvents
 
     /// <summary>The log is durable up to here, and other members may rely on it. Log thread; not called for each entry.</summary>
     /// <param name="index">The last durable entry.</param>
-    void OnLogProven(LogIndex index)
+    void OnLogDurable(LogIndex index)
     {
     }
 

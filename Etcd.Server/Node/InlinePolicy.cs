@@ -23,7 +23,7 @@ internal static class InlinePolicy
         isSoleVoter && !hasWrites && entries <= ItemsMax;
 
     /// <summary>Whether the thread that has applied or confirmed some requests may also send their responses.</summary>
-    public static bool MayAnswer<T>(List<T> answers)
-        where T : class, IAnswer =>
-        answers.Count is > 0 and <= ItemsMax && answers.TrueForAll(static answer => answer.IsShort);
+    public static bool MayCompleteInline<T>(List<T> answers)
+        where T : class, IPendingCompletion =>
+        answers.Count is > 0 and <= ItemsMax && answers.TrueForAll(static answer => answer.MayRunInline);
 }

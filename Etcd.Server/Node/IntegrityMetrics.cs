@@ -3,13 +3,13 @@ namespace Etcd.Server.Node;
 /// <summary>Counts corruption found in the store on disk, and its repairs. Thread-safe.</summary>
 internal sealed class IntegrityMetrics
 {
-    private long _damages;
+    private long _corruptions;
     private long _repairsFromMemory;
     private long _repairsFromMembers;
     private long _repairFailures;
 
     /// <summary>The number of corruptions found since the start.</summary>
-    public long Damages => Volatile.Read(ref _damages);
+    public long Corruptions => Volatile.Read(ref _corruptions);
 
     /// <summary>Corruption repaired by rewriting what is in memory.</summary>
     public long RepairsFromMemory => Volatile.Read(ref _repairsFromMemory);
@@ -20,7 +20,7 @@ internal sealed class IntegrityMetrics
     /// <summary>Failed repairs.</summary>
     public long RepairFailures => Volatile.Read(ref _repairFailures);
 
-    internal void CountDamage() => Interlocked.Increment(ref _damages);
+    internal void CountCorruption() => Interlocked.Increment(ref _corruptions);
 
     internal void CountRepairFromMemory() => Interlocked.Increment(ref _repairsFromMemory);
 

@@ -12,8 +12,8 @@ namespace Etcd.Server.Node;
 /// <param name="self">This member.</param>
 /// <param name="board">The alarms, as the state machine knows them.</param>
 /// <param name="quota">This member's quota.</param>
-/// <param name="refusals">Counts the refused writes.</param>
-internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmBoard board, SpaceQuota quota, Refusals refusals) : IAlarms
+/// <param name="refusalRecorder">Counts the refused writes.</param>
+internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmStore board, SpaceQuota quota, RefusalRecorder refusalRecorder) : IAlarms
 {
     /// <inheritdoc/>
     public IReadOnlyList<RaisedAlarm> Raised => board.Raised;
@@ -22,16 +22,16 @@ internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmBoard bo
     public long QuotaBytes => quota.Bytes;
 
     /// <inheritdoc/>
-    public bool HasRoomFor(in PutRequestView put) => quota.HasRoomFor(put);
+    public bool HasRoomFor(in PutRequestView put) => quota.HasSpaceFor(put);
 
     /// <inheritdoc/>
-    public bool HasRoomFor(TxnRequestTree txn, int requestBytes) => quota.HasRoomFor(txn, requestBytes);
+    public bool HasRoomFor(TxnRequestTree txn, int requestBytes) => quota.HasSpaceFor(txn, requestBytes);
 
     /// <inheritdoc/>
-    public bool HasRoomFor(long bytes) => quota.HasRoomFor(bytes);
+    public bool HasRoomFor(long bytes) => quota.HasSpaceFor(bytes);
 
     /// <inheritdoc/>
-    public bool HasRoomForLease => quota.HasRoomFor(WriteCost.LeaseGrant);
+    public bool HasRoomForLease => quota.HasSpaceFor(WriteCost.LeaseGrant);
 
     /// <inheritdoc/>
     public async Task<ApplyOutcome> RefuseAsync()
@@ -40,6 +40,6 @@ internal sealed class MemberAlarms(MemberNode node, MemberId self, AlarmBoard bo
         if (!board.Contains(new RaisedAlarm(self, AlarmKind.NoSpace)))
             await node.RaiseNoSpaceAsync();
 
-        throw refusals.Refuse(quota.IsIndexFull ? Refusal.State : Refusal.Quota, "write").ToException();
+        throw refusalRecorder.Refuse(quota.IsIndexFull ? Refusal.State : Refusal.Quota, "write").ToException();
     }
 }

@@ -34,25 +34,25 @@ namespace Etcd.Server.Node;
 /// </summary>
 internal sealed class MemberNode : IProposals, IPeerInbox
 {
-    private readonly SharedParts _shared;
+    private readonly NodeSharedState _shared;
     private readonly RaftOwner _owner;
     private readonly LogWriter _log;
     private readonly ApplyLoop _apply;
     private readonly ClientProposals _proposals;
     private readonly LinearizableReads _reads;
     private readonly PeerMessages _peers;
-    private readonly RaftQuestions _questions;
+    private readonly RaftQueries _questions;
     private readonly StateRepair _repair;
     private readonly NoSpaceAlarm _noSpace;
-    private readonly ExpiredLeases _keeper;
+    private readonly LeaseExpirer _keeper;
 
     /// <summary>Connects the parts; nothing runs until <see cref="Start"/> and the steps are called.</summary>
-    public MemberNode(MemberParts parts)
+    public MemberNode(NodeDependencies dependencies)
     {
-        _shared = new SharedParts(parts);
-        parts.Machine.Awaiting = id =>
-            _shared.Pending.Find(id) is { } proposal ? proposal.Command?.Memory ?? Reservation.Within(parts.Admission.Budget.QueueBytes) : null;
-        _noSpace = new NoSpaceAlarm(this, new RaisedAlarm(parts.Raft.Id, AlarmKind.NoSpace), parts.Completions, parts.Events);
+        _shared = new NodeSharedState(dependencies);
+        dependencies.Machine.Awaiting = id =>
+            _shared.Pending.Find(id) is { } proposal ? proposal.Command?.Memory ?? Reservation.Within(dependencies.Admission.Budget.QueueBytes) : null;
+        _noSpace = new NoSpaceAlarm(this, new RaisedAlarm(dependencies.Raft.Id, AlarmKind.NoSpace), dependencies.CompletionScheduler, dependencies.Events);
         _apply = new ApplyLoop(_shared, _noSpace);
         _repair = new StateRepair(_shared);
         _owner = new RaftOwner(_shared, _apply, _repair);
@@ -60,8 +60,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _proposals = new ClientProposals(_shared, _owner);
         _reads = new LinearizableReads(_shared, _owner);
         _peers = new PeerMessages(_shared, _owner);
-        _questions = new RaftQuestions(_shared, _owner);
-        _keeper = new ExpiredLeases(this, parts.Leases, parts.Cluster, parts.Auth, parts.Clock, parts.Events, parts.Completions);
+        _questions = new RaftQueries(_shared, _owner);
+        _keeper = new LeaseExpirer(this, dependencies.Leases, dependencies.Cluster, dependencies.Auth, dependencies.Clock, dependencies.Events, dependencies.CompletionScheduler);
     }
 
     public NodeMetrics Metrics => _shared.Metrics;
@@ -69,7 +69,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <summary>Requests waiting to be applied (etcd_server_proposals_pending). Scans all of them: for metrics only.</summary>
     public int PendingProposals => _shared.Pending.Count;
 
-    public RequestIds Ids => _shared.Parts.Ids;
+    public RequestIds Ids => _shared.Dependencies.Ids;
 
     public Term Term => _shared.Status.Term;
 
@@ -84,8 +84,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <inheritdoc cref="NodeStatus.LeadsIn"/>
     public Term LeadsIn => _shared.Status.LeadsIn;
 
-    /// <inheritdoc cref="LeaseRole.KeepsIn"/>
-    public Term KeepsLeasesIn => _shared.LeaseRole.KeepsIn;
+    /// <inheritdoc cref="LeaseRole.PrimaryTerm"/>
+    public Term LeasePrimaryTerm => _shared.LeaseRole.PrimaryTerm;
 
     /// <inheritdoc cref="NodeStatus.Outage"/>
     public Outage? Outage => _shared.Status.Outage;
@@ -102,7 +102,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// Whether the store is corrupt so that nothing can be applied: requests and linearizable reads are refused until
     /// the state is replaced. The member still appends to its log and votes.
     /// </summary>
-    public bool IsDamaged => _shared.Progress.IsDamaged;
+    public bool IsCorrupt => _shared.Progress.IsCorrupt;
 
     /// <summary>Fails when the member can no longer trust its log or state; the process must end. Never completes otherwise.</summary>
     public Task Failed => _shared.End.Failed;
@@ -159,11 +159,11 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public void ExpectMaintenance()
     {
         _shared.Maintenance.Expect();
-        _shared.Parts.Events.OnApplyWork();
+        _shared.Dependencies.Events.OnApplyWork();
     }
 
     /// <summary>Deletes the snapshots that a checkpoint covers, on the caller's thread: freeing gigabytes would stall the log thread.</summary>
-    public void ForgetSnapshotsThrough(LogIndex index) => _shared.Parts.Snapshots.PurgeBefore(index.Next);
+    public void ForgetSnapshotsThrough(LogIndex index) => _shared.Dependencies.Snapshots.PurgeBefore(index.Next);
 
     /// <summary>Stops the member: fails pending requests and accepts no more. The log store keeps its contents.</summary>
     public void Stop() => _owner.Stop();
@@ -178,7 +178,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public bool TakesRetryableWrites => !_shared.Status.LeaderLacksExtensions;
 
     /// <inheritdoc/>
-    public ApplyOutcome? Recall(RaftCommand attempt, string user) => _shared.Writes.Find(attempt, user);
+    public ApplyOutcome? FindPreviousOutcome(RaftCommand attempt, string user) => _shared.Writes.Find(attempt, user);
 
     /// <summary>
     /// Proposes a membership change and completes when this member has applied it and raft knows of it. The caller must check first
@@ -199,8 +199,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// </summary>
     public Task RaiseNoSpaceAsync() => _noSpace.RaiseAsync();
 
-    /// <inheritdoc cref="ExpiredLeases.ForgetCheckpointAsync"/>
-    internal Task ForgetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term) => _keeper.ForgetCheckpointAsync(lease, renewal, term);
+    /// <inheritdoc cref="LeaseExpirer.ResetCheckpointAsync"/>
+    internal Task ForgetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term) => _keeper.ResetCheckpointAsync(lease, renewal, term);
 
     /// <inheritdoc cref="IReads.LinearizeAsync"/>
     public ValueTask LinearizeAsync(CancellationToken cancellation) => _reads.LinearizeAsync(cancellation);
@@ -209,7 +209,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public Task ConfirmLeaderAsync(CancellationToken cancellation) => _reads.ConfirmLeaderAsync(cancellation);
 
     /// <summary>Whether an entry that this leader has not applied yet may revoke a lease.</summary>
-    public bool MayEndLease(LeaseId lease) => _shared.Revokes.MayEnd(lease);
+    public bool MayRevokeLease(LeaseId lease) => _shared.Revokes.MayEnd(lease);
 
     /// <summary>Completes when an index is applied and visible, however long that takes; fails when the member stops.</summary>
     public Task WhenApplied(LogIndex index) => _reads.WhenApplied(index);
@@ -230,7 +230,7 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     public Task TransferLeadershipAsync(MemberId target, TimeSpan timeout) => _questions.TransferLeadershipAsync(target, timeout);
 
     /// <inheritdoc/>
-    public bool TakesSnapshots => _shared.Parts.IsDirectoryInPlace();
+    public bool TakesSnapshots => _shared.Dependencies.IsDirectoryInPlace();
 
     /// <inheritdoc/>
     public void Deliver(in Message message) => _peers.Deliver(message);

@@ -8,7 +8,7 @@ namespace Etcd.Server.Node;
 /// Raises this member's NOSPACE alarm. All callers share one proposal at a time. A failed one (no quorum, a stop) is not
 /// retried: the next request that does not fit tries again. Thread-safe.
 /// </summary>
-internal sealed class NoSpaceAlarm(MemberNode node, RaisedAlarm alarm, ICompletions completions, IMemberEvents events)
+internal sealed class NoSpaceAlarm(MemberNode node, RaisedAlarm alarm, ICompletionScheduler completionScheduler, IMemberEvents events)
 {
     private readonly Lock _gate = new();
     private TaskCompletionSource? _underWay;
@@ -35,8 +35,8 @@ internal sealed class NoSpaceAlarm(MemberNode node, RaisedAlarm alarm, ICompleti
     /// For the apply step, which may neither propose nor wait: raises the alarm soon, then delivers a response, so that a client that
     /// receives the error finds the alarm in the list.
     /// </summary>
-    /// <param name="answer">The response; null if there is none.</param>
-    public void RaiseSoon(IAnswer? answer) => completions.Post(new Raising(this, answer));
+    /// <param name="pendingCompletion">The response; null if there is none.</param>
+    public void RaiseSoon(IPendingCompletion? pendingCompletion) => completionScheduler.Post(new Raising(this, pendingCompletion));
 
     private async Task ProposeAsync(TaskCompletionSource raised)
     {
@@ -55,14 +55,14 @@ internal sealed class NoSpaceAlarm(MemberNode node, RaisedAlarm alarm, ICompleti
         raised.SetResult();
     }
 
-    private sealed class Raising(NoSpaceAlarm alarm, IAnswer? answer) : IThreadPoolWorkItem
+    private sealed class Raising(NoSpaceAlarm alarm, IPendingCompletion? pendingCompletion) : IThreadPoolWorkItem
     {
         public void Execute() => _ = RaiseThenAnswerAsync();
 
         private async Task RaiseThenAnswerAsync()
         {
             await alarm.RaiseAsync();
-            answer?.Give();
+            pendingCompletion?.Complete();
         }
     }
 }

@@ -12,13 +12,13 @@ namespace Etcd.Server.Peers;
 /// Empty for a pure query. Otherwise the sender is about to participate, and the peer must remember this text, which is unique to
 /// this start.
 /// </param>
-internal sealed record FirstStartQuestion(MemberId Member, string Start);
+internal sealed record FirstStartRequest(MemberId Member, string Start);
 
-/// <summary>The response to a <see cref="FirstStartQuestion"/>.</summary>
+/// <summary>The response to a <see cref="FirstStartRequest"/>.</summary>
 /// <param name="IsEmpty">Whether the responding member has no data either.</param>
 /// <param name="HasTakenPart">Whether the requesting member has participated before this start, which means that it has lost its
 /// data.</param>
-internal sealed record FirstStartAnswer(bool IsEmpty, bool HasTakenPart)
+internal sealed record FirstStartResponse(bool IsEmpty, bool HasTakenPart)
 {
     /// <summary>The responding member; unset unless it runs with --auto-bootstrap or has data.</summary>
     public MemberId Member { get; init; }
@@ -52,7 +52,7 @@ internal sealed record ReplacementRequest(MemberId Member, IReadOnlyList<string>
 /// <param name="ClusterId">The cluster.</param>
 /// <param name="Member">The member that replaces the lost member or, if the replacement has not begun, the lost member itself.</param>
 /// <param name="Members">All members.</param>
-internal sealed record Replacement(ulong ClusterId, Member Member, IReadOnlyList<Member> Members);
+internal sealed record ReplacementResponse(ulong ClusterId, Member Member, IReadOnlyList<Member> Members);
 
 /// <summary>Thrown when the replacement of a member that has lost its data is refused.</summary>
 /// <param name="message">The reason.</param>

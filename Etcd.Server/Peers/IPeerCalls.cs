@@ -52,12 +52,12 @@ internal interface IPeerCalls
     /// Asks a peer whether this member, which has no data, has participated before. If the peer runs etcd, the result is derived from its
     /// member list, and the peer records nothing.
     /// </summary>
-    Task<FirstStartAnswer> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartQuestion question, CancellationToken cancellation);
+    Task<FirstStartResponse> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation);
 
     /// <summary>Asks a peer to replace this member, which has lost its data.</summary>
     /// <exception cref="ReplacementException">The replacement is refused, permanently or for now.</exception>
     /// <exception cref="NotSupportedException">The peer runs etcd or an older release.</exception>
-    Task<Replacement> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation);
+    Task<ReplacementResponse> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation);
 
     /// <summary>
     /// Asks the leader to promote this learner, which has replaced a voter. Refusals are those of <see cref="PromoteAsync"/>.
@@ -81,7 +81,7 @@ internal interface IPeerCalls
     /// <param name="open">Opens the state: etcd's database, followed by its SHA-256.</param>
     /// <param name="cancellation">Cancels the request. The peer keeps the state if it has received all of it.</param>
     /// <exception cref="RestoreException">The peer cannot accept the state.</exception>
-    Task HoldStateAsync(IReadOnlyList<string> urls, PreparedName name, long bytes, Func<Stream> open, CancellationToken cancellation);
+    Task HoldStateAsync(IReadOnlyList<string> urls, PreparedStateName name, long bytes, Func<Stream> open, CancellationToken cancellation);
 }
 
 /// <summary>Another member did not respond, or its response was invalid.</summary>

@@ -52,11 +52,11 @@ internal interface IPeerServices
     /// <summary>
     /// Responds to a member without data, and records it if it is about to participate. Refuses while this member replays its own log.
     /// </summary>
-    FirstStartAnswer AnswerFirstStart(FirstStartQuestion question);
+    FirstStartResponse AnswerFirstStart(FirstStartRequest question);
 
     /// <summary>Replaces a member that has lost its data by a learner with the same URLs.</summary>
     /// <exception cref="ReplacementException">The replacement is refused, permanently or for now.</exception>
-    ValueTask<Replacement> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation);
+    ValueTask<ReplacementResponse> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation);
 
     /// <summary>
     /// Promotes a learner that has replaced a voter, at the learner's own request. Only the leader accepts this. No user permissions are
@@ -78,7 +78,7 @@ internal interface IPeerServices
     /// <param name="content">etcd's database, followed by its SHA-256. Each chunk is valid until the next one.</param>
     /// <param name="cancellation">Cancels the transfer.</param>
     /// <exception cref="RestoreException">This member cannot accept the state.</exception>
-    Task HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation);
+    Task HoldStateAsync(PreparedStateName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation);
 }
 
 /// <summary>A member's hash of its history.</summary>

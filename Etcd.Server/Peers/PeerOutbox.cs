@@ -223,7 +223,7 @@ internal sealed class PipelineOutbox(long entryBytesMax = Limits.PeerPipelineByt
             if (_items.Count >= Limits.PeerPipelineMessagesMax || (_items.Count > 0 && _bytes + size > bytesMax))
                 return false;
 
-            byte[] bytes = Heap.Bytes(size);
+            byte[] bytes = LargeArrayAllocator.Bytes(size);
             MessageCodec.Write(bytes, message);
             _items.Enqueue(new PipelineItem(message.From, bytes));
             _bytes += size;

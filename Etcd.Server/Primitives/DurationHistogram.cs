@@ -28,21 +28,21 @@ internal sealed class DurationHistogram
     public DurationHistogram(double[] bounds)
     {
         _bounds = bounds;
-        _stride = CoreCells.Stride(bounds.Length + 2);
-        _cells = CoreCells.Create(_stride);
+        _stride = PerCoreCounters.Stride(bounds.Length + 2);
+        _cells = PerCoreCounters.Create(_stride);
     }
 
     public IReadOnlyList<double> Bounds => _bounds;
 
     /// <summary>The sum of all values.</summary>
-    public double Sum => CoreCells.Starts(_stride).Sum(start => BitConverter.Int64BitsToDouble(Volatile.Read(ref _cells[start + _bounds.Length + 1])));
+    public double Sum => PerCoreCounters.Starts(_stride).Sum(start => BitConverter.Int64BitsToDouble(Volatile.Read(ref _cells[start + _bounds.Length + 1])));
 
     /// <summary>The number of values.</summary>
     public long Count => Counts.Sum();
 
     /// <summary>The number of values in each bucket (not cumulative); the last has no bound.</summary>
     public IReadOnlyList<long> Counts =>
-        [.. Enumerable.Range(0, _bounds.Length + 1).Select(i => CoreCells.Starts(_stride).Sum(start => Volatile.Read(ref _cells[start + i])))];
+        [.. Enumerable.Range(0, _bounds.Length + 1).Select(i => PerCoreCounters.Starts(_stride).Sum(start => Volatile.Read(ref _cells[start + i])))];
 
     /// <summary>Also records each further value in an instrument, while it has a listener. Only the first call has an effect.</summary>
     /// <param name="instrument">The instrument.</param>
@@ -70,7 +70,7 @@ internal sealed class DurationHistogram
         while (bucket < bounds.Length && value > bounds[bucket])
             bucket++;
 
-        int start = CoreCells.StartOfThisCore(_stride);
+        int start = PerCoreCounters.StartOfThisCore(_stride);
         Interlocked.Add(ref _cells[start + bucket], times);
         ref long sum = ref _cells[start + bounds.Length + 1];
         long before = Volatile.Read(ref sum);

@@ -2,10 +2,10 @@ using System.Buffers;
 
 namespace Etcd.Server.Primitives;
 
-/// <summary>An <see cref="ArrayBufferWriter{T}"/> for content of any length: its arrays come from <see cref="Heap"/>. Not thread-safe.</summary>
+/// <summary>An <see cref="ArrayBufferWriter{T}"/> for content of any length: its arrays come from <see cref="LargeArrayAllocator"/>. Not thread-safe.</summary>
 internal sealed class HeapBuffer(int capacity) : IBufferWriter<byte>
 {
-    private byte[] _bytes = Heap.Bytes(capacity);
+    private byte[] _bytes = LargeArrayAllocator.Bytes(capacity);
     private int _written;
 
     public ReadOnlyMemory<byte> WrittenMemory => _bytes.AsMemory(0, _written);
@@ -17,7 +17,7 @@ internal sealed class HeapBuffer(int capacity) : IBufferWriter<byte>
         int needed = checked(_written + Math.Max(sizeHint, 1));
         if (needed > _bytes.Length)
         {
-            byte[] grown = Heap.Bytes((int)Math.Max(needed, Math.Min(2L * _bytes.Length, Array.MaxLength)));
+            byte[] grown = LargeArrayAllocator.Bytes((int)Math.Max(needed, Math.Min(2L * _bytes.Length, Array.MaxLength)));
             WrittenMemory.CopyTo(grown);
             _bytes = grown;
         }

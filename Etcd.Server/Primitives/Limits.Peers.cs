@@ -64,5 +64,5 @@ internal static partial class Limits
     public const int PeerLeaseRequestBytesMax = 64 * 1024;
 
     /// <summary>Largest response to read from a peer, bytes (etcd: maxLeaseHTTPResponseSize). A lease may have many keys.</summary>
-    public const int PeerAnswerBytesMax = 100 * 1024 * 1024;
+    public const int PeerResponseBytesMax = 100 * 1024 * 1024;
 }

@@ -192,5 +192,5 @@ internal static partial class Limits
     public static readonly TimeSpan WebTokenLifetime = TimeSpan.FromMinutes(5);
 
     /// <summary>Bytes reserved in a log entry for the user's name. Beyond: the request is copied again.</summary>
-    public const int UserRoomBytes = 48;
+    public const int UserNameReserveBytes = 48;
 }

@@ -4,8 +4,8 @@ namespace Etcd.Server.Primitives;
 internal static class LoggerMetrics
 {
     /// <summary>Lines that a blocked or failing output did not get, summed over all outputs.</summary>
-    public static Tally DroppedLines { get; } = new();
+    public static StripedCounter DroppedLines { get; } = new();
 
     /// <summary>The same for the records of --audit-log.</summary>
-    public static Tally DroppedAuditRecords { get; } = new();
+    public static StripedCounter DroppedAuditRecords { get; } = new();
 }

@@ -12,8 +12,8 @@ internal static class PooledBuffers
 
     public static byte[] Rent(int bytes)
     {
-        Heap.Expect(bytes);
-        return bytes > PooledBytesMax ? Heap.Bytes(bytes) : PoolFor(bytes).Rent(bytes);
+        LargeArrayAllocator.Expect(bytes);
+        return bytes > PooledBytesMax ? LargeArrayAllocator.Bytes(bytes) : PoolFor(bytes).Rent(bytes);
     }
 
     public static void Return(byte[] buffer) => PoolFor(buffer.Length).Return(buffer);

@@ -63,19 +63,19 @@ internal static class Trampoline
     }
 
     /// <summary>Continues on the pool if this thread is running a step, and otherwise synchronously.</summary>
-    public static Hop LeaveAsync() => new(IsCompleted: !IsRunning, Stays: false);
+    public static Awaitable LeaveAsync() => new(IsCompleted: !IsRunning, Stays: false);
 
     /// <summary>Yields, so that the callers up the stack continue first.</summary>
     /// <param name="stays">Whether to continue as a later step of this thread, if that is running one. Otherwise the pool continues.</param>
-    public static Hop YieldAsync(bool stays) => new(IsCompleted: false, stays);
+    public static Awaitable YieldAsync(bool stays) => new(IsCompleted: false, stays);
 
     /// <summary>The awaitable that moves a continuation to a later step or to the pool.</summary>
-    internal readonly record struct Hop(bool IsCompleted, bool Stays) : ICriticalNotifyCompletion
+    internal readonly record struct Awaitable(bool IsCompleted, bool Stays) : ICriticalNotifyCompletion
     {
         private static readonly Action<object?> Continue = static continuation => ((Action)continuation!)();
         private static readonly Action<object?> ContinueOnPool = static continuation => ThreadPool.UnsafeQueueUserWorkItem(Continue, continuation, preferLocal: false);
 
-        public Hop GetAwaiter() => this;
+        public Awaitable GetAwaiter() => this;
 
         public void GetResult()
         {

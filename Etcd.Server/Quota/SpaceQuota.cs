@@ -105,19 +105,19 @@ internal sealed class SpaceQuota
 
     /// <summary>Whether a request fits. One that needs no space always does.</summary>
     /// <param name="cost">The cost according to <see cref="WriteCost"/>.</param>
-    public bool HasRoomFor(long cost) => cost == 0 || (!IsIndexFull && (!IsLimited || UsedBytes + cost < Bytes));
+    public bool HasSpaceFor(long cost) => cost == 0 || (!IsIndexFull && (!IsLimited || UsedBytes + cost < Bytes));
 
-    public bool HasRoomFor(in PutRequestView put) => HasRoomFor(WriteCost.Put(put));
+    public bool HasSpaceFor(in PutRequestView put) => HasSpaceFor(WriteCost.Put(put));
 
-    public bool HasRoomFor(TxnRequestTree txn, int requestBytes) =>
-        HasRoomFor(WriteCost.AtMost(requestBytes)) || HasRoomFor(WriteCost.Txn(txn));
+    public bool HasSpaceFor(TxnRequestTree txn, int requestBytes) =>
+        HasSpaceFor(WriteCost.AtMost(requestBytes)) || HasSpaceFor(WriteCost.Txn(txn));
 
-    internal bool HasRoomFor(in CommandReader command) => command.Field switch
+    internal bool HasSpaceFor(in CommandReader command) => command.Field switch
     {
-        _ when HasRoomFor(WriteCost.AtMost(command.Payload.Length)) => true,
-        CommandFields.Put => HasRoomFor(new PutRequestView(command.Payload.Span)),
-        CommandFields.Txn => HasRoomFor(WriteCost.Txn(TxnRequestTree.Read(command.Payload))),
-        CommandFields.LeaseGrant => HasRoomFor(WriteCost.LeaseGrant),
+        _ when HasSpaceFor(WriteCost.AtMost(command.Payload.Length)) => true,
+        CommandFields.Put => HasSpaceFor(new PutRequestView(command.Payload.Span)),
+        CommandFields.Txn => HasSpaceFor(WriteCost.Txn(TxnRequestTree.Read(command.Payload))),
+        CommandFields.LeaseGrant => HasSpaceFor(WriteCost.LeaseGrant),
         _ => true,
     };
 }

@@ -121,7 +121,7 @@ internal sealed class SpaceReserve(SpaceQuota quota, int percent, Func<int> memb
     private (string, bool) NameOf(Reservation call)
     {
         (string, bool) name = (call.Caller?.Name ?? "", call.Caller?.IsUser ?? false);
-        return _taken.Count < 2 * Callers.CountMax || _taken.ContainsKey(name) ? name : (Callers.Others, false);
+        return _taken.Count < 2 * CallerTable.CountMax || _taken.ContainsKey(name) ? name : (CallerTable.Others, false);
     }
 
     private bool TryTake(Reservation call, long cost, long freeBytes)

@@ -20,7 +20,7 @@ internal static class MessageRules
         type is MessageType.App or MessageType.Heartbeat or MessageType.Snap;
 
     /// <summary>Whether the type is a response to a message from this member.</summary>
-    internal static bool IsAnswer(this MessageType type) =>
+    internal static bool IsResponse(this MessageType type) =>
         type is MessageType.AppResp or MessageType.HeartbeatResp or MessageType.VoteResp or MessageType.PreVoteResp;
 
     /// <summary>

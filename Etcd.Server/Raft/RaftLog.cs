@@ -10,7 +10,7 @@ namespace Etcd.Server.Raft;
 internal sealed class RaftLog
 {
     private readonly EntryChunks _entries;
-    private readonly AppendReports _reports = new();
+    private readonly PendingAppends _reports = new();
     private LogIndex _toAppend;
     private LogIndex _toApply;
     private LogIndex _takenMost;

@@ -17,7 +17,7 @@ internal sealed partial class RaftNode
         Transfer,
     }
 
-    private bool IsPromotable => _members.IsVoter(Id) && !_log.IsInstalling;
+    private bool IsPromotable => _progressTracker.IsVoter(Id) && !_log.IsInstalling;
 
     private void Hup()
     {
@@ -34,7 +34,7 @@ internal sealed partial class RaftNode
 
     private void Campaign(CampaignKind kind)
     {
-        if (_members.Count == 1)
+        if (_progressTracker.Count == 1)
         {
             // There is no other member to ask or to mislead: term, vote and the term's first entry become durable together, and nothing is
             // committed earlier.
@@ -56,9 +56,9 @@ internal sealed partial class RaftNode
             (term, type) = (Term, MessageType.Vote);
         }
 
-        for (int i = 0; i < _members.Count; i++)
+        for (int i = 0; i < _progressTracker.Count; i++)
         {
-            Progress member = _members[i];
+            Progress member = _progressTracker[i];
             if (member.IsLearner)
                 continue;
 
@@ -111,11 +111,11 @@ internal sealed partial class RaftNode
         MessageType awaited = Role == RaftRole.PreCandidate ? MessageType.PreVoteResp : MessageType.VoteResp;
         bool isAnswer = message.Type == awaited
             && (Role == RaftRole.Candidate || message.Reject ? message.Term == Term : message.Term == Term.Next);
-        if (!isAnswer || _members.Find(message.From) is not { } voter)
+        if (!isAnswer || _progressTracker.Find(message.From) is not { } voter)
             return StepResult.Ignored;
 
         voter.Vote ??= !message.Reject;
-        switch (_members.Tally())
+        switch (_progressTracker.Tally())
         {
             case VoteResult.Won when Role == RaftRole.PreCandidate:
                 Campaign(CampaignKind.Election);
@@ -146,7 +146,7 @@ internal sealed partial class RaftNode
     {
         Invariant.Check(Role != RaftRole.Leader, "a leader asks for no votes");
         // Term and vote do not change: this only asks.
-        _members.ClearVotes();
+        _progressTracker.ClearVotes();
         Leader = MemberId.None;
         Role = RaftRole.PreCandidate;
     }
@@ -165,7 +165,7 @@ internal sealed partial class RaftNode
         Reset(Term);
         Leader = Id;
         Role = RaftRole.Leader;
-        Progress me = _members.Find(Id)!;
+        Progress me = _progressTracker.Find(Id)!;
         me.Reset(_log.Durable, _log.Last.Next);
         me.BecomeReplicate();
         me.RecentActive = true;
@@ -193,8 +193,8 @@ internal sealed partial class RaftNode
         _pendingChange = default;
         _uncommittedBytes = 0;
         _reads.Clear();
-        _members.ClearVotes();
-        for (int i = 0; i < _members.Count; i++)
-            _members[i].Reset(default, _log.Last.Next);
+        _progressTracker.ClearVotes();
+        for (int i = 0; i < _progressTracker.Count; i++)
+            _progressTracker[i].Reset(default, _log.Last.Next);
     }
 }

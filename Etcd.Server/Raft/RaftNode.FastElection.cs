@@ -20,7 +20,7 @@ internal sealed partial class RaftNode
     {
         // Pre-vote and check-quorum make a mistake harmless. An etcd leader renews leases without a quorum, so it gets its full timeout.
         bool isSafe = _options.PreVote && _options.CheckQuorum && LeaderHasExtensions;
-        if (!isSafe || Role != RaftRole.Follower || member != Leader || !_members.IsVoter(Id))
+        if (!isSafe || Role != RaftRole.Follower || member != Leader || !_progressTracker.IsVoter(Id))
             return StepResult.Ignored;
 
         (_suspect, _fastElectionTicksLeft) = (member, _options.ElectionTicks);
@@ -32,8 +32,8 @@ internal sealed partial class RaftNode
     private void TickFastElection()
     {
         _fastElectionTicksLeft = InFastElection ? _fastElectionTicksLeft - 1 : 0;
-        for (int i = 0; IsFastPreCandidate && i < _members.Count; i++)
-            RepeatPreVote(_members[i]);
+        for (int i = 0; IsFastPreCandidate && i < _progressTracker.Count; i++)
+            RepeatPreVote(_progressTracker[i]);
     }
 
     /// <summary>
@@ -42,7 +42,7 @@ internal sealed partial class RaftNode
     /// <returns>Whether this member continues, and so must reject the pre-vote.</returns>
     private bool PrevailOver(in Message preVote)
     {
-        if (!IsFastPreCandidate || preVote.Term != Term.Next || _members.Find(preVote.From) is not { } rival)
+        if (!IsFastPreCandidate || preVote.Term != Term.Next || _progressTracker.Find(preVote.From) is not { } rival)
             return false;
 
         bool isTie = preVote.Index == _log.Last && preVote.LogTerm == _log.LastTerm;
@@ -68,9 +68,9 @@ internal sealed partial class RaftNode
     private bool IsFastElectionSplit()
     {
         // One of two voters is a candidate only if the other is back, and will vote.
-        bool isSplit = InFastElection && Role == RaftRole.Candidate && _members.Voters > 2;
-        for (int i = 0; isSplit && i < _members.Count; i++)
-            isSplit = _members[i] is not { IsLearner: false, Vote: null } || _members[i].Id == _suspect;
+        bool isSplit = InFastElection && Role == RaftRole.Candidate && _progressTracker.Voters > 2;
+        for (int i = 0; isSplit && i < _progressTracker.Count; i++)
+            isSplit = _progressTracker[i] is not { IsLearner: false, Vote: null } || _progressTracker[i].Id == _suspect;
 
         return isSplit;
     }

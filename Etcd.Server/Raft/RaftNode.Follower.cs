@@ -112,7 +112,7 @@ internal sealed partial class RaftNode
             {
                 _log.Restore(snapshot);
                 _options.Terms?.AddSnapshot(snapshot);
-                _members.Restore(configuration, _log.Last.Next);
+                _progressTracker.Restore(configuration, _log.Last.Next);
             }
         }
 

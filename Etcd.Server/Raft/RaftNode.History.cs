@@ -32,7 +32,7 @@ internal sealed partial class RaftNode
             : message.Type == MessageType.Heartbeat && (index > _log.Last || differs) ? HistoryFault.RolledBack
             : null;
 
-        if (fault is null && FindTwinTerm(message.From) is { } twin)
+        if (fault is null && FindTermWithTwoLeaders(message.From) is { } twin)
             (fault, index) = (HistoryFault.Diverged, twin.First);
 
         // A change that is not applied yet may remove the sender, as after a forced start.
@@ -49,7 +49,7 @@ internal sealed partial class RaftNode
     /// entries for the first leader's, and commit them. Terms whose first two entries are committed here were already compared when
     /// the leader connected.
     /// </summary>
-    private TermSpan? FindTwinTerm(MemberId leader)
+    private TermSpan? FindTermWithTwoLeaders(MemberId leader)
     {
         if (_options.Terms is null || _log.Last == _log.Committed || (_log.Committed.Value > 0 && _log.Matches(new(_log.Committed.Value - 1), _log.LastTerm)))
             return null;
@@ -99,9 +99,9 @@ internal sealed partial class RaftNode
     /// </summary>
     private bool YieldsCampaign()
     {
-        for (int i = 0; _options.Terms is { } terms && i < _members.Count; i++)
+        for (int i = 0; _options.Terms is { } terms && i < _progressTracker.Count; i++)
         {
-            if (terms.CommittedAt(_members[i].Id) is [.., var newest] && newest.Last > _log.Last)
+            if (terms.CommittedAt(_progressTracker[i].Id) is [.., var newest] && newest.Last > _log.Last)
                 return _campaignsYielded++ < CampaignsYieldedMax;
         }
 

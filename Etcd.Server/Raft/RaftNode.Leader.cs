@@ -15,7 +15,7 @@ internal sealed partial class RaftNode
 
     private StepResult StepLeader(in Message message)
     {
-        if (_members.Find(message.From) is not { } from)
+        if (_progressTracker.Find(message.From) is not { } from)
             return StepResult.Ignored;
 
         switch (message.Type)
@@ -37,7 +37,7 @@ internal sealed partial class RaftNode
         if (Role != RaftRole.Leader)
             return Forward(message, mine);
 
-        if (!mine && _members.Find(message.From) is null)
+        if (!mine && _progressTracker.Find(message.From) is null)
             return StepResult.Ignored;
 
         ReadOnlySpan<Entry> entries = message.Entries.Span;
@@ -81,10 +81,10 @@ internal sealed partial class RaftNode
 
     private void BroadcastAppend()
     {
-        for (int i = 0; i < _members.Count; i++)
+        for (int i = 0; i < _progressTracker.Count; i++)
         {
-            if (_members[i].Id != Id)
-                SendAppend(_members[i], evenIfEmpty: true);
+            if (_progressTracker[i].Id != Id)
+                SendAppend(_progressTracker[i], evenIfEmpty: true);
         }
     }
 
@@ -162,8 +162,8 @@ internal sealed partial class RaftNode
     /// <summary>Begins a heartbeat interval.</summary>
     private void Beat()
     {
-        for (int i = 0; i < _members.Count; i++)
-            _members[i].WasRetried = false;
+        for (int i = 0; i < _progressTracker.Count; i++)
+            _progressTracker[i].WasRetried = false;
 
         BroadcastHeartbeat();
     }
@@ -172,9 +172,9 @@ internal sealed partial class RaftNode
     {
         ReadOnlyMemory<byte> mark = _reads.Mark;
         LogIndex replicated = _options.Extensions ? ReplicatedToAll() : default;
-        for (int i = 0; i < _members.Count; i++)
+        for (int i = 0; i < _progressTracker.Count; i++)
         {
-            Progress to = _members[i];
+            Progress to = _progressTracker[i];
             if (to.Id == Id)
                 continue;
 
@@ -276,7 +276,7 @@ internal sealed partial class RaftNode
 
     private StepResult OnUnreachable(MemberId id)
     {
-        if (Role != RaftRole.Leader || id == Id || _members.Find(id) is not { } member)
+        if (Role != RaftRole.Leader || id == Id || _progressTracker.Find(id) is not { } member)
             return StepResult.Ignored;
 
         // At least one of the appends in flight was probably lost.
@@ -288,7 +288,7 @@ internal sealed partial class RaftNode
 
     private StepResult OnSnapshotStatus(MemberId id, bool failed)
     {
-        if (Role != RaftRole.Leader || _members.Find(id) is not { State: ProgressState.Snapshot } member)
+        if (Role != RaftRole.Leader || _progressTracker.Find(id) is not { State: ProgressState.Snapshot } member)
             return StepResult.Ignored;
 
         member.EndSnapshot(failed);
@@ -299,7 +299,7 @@ internal sealed partial class RaftNode
     /// <returns>Whether anything was committed.</returns>
     private bool AdvanceCommit()
     {
-        LogIndex reached = _members.ReachedByMajority();
+        LogIndex reached = _progressTracker.ReachedByMajority();
         LogIndex before = _log.Committed;
         if (reached <= before || _log.TermOrZero(reached) != Term)
             return false;
@@ -365,10 +365,10 @@ internal sealed partial class RaftNode
 
     private void CheckQuorum()
     {
-        if (!_members.MajorityIsActive())
+        if (!_progressTracker.MajorityIsActive())
             BecomeFollower(Term, MemberId.None);
 
-        for (int i = 0; i < _members.Count; i++)
-            _members[i].RecentActive = _members[i].Id == Id;
+        for (int i = 0; i < _progressTracker.Count; i++)
+            _progressTracker[i].RecentActive = _progressTracker[i].Id == Id;
     }
 }

@@ -15,11 +15,11 @@ internal sealed partial class RaftNode
         if (index > _log.Restored)
         {
             // Probe a new member with the newest entry, so that it gets a message immediately.
-            _members.Apply(change, _log.Last);
+            _progressTracker.Apply(change, _log.Last);
             OnConfigurationChanged();
         }
 
-        return _members.Configuration;
+        return _progressTracker.Configuration;
     }
 
     private void OnConfigurationChanged()
@@ -27,7 +27,7 @@ internal sealed partial class RaftNode
         if (Role != RaftRole.Leader)
             return;
 
-        if (!_members.IsVoter(Id))
+        if (!_progressTracker.IsVoter(Id))
         {
             // The change is committed, so the other members can elect a new leader (raft thesis 4.2.2).
             BecomeFollower(Term, MemberId.None);
@@ -36,9 +36,9 @@ internal sealed partial class RaftNode
 
         if (!AdvanceCommit())
         {
-            for (int i = 0; i < _members.Count; i++)
+            for (int i = 0; i < _progressTracker.Count; i++)
             {
-                Progress member = _members[i];
+                Progress member = _progressTracker[i];
                 if (member.Id != Id)
                 {
                     // Do not make a new member wait for the next proposal.
@@ -48,7 +48,7 @@ internal sealed partial class RaftNode
         }
 
         AnswerConfirmedReads();
-        if (!_members.IsVoter(TransferTarget))
+        if (!_progressTracker.IsVoter(TransferTarget))
             TransferTarget = MemberId.None;
     }
 }

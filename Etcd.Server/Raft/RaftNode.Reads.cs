@@ -11,7 +11,7 @@ internal sealed partial class RaftNode
         if (Role != RaftRole.Leader)
             return Forward(mine && LeaderHasExtensions ? message with { LogTerm = Term } : message, mine);
 
-        if (!mine && _members.Find(message.From) is null)
+        if (!mine && _progressTracker.Find(message.From) is null)
             return StepResult.Ignored;
 
         MemberId from = mine ? Id : message.From;
@@ -38,18 +38,18 @@ internal sealed partial class RaftNode
     /// show. docs/internals/raft.md has the argument.
     /// </summary>
     private bool ConfirmsItself(in Message request) =>
-        _options.Extensions && request.LogTerm == Term && _members.Voters == 3 && _members.IsVoter(request.From);
+        _options.Extensions && request.LogTerm == Term && _progressTracker.Voters == 3 && _progressTracker.IsVoter(request.From);
 
     private void TakeRead(in Read read)
     {
-        if (_members.IsSoleVoter(Id))
+        if (_progressTracker.IsSoleVoter(Id))
         {
             Answer(read);
             return;
         }
 
         _reads.Add(read);
-        _members.Find(Id)!.AcknowledgedMark = _reads.Newest;
+        _progressTracker.Find(Id)!.AcknowledgedMark = _reads.Newest;
         BroadcastHeartbeat();
     }
 
@@ -65,7 +65,7 @@ internal sealed partial class RaftNode
 
     private void AnswerConfirmedReads()
     {
-        ulong confirmed = _members.MarkOfMajority();
+        ulong confirmed = _progressTracker.MarkOfMajority();
         while (_reads.TryTakeConfirmed(confirmed, out Read read))
             Answer(read);
     }

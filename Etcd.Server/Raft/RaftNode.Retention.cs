@@ -25,12 +25,12 @@ internal sealed partial class RaftNode
 
     private void TrimLog()
     {
-        ulong newest = _members.Count > 1 ? (ulong)_options.CatchUpEntries : 0;
+        ulong newest = _progressTracker.Count > 1 ? (ulong)_options.CatchUpEntries : 0;
         var through = new LogIndex(_log.Applied.Value - Math.Min(newest, _log.Applied.Value));
-        for (int i = 0; i < _members.Count; i++)
+        for (int i = 0; i < _progressTracker.Count; i++)
         {
             // Once the byte limit has cut into its entries, the rest is of no use to the follower.
-            if (_members[i].CatchesUpAfter is { } needed && needed >= _log.Forgotten && needed < through)
+            if (_progressTracker[i].CatchesUpAfter is { } needed && needed >= _log.Forgotten && needed < through)
                 through = needed;
         }
 
@@ -45,8 +45,8 @@ internal sealed partial class RaftNode
     private LogIndex ReplicatedToAll()
     {
         ulong least = _log.Committed.Value;
-        for (int i = 0; i < _members.Count; i++)
-            least = Math.Min(least, _members[i].Match.Value);
+        for (int i = 0; i < _progressTracker.Count; i++)
+            least = Math.Min(least, _progressTracker[i].Match.Value);
 
         return new LogIndex(least);
     }
@@ -54,9 +54,9 @@ internal sealed partial class RaftNode
     /// <summary>Called once per election timeout.</summary>
     private void EndIdleCatchUps()
     {
-        for (int i = 0; i < _members.Count; i++)
+        for (int i = 0; i < _progressTracker.Count; i++)
         {
-            if (_members[i] is not { CatchesUpAfter: not null } member)
+            if (_progressTracker[i] is not { CatchesUpAfter: not null } member)
                 continue;
 
             // The transport ends a snapshot transfer that makes no progress.

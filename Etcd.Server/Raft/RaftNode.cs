@@ -17,7 +17,7 @@ internal sealed partial class RaftNode : IRaft
 {
     private readonly RaftOptions _options;
     private readonly RaftLog _log;
-    private readonly Members _members;
+    private readonly ProgressTracker _progressTracker;
     private readonly ReadConfirmation _reads = new();
     private readonly Queue<LogIndex> _changesToApply = new();
     private readonly List<Message> _messages = [];
@@ -44,9 +44,9 @@ internal sealed partial class RaftNode : IRaft
         Id = options.Id;
         _options = options;
         _log = new RaftLog(recovered);
-        _members = new Members(options);
-        _members.Restore(recovered.Configuration, _log.Last.Next);
-        _appliedConfiguration = _members.Configuration;
+        _progressTracker = new ProgressTracker(options);
+        _progressTracker.Restore(recovered.Configuration, _log.Last.Next);
+        _appliedConfiguration = _progressTracker.Configuration;
         _takenHardState = recovered.HardState with { Commit = _log.Committed };
         Term = recovered.HardState.Term;
         _vote = recovered.HardState.Vote;
@@ -89,10 +89,10 @@ internal sealed partial class RaftNode : IRaft
 
     /// <inheritdoc/>
     public LogIndex? LocalReadIndex =>
-        Role == RaftRole.Leader && _members.IsSoleVoter(Id) && HasCommittedInTerm ? _log.Committed : null;
+        Role == RaftRole.Leader && _progressTracker.IsSoleVoter(Id) && HasCommittedInTerm ? _log.Committed : null;
 
     /// <inheritdoc/>
-    public ConfState Configuration => _members.Configuration;
+    public ConfState Configuration => _progressTracker.Configuration;
 
     /// <inheritdoc/>
     public LogIndex ForgottenIndex => _log.Forgotten;
@@ -123,8 +123,8 @@ internal sealed partial class RaftNode : IRaft
     public void CopyProgress(List<MemberProgress> into)
     {
         into.Clear();
-        for (int i = 0; Role == RaftRole.Leader && i < _members.Count; i++)
-            into.Add(_members[i].ToMemberProgress());
+        for (int i = 0; Role == RaftRole.Leader && i < _progressTracker.Count; i++)
+            into.Add(_progressTracker[i].ToMemberProgress());
     }
 
     /// <inheritdoc/>
@@ -162,7 +162,7 @@ internal sealed partial class RaftNode : IRaft
     /// <inheritdoc/>
     public void OnAppended(LogIndex index, Term term)
     {
-        if (_log.OnAppended(index, term) && Role == RaftRole.Leader && _members.Find(Id) is { } me)
+        if (_log.OnAppended(index, term) && Role == RaftRole.Leader && _progressTracker.Find(Id) is { } me)
         {
             // The leader's own log counts only as far as it is durable, like any other.
             me.MaybeUpdate(_log.Durable);
@@ -175,7 +175,7 @@ internal sealed partial class RaftNode : IRaft
     {
         _log.OnApplied(index);
         TrimLog();
-        _appliedConfiguration = _members.Configuration;
+        _appliedConfiguration = _progressTracker.Configuration;
         while (_changesToApply.TryPeek(out LogIndex change) && change <= index)
             _changesToApply.Dequeue();
 
@@ -221,7 +221,7 @@ internal sealed partial class RaftNode : IRaft
         if (message.Type.HasNoTerm())
             return StepWithoutTerm(message);
 
-        if (IsOfUnknown(message) || (message.Type.IsFromLeader() && !(message.Term < Term) && !FitsHistory(message)))
+        if (IsFromUnknownMember(message) || (message.Type.IsFromLeader() && !(message.Term < Term) && !FitsHistory(message)))
             return StepResult.Ignored;
 
         if (message.Term > Term)
@@ -253,8 +253,8 @@ internal sealed partial class RaftNode : IRaft
     /// <summary>
     /// Whether this is a response from outside the configuration. Requests go only to members, so such a response does not count.
     /// </summary>
-    private bool IsOfUnknown(in Message message) =>
-        message.Type.IsAnswer() && message.From != Id && _members.Find(message.From) is null;
+    private bool IsFromUnknownMember(in Message message) =>
+        message.Type.IsResponse() && message.From != Id && _progressTracker.Find(message.From) is null;
 
     private StepResult StepWithoutTerm(in Message message)
     {

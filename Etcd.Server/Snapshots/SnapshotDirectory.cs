@@ -111,7 +111,7 @@ internal sealed class SnapshotDirectory(IFileSystem files, string directory)
         .FirstOrDefault(snapshot => snapshot is not null && accepts?.Invoke(snapshot) != false && files.FileExists(DatabasePath(snapshot.Index)));
 
     /// <summary>The paths of .snap files that cannot be read.</summary>
-    public IEnumerable<string> FindDamaged() =>
+    public IEnumerable<string> FindCorruptFiles() =>
         files.DirectoryExists(Directory) ? Names(SnapshotExtension).Where(name => Load(name) is null).Select(PathOf) : [];
 
     /// <summary>Checks both files of a snapshot, if it has both. Reads all of the database.</summary>

@@ -10,7 +10,7 @@ internal enum DiskOutcome
     OutOfSpace,
 
     /// <summary>The job was given up because it read corrupt data. Nothing has changed.</summary>
-    Damaged,
+    Corrupt,
 
     /// <summary>Any other job has finished.</summary>
     Other,

@@ -1,4 +1,4 @@
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Storage;
@@ -34,7 +34,7 @@ internal interface IStoreEvents
 
     /// <summary>Reports corruption on disk, once per location. Any thread; a reader is waiting.</summary>
     /// <param name="damage">What and where.</param>
-    void OnDamage(StoreDamage damage)
+    void OnCorruption(StoreCorruption damage)
     {
     }
 

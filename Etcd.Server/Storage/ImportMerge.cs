@@ -1,7 +1,7 @@
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage;
 

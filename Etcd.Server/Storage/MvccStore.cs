@@ -1,12 +1,12 @@
 using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Compaction;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Hashes;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
 using Etcd.Server.Storage.Reads;
+using Etcd.Server.Storage.Revisions;
 using Etcd.Server.Storage.Times;
 using Etcd.Server.Storage.Writes;
 
@@ -105,7 +105,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     public RevisionTimes Times { get; } = new();
 
     /// <summary>Whether records are known to be lost. Any thread.</summary>
-    public bool IsDamaged => _disk is not null && _disk.Damages.HasLost;
+    public bool IsCorrupt => _disk is not null && _disk.Corruptions.HasLost;
 
     /// <summary>Number of bytes that <see cref="ScrubOnce"/> has read. Any thread.</summary>
     public long ScrubbedBytes => _disk?.Scrubber.Bytes ?? 0;
@@ -240,11 +240,11 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
 
     /// <summary>Reports corruption that was found before this store was created.</summary>
     /// <param name="damage">The corruption.</param>
-    public void ReportDamage(StoreException damage) => Disk.Damages.Report(damage, isLost: true);
+    public void ReportCorruption(StoreException damage) => Disk.Corruptions.Report(damage, isLost: true);
 
     /// <summary>Makes the next <see cref="ScrubOnce"/> check a place that an earlier run of the member found corrupt. Any thread.</summary>
     /// <param name="known">The place.</param>
-    public void CheckFirst(StoreDamage known) => Disk.Scrubber.CheckFirst(known);
+    public void CheckFirst(StoreCorruption known) => Disk.Scrubber.CheckFirst(known);
 
     /// <summary>Sets the receiver of each batch's events. Call once, before the first batch.</summary>
     /// <param name="sink">The receiver.</param>
@@ -293,7 +293,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
 
         Invariant.Check(_writer.IsBetweenBatches, "background work is done between batches");
         // With lost records, compaction would have to read what is lost.
-        if (_compactor.HasWork && !IsDamaged)
+        if (_compactor.HasWork && !IsCorrupt)
         {
             StoreWork work = _compactor.RunOnce(out bool hasFinished);
             if (hasFinished)
@@ -387,7 +387,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
     /// <see cref="IsDefragmenting"/> is false. For a file that holds no records, only requests a checkpoint. Writer thread only.
     /// </summary>
     /// <param name="file">The path.</param>
-    public void WriteAgain(string file) => Disk.Jobs.WriteAgain(file);
+    public void RewriteFile(string file) => Disk.Jobs.RewriteFile(file);
 
     /// <summary>
     /// Runs the pending disk job. One thread, not the writer's; blocks on the disk. Any exception is final: the member must stop.

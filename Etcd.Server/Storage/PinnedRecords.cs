@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
 using Etcd.Protocol.Wire;
 using Etcd.Server.Storage.Disk;
-using Etcd.Server.Storage.Log;
 using Etcd.Server.Storage.Reads;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage;
 
@@ -17,7 +17,7 @@ internal sealed class PinnedRecords : IDisposable
     internal const int ItemsMax = 16 * 1024;
 
     /// <summary>The most bytes in one chunk, unless one record is larger. Records that are not in key order on disk need large chunks.</summary>
-    public const int PieceBytes = 8 * 1024 * 1024;
+    public const int ChunkBytes = 8 * 1024 * 1024;
 
     // In a chunk, besides its bytes: an item, and entries in the lists of records and of reads.
     private const int RecordOverheadBytes = 128;
@@ -25,7 +25,7 @@ internal sealed class PinnedRecords : IDisposable
     private readonly List<long> _places = [];
     private LogSegment[] _segments;
     private FilePins? _files;
-    private RangeItem[] _piece = [];
+    private RangeItem[] _chunk = [];
     private int _next;
 
     /// <summary>Creates an empty list. The index must be pinned.</summary>
@@ -54,7 +54,7 @@ internal sealed class PinnedRecords : IDisposable
     /// <param name="bytesMax">The most memory to use, unless one record is larger.</param>
     /// <returns>False if there were none left.</returns>
     /// <exception cref="StoreException">A record is lost on disk.</exception>
-    public bool ReadNext(RangeResult into, long bytesMax = PieceBytes)
+    public bool ReadNext(RangeResult into, long bytesMax = ChunkBytes)
     {
         ArgumentNullException.ThrowIfNull(into);
         if (_next == _places.Count)
@@ -66,11 +66,11 @@ internal sealed class PinnedRecords : IDisposable
         while (count < places.Length && ((bytes += RecordFetch.LengthOf(_segments, places[count]) + RecordOverheadBytes) <= bytesMax || count == 0))
             count++;
 
-        if (_piece.Length < count)
-            _piece = new RangeItem[count];
+        if (_chunk.Length < count)
+            _chunk = new RangeItem[count];
 
-        Span<RangeItem> piece = _piece.AsSpan(0, count);
-        RecordFetch.FillPiece(_segments, places[..count], piece);
+        Span<RangeItem> piece = _chunk.AsSpan(0, count);
+        RecordFetch.FillChunk(_segments, places[..count], piece);
         foreach (ref RangeItem item in piece)
         {
             into.Add(item.Record);

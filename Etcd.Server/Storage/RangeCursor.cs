@@ -49,7 +49,7 @@ internal sealed class RangeCursor
             Limit = keysMax,
             KeysOnly = _keysOnly,
             SortTarget = _sortTarget,
-            IsPiece = true,
+            IsChunk = true,
         };
         ReadStatus status = _store.RangeWithoutCount(query, result);
         if (status != ReadStatus.Ok)

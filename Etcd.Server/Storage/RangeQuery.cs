@@ -73,7 +73,7 @@ internal ref struct RangeQuery
     /// Whether the result is a chunk of a longer one: the limit applies in key order, and only the remaining keys are sorted. Not part of
     /// etcd's request.
     /// </summary>
-    public bool IsPiece { get; set; }
+    public bool IsChunk { get; set; }
 
     /// <summary>Whether the result is in index order, so that the search can stop at the limit.</summary>
     public readonly bool IsDefaultOrdering =>

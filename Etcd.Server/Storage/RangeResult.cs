@@ -29,7 +29,7 @@ internal sealed class RangeResult
     /// <summary>Whether the limit cut the result off.</summary>
     public bool More { get; internal set; }
 
-    /// <summary>The last key, in key order, of a chunk that is not the last one (<see cref="RangeQuery.IsPiece"/>).</summary>
+    /// <summary>The last key, in key order, of a chunk that is not the last one (<see cref="RangeQuery.IsChunk"/>).</summary>
     public ReadOnlyMemory<byte> LastKey { get; internal set; }
 
     /// <summary>
@@ -44,7 +44,7 @@ internal sealed class RangeResult
     /// <summary>The encoded mvccpb.KeyValue records, in the requested order.</summary>
     public ReadOnlySpan<ReadOnlyMemory<byte>> Kvs => _kvs.AsSpan(0, _kvCount);
 
-    /// <summary>Reserves the memory of a read as <see cref="Use.Work"/>, which throws if there is no room; null for no limit.</summary>
+    /// <summary>Reserves the memory of a read as <see cref="MemoryUse.Work"/>, which throws if there is no room; null for no limit.</summary>
     public Reservation? Memory { get; set; }
 
     /// <summary>Total size of the records.</summary>
@@ -92,7 +92,7 @@ internal sealed class RangeResult
 
     /// <summary>Reserves the found keys, and so many bytes of records.</summary>
     internal void Reserve(long recordBytes = 0) =>
-        Memory?.Hold(Use.Work, ((long)Items.Count * RangeSize.ItemBytes) + (Pinned?.MemoryBytes ?? 0) + recordBytes);
+        Memory?.Hold(MemoryUse.Work, ((long)Items.Count * RangeSize.ItemBytes) + (Pinned?.MemoryBytes ?? 0) + recordBytes);
 
     internal void Add(ReadOnlyMemory<byte> record)
     {

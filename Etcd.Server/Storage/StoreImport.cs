@@ -2,7 +2,7 @@ using Etcd.Server.Admission;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage;
 
@@ -55,7 +55,7 @@ internal sealed class StoreImport
     public static StoreImport ForCheck() => new(isCheck: true);
 
     /// <summary>The most unwritten bytes to keep in memory while building a state.</summary>
-    internal long UnwrittenBytesMax => _budget.PieceBytes;
+    internal long UnwrittenBytesMax => _budget.ChunkBytes;
 
     internal KeyIndex Index { get; }
 
@@ -119,7 +119,7 @@ internal sealed class StoreImport
     }
 
     /// <summary>As <see cref="Add"/> while the index is within <see cref="IndexBytesMax"/>.</summary>
-    public void AddIfRoom(Revision revision, bool isTombstone, ReadOnlySpan<byte> stored)
+    public void AddIfFits(Revision revision, bool isTombstone, ReadOnlySpan<byte> stored)
     {
         if (IsFull)
             _recordsLeftOut++;
@@ -135,7 +135,7 @@ internal sealed class StoreImport
         return !IsFull;
     }
 
-    /// <summary>Call after the last <see cref="AddIfRoom"/>.</summary>
+    /// <summary>Call after the last <see cref="AddIfFits"/>.</summary>
     /// <exception cref="InsufficientMemoryException">Not all records had room.</exception>
     public void RequireComplete()
     {
@@ -144,7 +144,7 @@ internal sealed class StoreImport
     }
 
     /// <summary>Discards the state and everything written for it.</summary>
-    public void GiveUp() => Writer?.Undo();
+    public void Discard() => Writer?.Undo();
 
     /// <summary>Moves the end of a log from memory into this state's files, unless the state stays in memory.</summary>
     internal void WriteOut(RevisionLog log)

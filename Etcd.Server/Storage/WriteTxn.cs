@@ -1,7 +1,7 @@
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
 using Etcd.Server.Storage.Reads;
+using Etcd.Server.Storage.Revisions;
 using Etcd.Server.Storage.Writes;
 
 namespace Etcd.Server.Storage;

@@ -17,7 +17,7 @@ internal static class ClientTls
     public static TlsPort? For(ServerOptions options, IReadOnlyList<EtcdUrl> urls) => urls.Any(u => u.IsTls)
         ? new TlsPort(For(
             OwnCertificate(options),
-            Asked(options, options.ClientCertAuth, options.TrustedCaFile),
+            ClientTrustAnchors(options, options.ClientCertAuth, options.TrustedCaFile),
             new CertificateRules([], options.ClientCertAllowedHostnames, options.ClientCrlFile),
             TlsRules.Of(options)))
         : null;
@@ -28,7 +28,7 @@ internal static class ClientTls
     /// <param name="rules">Further rules for the clients' certificates.</param>
     /// <param name="tls">The permitted protocols and ciphers.</param>
     public static Action<HttpsConnectionAdapterOptions> For(
-        Func<SslStreamCertificateContext> own, Reloaded<TrustAnchors>? trust, CertificateRules rules, TlsRules tls) => https =>
+        Func<SslStreamCertificateContext> own, ReloadingPemValue<TrustAnchors>? trust, CertificateRules rules, TlsRules tls) => https =>
     {
         // Kestrel requires a certificate or a selector. Given a certificate, it would refuse the extended key usage "any", and download
         // intermediates and OCSP responses. So it gets a selector, which each connection replaces.
@@ -50,8 +50,8 @@ internal static class ClientTls
                 ssl.RemoteCertificateValidationCallback = (_, shown, chain, _) =>
                 {
                     string? refusal = Refuse(shown as X509Certificate2, chain, anchors, rules);
-                    if (connection.Features.Get<Handshake>() is { } handshake)
-                        handshake.Refusal = refusal;
+                    if (connection.Features.Get<TlsHandshakeResult>() is { } tlsHandshakeResult)
+                        tlsHandshakeResult.Refusal = refusal;
 
                     return refusal is null;
                 };
@@ -67,7 +67,7 @@ internal static class ClientTls
     /// <param name="asks">Whether --client-cert-auth is set.</param>
     /// <param name="trustedCaFile">The CA file; empty if there is none.</param>
     /// <exception cref="CryptographicException">The file holds no certificate.</exception>
-    public static Reloaded<TrustAnchors>? Asked(ServerOptions options, bool asks, string trustedCaFile) =>
+    public static ReloadingPemValue<TrustAnchors>? ClientTrustAnchors(ServerOptions options, bool asks, string trustedCaFile) =>
         asks || trustedCaFile.Length > 0 ? TlsFiles.Of(options).Anchors(trustedCaFile).Checked() : null;
 
     /// <summary>
@@ -90,7 +90,7 @@ internal static class ClientTls
             return issuer.Current;
         }
 
-        Reloaded<SslStreamCertificateContext> supplied = files.Identity(options.CertFile, options.KeyFile).Checked();
+        ReloadingPemValue<SslStreamCertificateContext> supplied = files.Identity(options.CertFile, options.KeyFile).Checked();
         return () => supplied.Current;
     }
 
@@ -99,8 +99,8 @@ internal static class ClientTls
     /// trusted CA through the intermediates that the client sent.
     /// </summary>
     private static string? Refuse(X509Certificate2? client, X509Chain? chain, TrustAnchors anchors, CertificateRules rules) =>
-        client is null || chain is null ? CertificateCause.Missing
-        : anchors.Verify(client, chain, host: null) is { } distrust ? CertificateCause.Prefix + distrust.Cause
+        client is null || chain is null ? CertificateErrors.Missing
+        : anchors.Verify(client, chain, host: null) is { } certificateRejection ? CertificateErrors.Prefix + certificateRejection.Cause
         : rules.AllowName(client) ? rules.FindRevoked([client, .. chain.ChainPolicy.ExtraStore], chain.ChainElements.Select(e => e.Certificate))
-        : CertificateCause.NameNotAllowed;
+        : CertificateErrors.NameNotAllowed;
 }

@@ -26,7 +26,7 @@ internal sealed class IssuingCa
     private readonly TimeProvider _clock;
     private readonly ILogger _log;
     private readonly MemberCertificate _own;
-    private readonly Reloaded<Authority> _authority;
+    private readonly ReloadingPemValue<LoadedCa> _authority;
     private bool _hasLoaded;
 
     /// <summary>Does not read the files yet.</summary>
@@ -39,7 +39,7 @@ internal sealed class IssuingCa
         string file = options.IssuingCaFile;
         _authority = options.IssuingCa is { } inline
             ? new([], _ => Load("--issuing-ca", [PemFiles.Decode("--issuing-ca", inline.Value)]))
-            : new(options.IssuingCaKeyFile is "" ? [file] : [file, options.IssuingCaKeyFile], pem => Load(file, pem), e => TlsLog.NotReloaded(log, file, e.Message));
+            : new(options.IssuingCaKeyFile is "" ? [file] : [file, options.IssuingCaKeyFile], pem => Load(file, pem), e => TlsLogMessages.NotReloaded(log, file, e.Message));
     }
 
     /// <summary>Reads the CA's certificate chain. Throws if its files are unusable, or if a trusted CA file now includes the CA.</summary>
@@ -49,19 +49,19 @@ internal sealed class IssuingCa
     /// <summary>The certificate to present. While the CA's files are unusable, the previous CA issues it. Throws if there is none.</summary>
     public SslStreamCertificateContext Current()
     {
-        Authority authority = _authority.Current;
+        LoadedCa loadedCa = _authority.Current;
         lock (_gate)
         {
             // A negative age means that the clock was ahead when the certificate was issued.
-            TimeSpan age = _clock.GetUtcNow() - authority.Issued.At;
+            TimeSpan age = _clock.GetUtcNow() - loadedCa.Issued.At;
             if (age >= RenewalAge || age < TimeSpan.Zero)
-                authority.Issued = Issue(authority.Chain);
+                loadedCa.Issued = Issue(loadedCa.Chain);
 
-            return authority.Issued.Certificate;
+            return loadedCa.Issued.Certificate;
         }
     }
 
-    private Authority Load(string name, string[] contents)
+    private LoadedCa Load(string name, string[] contents)
     {
         // A file may hold the value of --issuing-ca.
         string[] pem = [.. contents.Select(text => Base64.IsValid(text.AsSpan()) ? PemFiles.Decode(name, text) : text)];
@@ -75,7 +75,7 @@ internal sealed class IssuingCa
             throw new CryptographicException($"{name}: {problem}");
 
         _hasLoaded = true;
-        return new Authority(chain) { Issued = Issue(chain) };
+        return new LoadedCa(chain) { Issued = Issue(chain) };
     }
 
     private string? FindProblem(X509Certificate2Collection chain)
@@ -102,11 +102,11 @@ internal sealed class IssuingCa
     {
         DateTimeOffset now = _clock.GetUtcNow();
         SslStreamCertificateContext issued = _own.Issue(chain[0], chain, now - ClockSkewMax, now + Lifetime);
-        TlsLog.CertificateIssued(_log, chain[0].Subject, _own.Hosts);
+        TlsLogMessages.CertificateIssued(_log, chain[0].Subject, _own.Hosts);
         return (issued, now);
     }
 
-    private sealed record Authority(X509Certificate2Collection Chain)
+    private sealed record LoadedCa(X509Certificate2Collection Chain)
     {
         public required (SslStreamCertificateContext Certificate, DateTimeOffset At) Issued { get; set; }
     }

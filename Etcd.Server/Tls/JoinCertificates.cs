@@ -33,9 +33,9 @@ internal sealed class JoinCertificates
         Anchors = new([], _ => anchors);
     }
 
-    public Reloaded<SslStreamCertificateContext> Own { get; }
+    public ReloadingPemValue<SslStreamCertificateContext> Own { get; }
 
-    public Reloaded<TrustAnchors> Anchors { get; }
+    public ReloadingPemValue<TrustAnchors> Anchors { get; }
 
     private static X509Certificate2 DeriveAuthority(string secret)
     {

@@ -2,7 +2,7 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Server.Tls;
@@ -10,10 +10,10 @@ namespace Etcd.Server.Tls;
 /// <summary>TLS to other members, with the certificate that is current when a connection begins. Any thread.</summary>
 /// <param name="tls">Protocols and ciphers. Never modified.</param>
 /// <param name="own">The certificate to present; null for none.</param>
-internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, Reloaded<SslStreamCertificateContext>? own)
+internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, ReloadingPemValue<SslStreamCertificateContext>? own)
 {
     /// <summary>Verifies the other members' certificates.</summary>
-    public Reloaded<TrustAnchors> Anchors { get; init; } = PemFiles.Anchors(null);
+    public ReloadingPemValue<TrustAnchors> Anchors { get; init; } = PemFiles.Anchors(null);
 
     /// <summary>
     /// Further rules for the other members' certificates: they apply to the members that this one calls as well as to those that call it.
@@ -27,7 +27,7 @@ internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, Reloaded
     public bool AreSelfSigned { get; init; }
 
     /// <summary>The certificate presented now; the same object for as long as the certificate is the same.</summary>
-    public SslStreamCertificateContext? Shown => own?.Current;
+    public SslStreamCertificateContext? CurrentCertificate => own?.Current;
 
     /// <summary>Performs the TLS handshake on a connection.</summary>
     /// <param name="connection">The connection; closed if it fails.</param>
@@ -39,14 +39,14 @@ internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, Reloaded
     {
         string name = ServerName.Length > 0 ? ServerName : host;
         string? refusal = null;
-        var secure = new MemberStream(connection);
+        var secure = new PeerSslStream(connection);
         try
         {
             SslClientAuthenticationOptions options =
-                Anchors.Current.ForClient(name, AreSelfSigned, (shown, distrust) => (refusal = Refuse(shown, distrust)) is null);
+                Anchors.Current.ForClient(name, AreSelfSigned, (shown, certificateRejection) => (refusal = Refuse(shown, certificateRejection)) is null);
             options.EnabledSslProtocols = tls.EnabledSslProtocols;
             options.CipherSuitesPolicy = tls.CipherSuitesPolicy;
-            options.ClientCertificateContext = Shown;
+            options.ClientCertificateContext = CurrentCertificate;
             await secure.AuthenticateAsClientAsync(options, cancellation);
             return secure;
         }
@@ -55,12 +55,12 @@ internal sealed class PeerClientTls(SslClientAuthenticationOptions tls, Reloaded
         {
             await secure.DisposeAsync();
             throw new ConnectionFailure(
-                refusal ?? (e is OperationCanceledException ? "net/http: TLS handshake timeout" : Cause.OfHandshake(e, address)), e);
+                refusal ?? (e is OperationCanceledException ? "net/http: TLS handshake timeout" : ConnectionErrorText.OfHandshake(e, address)), e);
         }
     }
 
-    private string? Refuse(X509Certificate2 shown, Distrust? distrust) =>
-        distrust is not null ? CertificateCause.Prefix + distrust.Cause
+    private string? Refuse(X509Certificate2 shown, CertificateRejection? certificateRejection) =>
+        certificateRejection is not null ? CertificateErrors.Prefix + certificateRejection.Cause
         : Rules.AllowName(shown) ? null
-        : CertificateCause.NameNotAllowed;
+        : CertificateErrors.NameNotAllowed;
 }

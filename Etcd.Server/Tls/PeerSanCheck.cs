@@ -3,7 +3,7 @@ using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using DnsClient;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls.Trust;
 
@@ -20,7 +20,7 @@ internal sealed class PeerSanCheck(
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
 
-    private SharedLookups<string[]>? _records;
+    private DnsLookupCache<string[]>? _records;
 
     /// <summary>Uses the system's resolver.</summary>
     public static PeerSanCheck OfSystem { get; } = new(HostNames.NamesOfAsync, HostNames.ResolveAsync) { OpenDns = NameServers.OfSystem };
@@ -45,7 +45,7 @@ internal sealed class PeerSanCheck(
             return null;
 
         if (hosts.Length == 0)
-            return CertificateCause.ValidFor(addresses.Select(a => a.ToString()), from.ToString());
+            return CertificateErrors.ValidFor(addresses.Select(a => a.ToString()), from.ToString());
 
         (bool found, string? failure) = await IsHostAsync(from, hosts, cancellation);
         return found ? null
@@ -65,7 +65,7 @@ internal sealed class PeerSanCheck(
         }
         catch (SocketException e)
         {
-            failure = Cause.OfLookUp(e, from.ToString());
+            failure = ConnectionErrorText.OfLookUp(e, from.ToString());
         }
 
         // Concurrently, so that a slow lookup does not delay one that matches.
@@ -88,7 +88,7 @@ internal sealed class PeerSanCheck(
                 }
                 catch (Exception e) when (e is SocketException or ArgumentException)
                 {
-                    failure = Cause.OfLookUp(e, name);
+                    failure = ConnectionErrorText.OfLookUp(e, name);
                 }
             }
 
@@ -99,7 +99,7 @@ internal sealed class PeerSanCheck(
         {
             try
             {
-                SharedLookups<string[]> records = LazyInitializer.EnsureInitialized(ref _records, () => new(QueryNamesAsync, TimeProvider.System));
+                DnsLookupCache<string[]> records = LazyInitializer.EnsureInitialized(ref _records, () => new(QueryNamesAsync, TimeProvider.System));
                 return Match(await records.GetAsync(from.ToString(), null, cancellation));
             }
             catch (Exception e) when (e is SocketException or OperationCanceledException)

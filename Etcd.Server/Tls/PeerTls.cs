@@ -23,10 +23,10 @@ internal static class PeerTls
         if (TlsFiles.Derived(options) is { } derived)
             return new TlsPort(ClientTls.For(() => derived.Own.Current, derived.Anchors, Rules(options), TlsRules.Of(options)));
 
-        Reloaded<SslStreamCertificateContext> own = TlsFiles.Of(options).Identity(options.PeerCertFile, options.PeerKeyFile).Checked();
+        ReloadingPemValue<SslStreamCertificateContext> own = TlsFiles.Of(options).Identity(options.PeerCertFile, options.PeerKeyFile).Checked();
         return new TlsPort(ClientTls.For(
             () => own.Current,
-            ClientTls.Asked(options, options.PeerClientCertAuth, options.PeerTrustedCaFile),
+            ClientTls.ClientTrustAnchors(options, options.PeerClientCertAuth, options.PeerTrustedCaFile),
             Rules(options),
             TlsRules.Of(options)))
         {
@@ -51,7 +51,7 @@ internal static class PeerTls
         (string certFile, string keyFile) = options.PeerClientCertFile.Length > 0
             ? (options.PeerClientCertFile, options.PeerClientKeyFile)
             : (options.PeerCertFile, options.PeerKeyFile);
-        Reloaded<TrustAnchors> anchors = TlsFiles.Of(options).Anchors(options.PeerTrustedCaFile);
+        ReloadingPemValue<TrustAnchors> anchors = TlsFiles.Of(options).Anchors(options.PeerTrustedCaFile);
         return new PeerClientTls(protocols, certFile.Length > 0 ? TlsFiles.Of(options).Identity(certFile, keyFile).Checked() : null)
         {
             // A member without peer TLS may have a placeholder for its CA file.

@@ -12,8 +12,8 @@ namespace Etcd.Server.Tls;
 /// <param name="log">Gets a warning when a reload fails.</param>
 internal sealed class TlsFiles(ILogger log)
 {
-    private readonly ConcurrentDictionary<(string Cert, string Key), Reloaded<SslStreamCertificateContext>> _identities = new();
-    private readonly ConcurrentDictionary<string, Reloaded<TrustAnchors>> _anchors = new();
+    private readonly ConcurrentDictionary<(string Cert, string Key), ReloadingPemValue<SslStreamCertificateContext>> _identities = new();
+    private readonly ConcurrentDictionary<string, ReloadingPemValue<TrustAnchors>> _anchors = new();
     private readonly ConcurrentDictionary<Secret, JoinCertificates> _derived = new();
     private IssuingCa? _issuer;
 
@@ -28,9 +28,9 @@ internal sealed class TlsFiles(ILogger log)
     public IssuingCa? Issuer(ServerOptions options) =>
         options.HasIssuingCa ? LazyInitializer.EnsureInitialized(ref _issuer, () => new IssuingCa(options, TimeProvider.System, log)) : null;
 
-    public Reloaded<SslStreamCertificateContext> Identity(string certFile, string keyFile) =>
-        _identities.GetOrAdd((certFile, keyFile), _ => PemFiles.Identity(certFile, keyFile, e => TlsLog.NotReloaded(log, certFile, e.Message)));
+    public ReloadingPemValue<SslStreamCertificateContext> Identity(string certFile, string keyFile) =>
+        _identities.GetOrAdd((certFile, keyFile), _ => PemFiles.Identity(certFile, keyFile, e => TlsLogMessages.NotReloaded(log, certFile, e.Message)));
 
-    public Reloaded<TrustAnchors> Anchors(string caFile) =>
-        _anchors.GetOrAdd(caFile, _ => PemFiles.Anchors(caFile, e => TlsLog.NotReloaded(log, caFile, e.Message)));
+    public ReloadingPemValue<TrustAnchors> Anchors(string caFile) =>
+        _anchors.GetOrAdd(caFile, _ => PemFiles.Anchors(caFile, e => TlsLogMessages.NotReloaded(log, caFile, e.Message)));
 }

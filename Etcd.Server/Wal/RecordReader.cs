@@ -149,7 +149,7 @@ internal sealed class RecordReader
         int at = (int)(Offset - _chunkStart);
         if (at + count > _chunkFilled)
         {
-            byte[] next = Heap.Bytes((int)Math.Min(Math.Max(ChunkBytes, count), _fileLength - Offset));
+            byte[] next = LargeArrayAllocator.Bytes((int)Math.Min(Math.Max(ChunkBytes, count), _fileLength - Offset));
             // A record larger than a chunk ends the chunk, before its padding. Then there is nothing to keep.
             int kept = Math.Max(_chunkFilled - at, 0);
             _chunk.AsSpan(_chunkFilled - kept, kept).CopyTo(next);

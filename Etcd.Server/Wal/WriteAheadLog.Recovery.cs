@@ -18,24 +18,24 @@ internal sealed partial class WriteAheadLog
     /// <param name="check">Checks what was read, before anything is written. Throws if the log must not be continued.</param>
     /// <param name="keepsData">Selects the entries whose data to keep; null for all.</param>
     public static WalOpenResult OpenForAppend(
-        IFileSystem files, string directory, WalSnapshotMark from, WalOptions options, Action<Replay>? check = null, Func<Entry, bool>? keepsData = null)
+        IFileSystem files, string directory, WalSnapshotMark from, WalOptions options, Action<WalReplay>? check = null, Func<Entry, bool>? keepsData = null)
     {
         List<SegmentName> names = SegmentDirectory.NamesFrom(files, directory, from.Index.Value);
         List<Segment> segments = SegmentDirectory.Open(files, directory, names, forWriting: true);
         try
         {
             RecordReader reader = new(segments);
-            Replay replay = new(from, keepsData: keepsData);
-            ReadOutcome end = replay.ReadAll(reader);
-            replay.Finish(reader);
-            check?.Invoke(replay);
+            WalReplay walReplay = new(from, keepsData: keepsData);
+            ReadOutcome end = walReplay.ReadAll(reader);
+            walReplay.Finish(reader);
+            check?.Invoke(walReplay);
 
             DeleteLeftovers(files, directory);
             WalRepair? repair = end == ReadOutcome.Torn ? CutTornWrite(files, segments[^1], reader.Offset) : null;
             MakeTailReady(segments[^1].File, reader.Offset, options);
             MakeDurable(files, directory, segments[^1].File, options);
-            WriteAheadLog wal = Continue(files, directory, options, segments, reader, replay);
-            return new WalOpenResult(wal, replay.Metadata, replay.HardState, replay.Entries, repair);
+            WriteAheadLog wal = Continue(files, directory, options, segments, reader, walReplay);
+            return new WalOpenResult(wal, walReplay.Metadata, walReplay.HardState, walReplay.Entries, repair);
         }
         catch
         {
@@ -56,10 +56,10 @@ internal sealed partial class WriteAheadLog
         try
         {
             RecordReader reader = new(segments);
-            Replay replay = new(from, keepsData: keepsData);
-            replay.ReadAll(reader);
-            replay.Finish(reader);
-            return new WalContent(replay.Metadata, replay.HardState, replay.Entries);
+            WalReplay walReplay = new(from, keepsData: keepsData);
+            walReplay.ReadAll(reader);
+            walReplay.Finish(reader);
+            return new WalContent(walReplay.Metadata, walReplay.HardState, walReplay.Entries);
         }
         finally
         {
@@ -74,18 +74,18 @@ internal sealed partial class WriteAheadLog
     /// <param name="damage">The corruption that ended the read; null if the whole log was read.</param>
     /// <param name="origin">The newest state that the log continues from, according to its own records; zero if it starts empty.</param>
     /// <returns>The entries after the given one; none if the log does not connect to it.</returns>
-    public static WalContent ReadSound(
+    public static WalContent ReadIntact(
         IFileSystem files, string directory, WalSnapshotMark from, out WalException? damage, out LogIndex origin)
     {
         damage = null;
-        Replay replay = new(from);
+        WalReplay walReplay = new(from);
         List<Segment> segments = [];
         try
         {
             segments = SegmentDirectory.Open(files, directory, SegmentDirectory.NamesFrom(files, directory, from.Index.Value), forWriting: false);
             RecordReader reader = new(segments);
-            replay.ReadAll(reader);
-            replay.Finish(reader);
+            walReplay.ReadAll(reader);
+            walReplay.Finish(reader);
         }
         catch (WalException e)
         {
@@ -96,15 +96,15 @@ internal sealed partial class WriteAheadLog
             segments.ForEach(static segment => segment.Dispose());
         }
 
-        origin = replay.Snapshots.Select(static mark => mark.Index).DefaultIfEmpty().Max();
-        return new WalContent(replay.Metadata, replay.HardState, replay.IsConnected ? replay.Entries : []);
+        origin = walReplay.Snapshots.Select(static mark => mark.Index).DefaultIfEmpty().Max();
+        return new WalContent(walReplay.Metadata, walReplay.HardState, walReplay.IsConnected ? walReplay.Entries : []);
     }
 
     /// <summary>Checks that no other process is using the log at this moment.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="directory">The directory of the segments.</param>
     /// <exception cref="WalException">Another process is using it.</exception>
-    public static void RequireFree(IFileSystem files, string directory) =>
+    public static void RequireUnlocked(IFileSystem files, string directory) =>
         SegmentDirectory.Open(files, directory, SegmentDirectory.Names(files, directory)[^1..], forWriting: true).ForEach(static s => s.Dispose());
 
     /// <summary>Keeps members from starting on the log until the returned file is disposed. Reading stays possible.</summary>
@@ -130,9 +130,9 @@ internal sealed partial class WriteAheadLog
         List<Segment> segments = SegmentDirectory.Open(files, directory, names, forWriting: false);
         try
         {
-            Replay replay = new(WalSnapshotMark.Beginning, keepEntries: false);
-            replay.ReadAll(new RecordReader(segments));
-            return replay.Snapshots.FindAll(mark => mark.Index <= replay.HardState.Commit);
+            WalReplay walReplay = new(WalSnapshotMark.Beginning, keepEntries: false);
+            walReplay.ReadAll(new RecordReader(segments));
+            return walReplay.Snapshots.FindAll(mark => mark.Index <= walReplay.HardState.Commit);
         }
         finally
         {
@@ -201,14 +201,14 @@ internal sealed partial class WriteAheadLog
     private static string ParentOf(string directory) => Path.GetDirectoryName(directory) is { Length: > 0 } parent ? parent : ".";
 
     private static WriteAheadLog Continue(
-        IFileSystem files, string directory, WalOptions options, List<Segment> segments, RecordReader reader, Replay replay)
+        IFileSystem files, string directory, WalOptions options, List<Segment> segments, RecordReader reader, WalReplay walReplay)
     {
         RecordWriter writer = new(segments[^1].File, reader.Offset, reader.Crc, options.BufferBytes);
-        return new WriteAheadLog(files, directory, options, replay.Metadata, segments, writer)
+        return new WriteAheadLog(files, directory, options, walReplay.Metadata, segments, writer)
         {
-            _state = replay.HardState,
-            _lastIndex = replay.LastIndex,
-            _lastTerm = replay.LastTerm,
+            _state = walReplay.HardState,
+            _lastIndex = walReplay.LastIndex,
+            _lastTerm = walReplay.LastTerm,
         };
     }
 }

@@ -16,7 +16,7 @@ internal sealed class CatchUpPacer(EventFeed feed, WatchBacklog backlog, Watcher
     /// <returns>False if the stream's window or queue is full. The stream is served again once its client has drained it.</returns>
     public bool TryOffer(WatchStream stream, List<WatchBatch> parts)
     {
-        if (!stream.TryOfferHistory(parts, backlog.IsFull ? options.SmallResponseBytes : options.CatchUpShareBytes))
+        if (!stream.TryOfferHistory(parts, backlog.IsFull ? options.SmallResponseBytes : options.CatchUpWindowBytes))
         {
             stream.IsCatchUpPaused = true;
             return false;
@@ -48,7 +48,7 @@ internal sealed class CatchUpPacer(EventFeed feed, WatchBacklog backlog, Watcher
             return;
         }
 
-        pause = pause < options.CatchUpRestMax ? pause : options.CatchUpRestMax;
+        pause = pause < options.CatchUpPauseMax ? pause : options.CatchUpPauseMax;
         _paused.Enqueue(stream, now + (long)(pause.TotalSeconds * time.TimestampFrequency));
     }
 

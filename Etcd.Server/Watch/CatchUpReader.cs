@@ -18,7 +18,7 @@ internal sealed class CatchUpReader(
     EventMatcher matcher,
     EventDelivery delivery,
     WatchBacklog backlog,
-    Refusals refusals,
+    RefusalRecorder refusalRecorder,
     WatchHubOptions options)
 {
     private readonly List<StoreEvent> _slice = [];
@@ -84,9 +84,9 @@ internal sealed class CatchUpReader(
     /// <summary>Matches a slice whose only revision does not fit into memory, and cancels the watchers that need the most of it.</summary>
     private bool MatchOversize(long from, long next)
     {
-        HashSet<Interest> dropped = [];
+        HashSet<WatchedRange> dropped = [];
         bool exists = matcher.MatchOversize(next - 1, watchers.Lagging, dropped);
-        List<Watcher> tooLarge = [.. watchers.CatchUpQueue.Where(w => w.MinRevision >= from && w.MinRevision < next && dropped.Contains(w.Interest!))];
+        List<Watcher> tooLarge = [.. watchers.CatchUpQueue.Where(w => w.MinRevision >= from && w.MinRevision < next && dropped.Contains(w.WatchedRange!))];
         foreach (Watcher watcher in tooLarge)
             CancelAsTooLarge(watcher, next);
 
@@ -135,16 +135,16 @@ internal sealed class CatchUpReader(
     private bool WouldLoadTooMuch(Watcher watcher)
     {
         bool lacksMemory = matcher.IsStepFull || (watcher.WaitsForCapacity && backlog.IsFull);
-        return lacksMemory && watcher.Form.WithPrevious && watcher.Interest!.Matched is [var first, ..]
-            && (watcher.MinRevision > first.Revision || watcher.Interest.SharedRuns(watcher.Form) is null);
+        return lacksMemory && watcher.Format.WithPrevious && watcher.WatchedRange!.Matched is [var first, ..]
+            && (watcher.MinRevision > first.Revision || watcher.WatchedRange.SharedRuns(watcher.Format) is null);
     }
 
     private void Serve(Watcher watcher, long next)
     {
-        Interest interest = watcher.Interest!;
+        WatchedRange watchedRange = watcher.WatchedRange!;
         long resumeRevision = long.MaxValue;
-        if (interest.Matched.Count > 0
-            && (watcher.Stream.IsCatchUpPaused || !delivery.TryDeliver(watcher, interest, feed.Revision, out resumeRevision)))
+        if (watchedRange.Matched.Count > 0
+            && (watcher.Stream.IsCatchUpPaused || !delivery.TryDeliver(watcher, watchedRange, feed.Revision, out resumeRevision)))
         {
             return;
         }
@@ -169,7 +169,7 @@ internal sealed class CatchUpReader(
     /// <summary>Reports a revision that does not fit into memory as compacted. Clients know that response, and read the current state.</summary>
     private void CancelAsTooLarge(Watcher watcher, long next)
     {
-        refusals.Refuse(Refusal.WatchRevision, "/etcdserverpb.Watch/Watch", watcher.Stream.Client);
+        refusalRecorder.Refuse(Refusal.WatchRevision, "/etcdserverpb.Watch/Watch", watcher.Stream.ReservationHolder);
         CancelAsCompacted(watcher, next);
     }
 

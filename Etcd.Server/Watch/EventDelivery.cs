@@ -12,13 +12,13 @@ internal sealed class EventDelivery(
 
     /// <summary>Queues the matched events that a watcher has not received yet.</summary>
     /// <param name="watcher">The watcher.</param>
-    /// <param name="interest">Its key or range, with the events of this step.</param>
+    /// <param name="watchedRange">Its key or range, with the events of this step.</param>
     /// <param name="headerRevision">The revision for the header; zero for that of the response's last event.</param>
     /// <param name="resumeRevision">See <see cref="EventRuns.ResumeRevision"/>. It matters only during catch-up.</param>
     /// <returns>False if the stream is full. <see cref="Watcher.MinRevision"/> then says where to continue.</returns>
-    public bool TryDeliver(Watcher watcher, Interest interest, long headerRevision, out long resumeRevision)
+    public bool TryDeliver(Watcher watcher, WatchedRange watchedRange, long headerRevision, out long resumeRevision)
     {
-        EventRuns runs = matcher.RunsFor(watcher, interest);
+        EventRuns runs = matcher.RunsFor(watcher, watchedRange);
         resumeRevision = runs.ResumeRevision;
         foreach (EventRun run in runs)
         {
@@ -36,12 +36,12 @@ internal sealed class EventDelivery(
         return true;
     }
 
-    public bool NeedsFragments(in WatcherForm form, EventRun run) =>
+    public bool NeedsFragments(in WatchResponseFormat form, EventRun run) =>
         form.Fragment && run.Events.Length > 1 && run.EncodedSize + WatchBatch.OverheadBytes >= options.FragmentBytesMax;
 
     private bool TryOffer(Watcher watcher, EventRun run, long revision)
     {
-        if (NeedsFragments(watcher.Form, run))
+        if (NeedsFragments(watcher.Format, run))
         {
             SplitIntoFragments(watcher, run, revision);
         }

@@ -11,13 +11,13 @@ namespace Etcd.Server.Watch;
 internal sealed class EventMatcher(IEventHistory history, WatchBacklog backlog, AdmissionControl admission, WatchHubOptions options)
 {
     // The matches of the current event.
-    private readonly List<Interest> _hits = [];
+    private readonly List<WatchedRange> _hits = [];
 
     // The size of this step's runs that have previous values. The step holds them until it ends, even if they are sent or refused.
     private long _stepBytes;
 
     /// <summary>The keys and ranges that have matched an event in this step.</summary>
-    public List<Interest> Matches { get; } = [];
+    public List<WatchedRange> Matches { get; } = [];
 
     /// <summary>Whether this step has loaded so many previous values that it must not load more.</summary>
     public bool IsStepFull => _stepBytes > admission.LimitBytes / 8;
@@ -34,10 +34,10 @@ internal sealed class EventMatcher(IEventHistory history, WatchBacklog backlog, 
     /// <param name="index">The watchers.</param>
     /// <param name="dropped">Receives the dropped ranges.</param>
     /// <returns>False if the revision is compacted.</returns>
-    public bool MatchOversize(long revision, WatcherIndex index, HashSet<Interest> dropped)
+    public bool MatchOversize(long revision, WatcherIndex index, HashSet<WatchedRange> dropped)
     {
-        Dictionary<Interest, long> held = [];
-        Predicate<Interest> isDropped = dropped.Contains;
+        Dictionary<WatchedRange, long> held = [];
+        Predicate<WatchedRange> isDropped = dropped.Contains;
         long total = 0;
         long bytesMax = backlog.RevisionBytesMax;
         return history.VisitEvents(revision, e =>
@@ -45,14 +45,14 @@ internal sealed class EventMatcher(IEventHistory history, WatchBacklog backlog, 
             index.Match(e.Key.Span, _hits);
             _hits.RemoveAll(isDropped);
             long bytes = e.KeyValue.Length + StoreEvent.OverheadBytes;
-            foreach (Interest interest in _hits)
-                held[interest] = held.GetValueOrDefault(interest) + bytes;
+            foreach (WatchedRange watchedRange in _hits)
+                held[watchedRange] = held.GetValueOrDefault(watchedRange) + bytes;
 
             total += _hits.Count * bytes;
             AddToHits(e);
             while (total > bytesMax)
             {
-                Interest largest = held.MaxBy(static pair => pair.Value).Key;
+                WatchedRange largest = held.MaxBy(static pair => pair.Value).Key;
                 held.Remove(largest, out long freed);
                 total -= freed;
                 largest.Matched.Clear();
@@ -62,11 +62,11 @@ internal sealed class EventMatcher(IEventHistory history, WatchBacklog backlog, 
     }
 
     /// <summary>Returns the runs that a group shares; null if a previous value that it wants is corrupt, or there are too many.</summary>
-    public EventRuns? TryRunsFor(in WatcherForm form, Interest interest)
+    public EventRuns? TryRunsFor(in WatchResponseFormat form, WatchedRange watchedRange)
     {
         try
         {
-            return SharedRunsFor(form, interest, previousBytesMax: long.MaxValue);
+            return SharedRunsFor(form, watchedRange, previousBytesMax: long.MaxValue);
         }
         catch (Exception e) when (e is StoreException or InsufficientMemoryException)
         {
@@ -77,19 +77,19 @@ internal sealed class EventMatcher(IEventHistory history, WatchBacklog backlog, 
     /// <summary>Returns the runs of the matched events that a watcher has not received yet.</summary>
     /// <exception cref="StoreException">A previous value is corrupt.</exception>
     /// <exception cref="InsufficientMemoryException">The previous values do not fit into memory.</exception>
-    public EventRuns RunsFor(Watcher watcher, Interest interest)
+    public EventRuns RunsFor(Watcher watcher, WatchedRange watchedRange)
     {
         // A lagging watcher gets the rest later. Without a limit, each window would load all previous values again.
         long previousBytesMax = watcher.State == WatcherState.Lagging ? options.CatchUpBytesMax : long.MaxValue;
-        return watcher.MinRevision > interest.Matched[0].Revision
-            ? BuildRuns(watcher.Form, interest, watcher.MinRevision, previousBytesMax)
-            : SharedRunsFor(watcher.Form, interest, previousBytesMax);
+        return watcher.MinRevision > watchedRange.Matched[0].Revision
+            ? BuildRuns(watcher.Format, watchedRange, watcher.MinRevision, previousBytesMax)
+            : SharedRunsFor(watcher.Format, watchedRange, previousBytesMax);
     }
 
     public void EndStep()
     {
-        foreach (Interest interest in Matches)
-            interest.EndStep();
+        foreach (WatchedRange watchedRange in Matches)
+            watchedRange.EndStep();
 
         Matches.Clear();
         _stepBytes = 0;
@@ -101,37 +101,37 @@ internal sealed class EventMatcher(IEventHistory history, WatchBacklog backlog, 
             return;
 
         var e = new WatchEvent(source);
-        foreach (Interest interest in _hits)
+        foreach (WatchedRange watchedRange in _hits)
         {
-            if (interest.Matched.Count == 0)
-                Matches.Add(interest);
+            if (watchedRange.Matched.Count == 0)
+                Matches.Add(watchedRange);
 
-            interest.Matched.Add(e);
+            watchedRange.Matched.Add(e);
         }
 
         _hits.Clear();
     }
 
-    private EventRuns SharedRunsFor(in WatcherForm form, Interest interest, long previousBytesMax)
+    private EventRuns SharedRunsFor(in WatchResponseFormat form, WatchedRange watchedRange, long previousBytesMax)
     {
-        EventRuns? shared = interest.SharedRuns(form);
+        EventRuns? shared = watchedRange.SharedRuns(form);
         if (shared is null)
         {
-            shared = BuildRuns(form, interest, minRevision: 0, previousBytesMax);
-            interest.Share(form, shared);
+            shared = BuildRuns(form, watchedRange, minRevision: 0, previousBytesMax);
+            watchedRange.Share(form, shared);
         }
 
         return shared;
     }
 
-    private EventRuns BuildRuns(in WatcherForm form, Interest interest, long minRevision, long previousBytesMax)
+    private EventRuns BuildRuns(in WatchResponseFormat form, WatchedRange watchedRange, long minRevision, long previousBytesMax)
     {
         var runs = new EventRuns();
         // Count the maximum in advance: if Build throws, it has loaded this much.
         long bytesMax = form.WithPrevious ? backlog.RevisionBytesMax : 0;
         _stepBytes += bytesMax;
         runs.ResumeRevision = EventRun.Build(
-            interest.Matched, minRevision, form, history, options.ResponseBytesSoftMax, (previousBytesMax, bytesMax), runs);
+            watchedRange.Matched, minRevision, form, history, options.ResponseBytesSoftMax, (previousBytesMax, bytesMax), runs);
         _stepBytes -= bytesMax;
         for (int i = 0; form.WithPrevious && i < runs.Count; i++)
             _stepBytes += runs[i].EncodedSize;

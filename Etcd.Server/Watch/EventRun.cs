@@ -60,7 +60,7 @@ internal sealed class EventRun
 
         // Two threads may both encode; the results are equal.
         encoded = new byte[EncodedSize];
-        var wire = new FieldWriter(encoded);
+        var wire = new BufferedProtoWriter(encoded);
         foreach (WatchEvent e in Events)
             e.WriteTo(ref wire, WithPrevious);
 
@@ -86,7 +86,7 @@ internal sealed class EventRun
     public static EventRun Concat(List<EventRun> runs) =>
         new([.. runs.SelectMany(static run => run.Events)], runs[0].WithPrevious, runs.Sum(static run => run.EncodedSize));
 
-    public static int SizeInResponse(WatchEvent e, bool withPrevious) => FieldWriter.FieldSize(e.EncodedSize(withPrevious));
+    public static int SizeInResponse(WatchEvent e, bool withPrevious) => BufferedProtoWriter.FieldSize(e.EncodedSize(withPrevious));
 
     /// <summary>
     /// Selects a watcher's events from <paramref name="matched"/> and splits them into responses of about <paramref name="bytesMax"/>.
@@ -99,7 +99,7 @@ internal sealed class EventRun
     public static long Build(
         List<WatchEvent> matched,
         long minRevision,
-        in WatcherForm form,
+        in WatchResponseFormat form,
         IEventHistory history,
         int bytesMax,
         (long Soft, long Hard) previousBytes,

@@ -3,15 +3,15 @@ namespace Etcd.Server.Watch;
 /// <summary>
 /// The watched ranges: a treap ordered by first key, then end. Each node knows the furthest end below it, so finding the
 /// ranges that contain a key takes O(log n + found) (Cormen et al., interval trees; Seidel and Aragon, randomized search
-/// trees). The nodes are the <see cref="Interest"/> objects themselves.
+/// trees). The nodes are the <see cref="WatchedRange"/> objects themselves.
 /// </summary>
 internal sealed class IntervalTree
 {
-    private Interest? _root;
+    private WatchedRange? _root;
 
-    public Interest? Find(ReadOnlySpan<byte> key, KeyRangeEnd end)
+    public WatchedRange? Find(ReadOnlySpan<byte> key, KeyRangeEnd end)
     {
-        Interest? node = _root;
+        WatchedRange? node = _root;
         while (node is not null)
         {
             int order = Compare(key, end, node);
@@ -24,14 +24,14 @@ internal sealed class IntervalTree
         return null;
     }
 
-    public void Insert(Interest interest) => _root = Insert(_root, interest);
+    public void Insert(WatchedRange watchedRange) => _root = Insert(_root, watchedRange);
 
-    public void Remove(Interest interest) => _root = Remove(_root, interest);
+    public void Remove(WatchedRange watchedRange) => _root = Remove(_root, watchedRange);
 
     /// <summary>Appends every range that contains <paramref name="key"/>.</summary>
-    public void Stab(ReadOnlySpan<byte> key, List<Interest> into) => Stab(_root, key, into);
+    public void Stab(ReadOnlySpan<byte> key, List<WatchedRange> into) => Stab(_root, key, into);
 
-    private static void Stab(Interest? node, ReadOnlySpan<byte> key, List<Interest> into)
+    private static void Stab(WatchedRange? node, ReadOnlySpan<byte> key, List<WatchedRange> into)
     {
         while (node is not null && node.FurthestEnd.IsAfter(key))
         {
@@ -46,7 +46,7 @@ internal sealed class IntervalTree
         }
     }
 
-    private static Interest Insert(Interest? node, Interest added)
+    private static WatchedRange Insert(WatchedRange? node, WatchedRange added)
     {
         if (node is null)
             return added;
@@ -63,7 +63,7 @@ internal sealed class IntervalTree
         return node.Right.Priority > node.Priority ? RotateLeft(node) : node;
     }
 
-    private static Interest? Remove(Interest? node, Interest removed)
+    private static WatchedRange? Remove(WatchedRange? node, WatchedRange removed)
     {
         if (node is null)
             return null;
@@ -84,7 +84,7 @@ internal sealed class IntervalTree
         return node;
     }
 
-    private static Interest? Merge(Interest? left, Interest? right)
+    private static WatchedRange? Merge(WatchedRange? left, WatchedRange? right)
     {
         if (left is null || right is null)
             return left ?? right;
@@ -101,9 +101,9 @@ internal sealed class IntervalTree
         return right;
     }
 
-    private static Interest RotateRight(Interest node)
+    private static WatchedRange RotateRight(WatchedRange node)
     {
-        Interest top = node.Left!;
+        WatchedRange top = node.Left!;
         node.Left = top.Right;
         top.Right = node;
         Update(node);
@@ -111,9 +111,9 @@ internal sealed class IntervalTree
         return top;
     }
 
-    private static Interest RotateLeft(Interest node)
+    private static WatchedRange RotateLeft(WatchedRange node)
     {
-        Interest top = node.Right!;
+        WatchedRange top = node.Right!;
         node.Right = top.Left;
         top.Left = node;
         Update(node);
@@ -121,7 +121,7 @@ internal sealed class IntervalTree
         return top;
     }
 
-    private static void Update(Interest node)
+    private static void Update(WatchedRange node)
     {
         KeyRangeEnd furthest = node.End;
         if (node.Left is { } left && left.FurthestEnd.CompareTo(furthest) > 0)
@@ -133,7 +133,7 @@ internal sealed class IntervalTree
         node.FurthestEnd = furthest;
     }
 
-    private static int Compare(ReadOnlySpan<byte> key, KeyRangeEnd end, Interest node)
+    private static int Compare(ReadOnlySpan<byte> key, KeyRangeEnd end, WatchedRange node)
     {
         int byKey = key.SequenceCompareTo(node.Key);
         return byKey != 0 ? byKey : end.CompareTo(node.End);

@@ -78,17 +78,17 @@ internal sealed class LiveDispatcher(
             }
         }
 
-        foreach (Interest interest in matcher.Matches)
+        foreach (WatchedRange watchedRange in matcher.Matches)
         {
             // Decide once for all groups, because they share their responses.
             bool mayDispatch = !matcher.IsStepFull && throttle.AllowsDispatch;
             // Iterate backward, because a group whose stream is full is removed from the list.
-            for (int i = interest.Groups.Count - 1; i >= 0; i--)
+            for (int i = watchedRange.Groups.Count - 1; i >= 0; i--)
             {
                 if (mayDispatch)
-                    DeliverToGroup(interest.Groups[i], interest);
+                    DeliverToGroup(watchedRange.Groups[i], watchedRange);
                 else
-                    LeaveToCatchUp(interest.Groups[i], interest);
+                    LeaveToCatchUp(watchedRange.Groups[i], watchedRange);
             }
         }
 
@@ -96,17 +96,17 @@ internal sealed class LiveDispatcher(
     }
 
     /// <summary>Queues the matched events once for all of a group's watchers. Those that find the stream full are blocked.</summary>
-    private void DeliverToGroup(WatchGroup group, Interest interest)
+    private void DeliverToGroup(WatchGroup group, WatchedRange watchedRange)
     {
-        if (group.MinRevisionMax > interest.Matched[0].Revision)
+        if (group.MinRevisionMax > watchedRange.Matched[0].Revision)
         {
-            DeliverToEach(group, interest);
+            DeliverToEach(group, watchedRange);
             return;
         }
 
-        if (matcher.TryRunsFor(group.Form, interest) is not { } runs || runs.Exists(run => delivery.NeedsFragments(group.Form, run)))
+        if (matcher.TryRunsFor(group.Format, watchedRange) is not { } runs || runs.Exists(run => delivery.NeedsFragments(group.Format, run)))
         {
-            DeliverToEach(group, interest);
+            DeliverToEach(group, watchedRange);
             return;
         }
 
@@ -128,14 +128,14 @@ internal sealed class LiveDispatcher(
         }
     }
 
-    private void DeliverToEach(WatchGroup group, Interest interest)
+    private void DeliverToEach(WatchGroup group, WatchedRange watchedRange)
     {
         for (int i = group.Watchers.Count - 1; i >= 0; i--)
         {
             Watcher watcher = group.Watchers[i];
             try
             {
-                if (!delivery.TryDeliver(watcher, interest, headerRevision: 0, out _))
+                if (!delivery.TryDeliver(watcher, watchedRange, headerRevision: 0, out _))
                     watchers.Block(watcher);
             }
             catch (StoreException)
@@ -147,14 +147,14 @@ internal sealed class LiveDispatcher(
             catch (InsufficientMemoryException)
             {
                 // Catch-up loads the previous values in smaller steps.
-                watchers.MoveToLagging(watcher, interest.Matched[0].Revision);
+                watchers.MoveToLagging(watcher, watchedRange.Matched[0].Revision);
             }
         }
     }
 
-    private void LeaveToCatchUp(WatchGroup group, Interest interest)
+    private void LeaveToCatchUp(WatchGroup group, WatchedRange watchedRange)
     {
         for (int i = group.Watchers.Count - 1; i >= 0; i--)
-            watchers.MoveToLagging(group.Watchers[i], interest.Matched[0].Revision);
+            watchers.MoveToLagging(group.Watchers[i], watchedRange.Matched[0].Revision);
     }
 }

@@ -88,11 +88,11 @@ internal sealed class WatchBatch
     /// <param name="header">The header that <see cref="WriteTo"/> will get.</param>
     public int ComputeSize(in WatchHeader header) =>
         HeaderFieldSize(header, Revision)
-        + FieldWriter.VarintFieldSize((ulong)WatchId)
+        + BufferedProtoWriter.VarintFieldSize((ulong)WatchId)
         + (Created ? 2 : 0)
         + (Canceled ? 2 : 0)
-        + FieldWriter.VarintFieldSize((ulong)CompactRevision)
-        + (CancelReason.Length == 0 ? 0 : FieldWriter.FieldSize(Encoding.UTF8.GetByteCount(CancelReason)))
+        + BufferedProtoWriter.VarintFieldSize((ulong)CompactRevision)
+        + (CancelReason.Length == 0 ? 0 : BufferedProtoWriter.FieldSize(Encoding.UTF8.GetByteCount(CancelReason)))
         + (IsFragment ? 2 : 0)
         + _eventsSize;
 
@@ -101,7 +101,7 @@ internal sealed class WatchBatch
     /// <param name="header">The other header fields.</param>
     public void WriteTo(IBufferWriter<byte> output, in WatchHeader header)
     {
-        var wire = new FieldWriter(output);
+        var wire = new BufferedProtoWriter(output);
         WriteHead(ref wire, header);
         if (WholeRun?.EncodedFor(uses: 1) is { } encoded)
         {
@@ -120,7 +120,7 @@ internal sealed class WatchBatch
     internal IEnumerable<ReadOnlyMemory<byte>> Parts(WatchHeader header)
     {
         var small = new ArrayBufferWriter<byte>();
-        var wire = new FieldWriter(small);
+        var wire = new BufferedProtoWriter(small);
         WriteHead(ref wire, header);
         wire.Flush();
         yield return small.WrittenMemory;
@@ -138,10 +138,10 @@ internal sealed class WatchBatch
     }
 
     /// <summary>The size of field 1 of a WatchResponse.</summary>
-    internal static int HeaderFieldSize(in WatchHeader header, long revision) => FieldWriter.FieldSize(HeaderSize(header, revision));
+    internal static int HeaderFieldSize(in WatchHeader header, long revision) => BufferedProtoWriter.FieldSize(HeaderSize(header, revision));
 
     /// <summary>Writes field 1 of a WatchResponse.</summary>
-    internal static void WriteHeader(ref FieldWriter wire, in WatchHeader header, long revision)
+    internal static void WriteHeader(ref BufferedProtoWriter wire, in WatchHeader header, long revision)
     {
         wire.Length(WatchTags.HeaderTag, HeaderSize(header, revision));
         wire.VarintUnlessZero(WatchTags.ClusterIdTag, header.ClusterId);
@@ -150,7 +150,7 @@ internal sealed class WatchBatch
         wire.VarintUnlessZero(WatchTags.RaftTermTag, header.RaftTerm);
     }
 
-    private void WriteHead(ref FieldWriter wire, in WatchHeader header)
+    private void WriteHead(ref BufferedProtoWriter wire, in WatchHeader header)
     {
         WriteHeader(ref wire, header, Revision);
         wire.VarintUnlessZero(WatchTags.WatchIdTag, (ulong)WatchId);
@@ -164,8 +164,8 @@ internal sealed class WatchBatch
     }
 
     private static int HeaderSize(in WatchHeader header, long revision) =>
-        FieldWriter.VarintFieldSize(header.ClusterId)
-        + FieldWriter.VarintFieldSize(header.MemberId)
-        + FieldWriter.VarintFieldSize((ulong)revision)
-        + FieldWriter.VarintFieldSize(header.RaftTerm);
+        BufferedProtoWriter.VarintFieldSize(header.ClusterId)
+        + BufferedProtoWriter.VarintFieldSize(header.MemberId)
+        + BufferedProtoWriter.VarintFieldSize((ulong)revision)
+        + BufferedProtoWriter.VarintFieldSize(header.RaftTerm);
 }

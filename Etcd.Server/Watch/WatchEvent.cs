@@ -47,11 +47,11 @@ internal sealed class WatchEvent
     /// <summary>The size of the mvccpb.Event, without the tag and length that precede it in a response.</summary>
     public int EncodedSize(bool withPrevious) =>
         (_event.Type == StoreEventType.Delete ? 2 : 0)
-        + FieldWriter.FieldSize(_event.KeyValue.Length)
-        + (withPrevious && _previous.Length > 0 ? FieldWriter.FieldSize(_previous.Length) : 0);
+        + BufferedProtoWriter.FieldSize(_event.KeyValue.Length)
+        + (withPrevious && _previous.Length > 0 ? BufferedProtoWriter.FieldSize(_previous.Length) : 0);
 
     /// <summary>Writes the event as field 11 of a WatchResponse.</summary>
-    public void WriteTo(ref FieldWriter wire, bool withPrevious)
+    public void WriteTo(ref BufferedProtoWriter wire, bool withPrevious)
     {
         WriteHead(ref wire, withPrevious);
         wire.Bytes(WatchTags.EventKeyValueTag, _event.KeyValue.Span);
@@ -65,7 +65,7 @@ internal sealed class WatchEvent
     public IEnumerable<ReadOnlyMemory<byte>> Parts(bool withPrevious, ArrayBufferWriter<byte> small)
     {
         small.ResetWrittenCount();
-        var wire = new FieldWriter(small);
+        var wire = new BufferedProtoWriter(small);
         WriteHead(ref wire, withPrevious);
         wire.Length(WatchTags.EventKeyValueTag, _event.KeyValue.Length);
         wire.Flush();
@@ -74,7 +74,7 @@ internal sealed class WatchEvent
         if (withPrevious && _previous.Length > 0)
         {
             small.ResetWrittenCount();
-            wire = new FieldWriter(small);
+            wire = new BufferedProtoWriter(small);
             wire.Length(WatchTags.EventPreviousTag, _previous.Length);
             wire.Flush();
             yield return small.WrittenMemory;
@@ -86,7 +86,7 @@ internal sealed class WatchEvent
     private static ReadOnlyMemory<byte> Detach(ReadOnlyMemory<byte> record) =>
         MemoryMarshal.TryGetArray(record, out ArraySegment<byte> block) && block.Array!.Length / 4 > record.Length ? record.ToArray() : record;
 
-    private void WriteHead(ref FieldWriter wire, bool withPrevious)
+    private void WriteHead(ref BufferedProtoWriter wire, bool withPrevious)
     {
         wire.Length(WatchTags.EventsTag, EncodedSize(withPrevious));
         if (_event.Type == StoreEventType.Delete)

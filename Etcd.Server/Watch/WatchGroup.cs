@@ -4,17 +4,17 @@ namespace Etcd.Server.Watch;
 /// Watchers of one stream with the same key or range and the same format, whose responses differ only in the watch id.
 /// So an event takes one entry in the stream's queue, however many watchers there are. Guarded by the hub's lock.
 /// </summary>
-internal sealed class WatchGroup(WatchStream stream, WatcherForm form)
+internal sealed class WatchGroup(WatchStream stream, WatchResponseFormat form)
 {
     private long[]? _ids;
 
     public WatchStream Stream { get; } = stream;
 
-    public WatcherForm Form { get; } = form;
+    public WatchResponseFormat Format { get; } = form;
 
     public List<Watcher> Watchers { get; } = [];
 
-    /// <summary>Index in <see cref="Interest.Groups"/>.</summary>
+    /// <summary>Index in <see cref="WatchedRange.Groups"/>.</summary>
     public int Position { get; set; }
 
     /// <summary>Upper bound of the watchers' MinRevision.</summary>
@@ -50,4 +50,4 @@ internal sealed class WatchGroup(WatchStream stream, WatcherForm form)
 }
 
 /// <summary>The format in which a watcher wants its events; watchers with the same format can share responses.</summary>
-internal readonly record struct WatcherForm(WatchFilters Filters, bool WithPrevious, bool Fragment);
+internal readonly record struct WatchResponseFormat(WatchFilters Filters, bool WithPrevious, bool Fragment);

@@ -69,7 +69,7 @@ internal sealed class WatchHub : IEventSink
         var matcher = new EventMatcher(history, Backlog, admission, options);
         var delivery = new EventDelivery(matcher, _throttle, _pacer, Metrics, options);
         _dispatcher = new LiveDispatcher(_feed, _watchers, _streams, _authorizer, matcher, delivery, _throttle, _bursts, Metrics);
-        _catchUp = new CatchUpReader(_feed, _watchers, matcher, delivery, Backlog, admission.Refusals, options);
+        _catchUp = new CatchUpReader(_feed, _watchers, matcher, delivery, Backlog, admission.RefusalRecorder, options);
         Requests = new WatchRequestProcessor(_feed, _dispatcher, _watchers, _streams, _authorizer, _progress, _pacer, admission, _wake);
     }
 

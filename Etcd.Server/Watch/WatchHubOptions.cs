@@ -57,13 +57,13 @@ internal sealed record WatchHubOptions
     /// The catch-up window: how many bytes of history may be queued on a stream, but at least one response. New events may use the rest
     /// of the queue (<see cref="StreamPendingBytesMax"/>).
     /// </summary>
-    public int CatchUpShareBytes { get; init; } = 128 * 1024;
+    public int CatchUpWindowBytes { get; init; } = 128 * 1024;
 
     /// <summary>
     /// The longest pause between two catch-up windows of a stream while there are writes. It is short compared with sending a window over a
     /// slow link, so it does not keep a client from catching up.
     /// </summary>
-    public TimeSpan CatchUpRestMax { get; init; } = TimeSpan.FromMilliseconds(10);
+    public TimeSpan CatchUpPauseMax { get; init; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Watchers served per catch-up step.</summary>
     public int CatchUpWatchersMax { get; init; } = 512;

@@ -34,7 +34,7 @@ internal sealed class WatchMetrics
     public DurationHistogram ApplyHeld { get; } = new(0.001 / 1024, 16);
 
     /// <summary>Batches left out of <see cref="ApplyHeld"/> because of preemption (etcd_debugging_watch_apply_preempted_total).</summary>
-    public Tally ApplyPreempted { get; } = new();
+    public StripedCounter ApplyPreempted { get; } = new();
 
     internal void Opened(WatchStream stream) => _open.TryAdd(stream, true);
 

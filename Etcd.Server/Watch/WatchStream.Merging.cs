@@ -19,7 +19,7 @@ internal sealed partial class WatchStream
         long bytesBefore = _next.PendingBytes;
         for (long bytes = first.EncodedSize; CanMerge(bytes); bytes += runs[^1].EncodedSize)
         {
-            WatchShare later = _queue.Dequeue();
+            WatchQueueEntry later = _queue.Dequeue();
             _queued--;
             runs.Add(later.Run!);
             bytesBefore += later.PendingBytes;
@@ -34,5 +34,5 @@ internal sealed partial class WatchStream
     }
 
     private bool CanMerge(long bytes) =>
-        _queue.TryPeek(out WatchShare later) && _next.HasSameWatches(later) && bytes + later.Run!.EncodedSize <= _options.MergedBytesMax;
+        _queue.TryPeek(out WatchQueueEntry later) && _next.HasSameWatches(later) && bytes + later.Run!.EncodedSize <= _options.MergedBytesMax;
 }

@@ -18,9 +18,9 @@ internal sealed partial class WatchStream
 {
     /// <summary>
     /// The limit of requests whose responses the client has not taken. At the limit, the reader of client requests pauses until
-    /// <see cref="PendingAnswers"/> falls; otherwise a client that never reads could fill the memory (etcd also stops reading).
+    /// <see cref="PendingResponses"/> falls; otherwise a client that never reads could fill the memory (etcd also stops reading).
     /// </summary>
-    public const int PendingAnswersMax = 128;
+    public const int PendingResponsesMax = 128;
 
     private const int WatcherBytes = 1024;
 
@@ -30,10 +30,10 @@ internal sealed partial class WatchStream
     private readonly WatchBacklog _backlog;
     private readonly WatchHubOptions _options;
     private readonly Lock _gate = new();
-    private readonly Queue<WatchShare> _queue = new();
+    private readonly Queue<WatchQueueEntry> _queue = new();
 
     // The head of the queue, kept outside it: usually there is only one entry, and the queue stays untouched.
-    private WatchShare _next;
+    private WatchQueueEntry _next;
     private int _queued;
     private long _pendingBytes;
 
@@ -42,7 +42,7 @@ internal sealed partial class WatchStream
 
     // Bytes the client must still take before the next catch-up window opens; zero if no watcher waits for that.
     private long _bytesUntilWindowDrained;
-    private int _pendingAnswers;
+    private int _pendingResponses;
     private bool _isWindowDrained;
     private bool _full;
     private bool _closed;
@@ -60,7 +60,7 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>The number of requests that have no response yet, or whose response the client has not taken.</summary>
-    public int PendingAnswers => Volatile.Read(ref _pendingAnswers);
+    public int PendingResponses => Volatile.Read(ref _pendingResponses);
 
     /// <summary>Events waiting to be sent, counted per watch. Walks the queue: for metrics only.</summary>
     public long PendingEvents
@@ -70,7 +70,7 @@ internal sealed partial class WatchStream
             lock (_gate)
                 return EventsOf(_next) + _queue.Sum(EventsOf);
 
-            static long EventsOf(WatchShare share) => share.Count == 0 ? 0 : (long)share.Count * share.EventsEach;
+            static long EventsOf(WatchQueueEntry share) => share.Count == 0 ? 0 : (long)share.Count * share.EventsEach;
         }
     }
 
@@ -84,13 +84,13 @@ internal sealed partial class WatchStream
     /// <param name="request">The client's request; its memory may be reused when this returns.</param>
     public void Create(in WatchCreate request)
     {
-        if (WatcherReservation?.Add(Use.Kept, BytesOf(request.KeyBytes)) is { } refusal)
+        if (WatcherReservation?.Add(MemoryUse.Kept, BytesOf(request.KeyBytes)) is { } refusal)
         {
             Refuse(refusal.Text);
             return;
         }
 
-        Interlocked.Increment(ref _pendingAnswers);
+        Interlocked.Increment(ref _pendingResponses);
         _hub.Requests.PostCreate(this, request);
     }
 
@@ -101,14 +101,14 @@ internal sealed partial class WatchStream
     /// <param name="reason">The response's cancel_reason.</param>
     public void Refuse(string reason)
     {
-        Interlocked.Increment(ref _pendingAnswers);
+        Interlocked.Increment(ref _pendingResponses);
         _hub.Requests.PostRefuse(this, reason);
     }
 
     /// <summary>Ends a watch. The response is "canceled" if the watch exists; otherwise there is none.</summary>
     public void Cancel(long watchId)
     {
-        Interlocked.Increment(ref _pendingAnswers);
+        Interlocked.Increment(ref _pendingResponses);
         _hub.Requests.PostCancel(this, watchId);
     }
 
@@ -118,7 +118,7 @@ internal sealed partial class WatchStream
     /// </summary>
     public void RequestProgress()
     {
-        Interlocked.Increment(ref _pendingAnswers);
+        Interlocked.Increment(ref _pendingResponses);
         _hub.Requests.PostProgress(this);
     }
 
@@ -126,7 +126,7 @@ internal sealed partial class WatchStream
     /// <returns>False if there is none now; <see cref="IWatchOutput.OnAvailable"/> is called when there is.</returns>
     public bool TryTake([NotNullWhen(true)] out WatchBatch? batch)
     {
-        WatchShare share;
+        WatchQueueEntry share;
         bool canResume;
         lock (_gate)
         {
@@ -148,14 +148,14 @@ internal sealed partial class WatchStream
     /// <param name="bytesMax">Stop after the response that exceeds this size.</param>
     /// <param name="into">Receives the entries.</param>
     /// <returns>Whether there is more; if not, <see cref="IWatchOutput.OnAvailable"/> is called when there is.</returns>
-    internal bool TakeMany(int bytesMax, List<WatchShare> into)
+    internal bool TakeMany(int bytesMax, List<WatchQueueEntry> into)
     {
         int responses = 0;
         bool more;
         bool canResume;
         lock (_gate)
         {
-            for (long left = bytesMax; left > 0 && TryTakeEntry(left, out WatchShare share);)
+            for (long left = bytesMax; left > 0 && TryTakeEntry(left, out WatchQueueEntry share);)
             {
                 into.Add(share);
                 left -= share.PendingBytes;
@@ -194,7 +194,7 @@ internal sealed partial class WatchStream
                 return;
 
             Sending(null);
-            foreach (WatchShare share in _queue.Append(_next))
+            foreach (WatchQueueEntry share in _queue.Append(_next))
                 _backlog.Count(share.Held, -1);
 
             _backlog.CountStreams(-1);
@@ -224,7 +224,7 @@ internal sealed partial class WatchStream
 
     internal IWatchAccess? Access { get; init; }
 
-    internal IClient? Client => _memory?.Client;
+    internal IReservationHolder? ReservationHolder => _memory?.ReservationHolder;
 
     /// <summary>The reservation against which watchers count; null for an internal stream, whose watcher is part of its call.</summary>
     internal Reservation? WatcherReservation => IsInternal ? null : _memory;
@@ -253,7 +253,7 @@ internal sealed partial class WatchStream
     internal long WindowStartRevision { get; set; }
 
     /// <summary>Releases the memory of a watcher that has ended or was not created.</summary>
-    internal void Release(int keyBytes) => WatcherReservation?.Subtract(Use.Kept, BytesOf(keyBytes));
+    internal void Release(int keyBytes) => WatcherReservation?.Subtract(MemoryUse.Kept, BytesOf(keyBytes));
 
     private static long BytesOf(int keyBytes) => WatcherBytes + (2L * keyBytes);
 
@@ -261,7 +261,7 @@ internal sealed partial class WatchStream
     internal void Respond(WatchBatch batch)
     {
         lock (_gate)
-            Append(new WatchShare(batch));
+            Append(new WatchQueueEntry(batch));
 
         _hub.Notifier.NotifyLater(this);
     }
@@ -274,7 +274,7 @@ internal sealed partial class WatchStream
             if (!_closed && !HasCapacity(batch.PendingBytes))
                 return false;
 
-            Append(new WatchShare(batch));
+            Append(new WatchQueueEntry(batch));
         }
 
         _hub.Notifier.NotifyLater(this);
@@ -290,7 +290,7 @@ internal sealed partial class WatchStream
                 return false;
 
             foreach (WatchBatch part in parts)
-                Append(new WatchShare(part));
+                Append(new WatchQueueEntry(part));
         }
 
         _hub.Notifier.NotifyLater(this);
@@ -317,7 +317,7 @@ internal sealed partial class WatchStream
             }
 
             foreach (WatchBatch part in parts)
-                Append(new WatchShare(part));
+                Append(new WatchQueueEntry(part));
         }
 
         _hub.Notifier.NotifyLater(this);
@@ -331,7 +331,7 @@ internal sealed partial class WatchStream
     /// <returns>How many watches, counted from the first, got the events; for the rest the stream is full.</returns>
     internal int TryOffer(EventRun run, long revision, long[] ids)
     {
-        int each = WatchShare.PendingBytesOf(run);
+        int each = WatchQueueEntry.PendingBytesOf(run);
         int fit;
         lock (_gate)
         {
@@ -340,7 +340,7 @@ internal sealed partial class WatchStream
 
             fit = HasCapacity(each) ? (int)Math.Clamp((_options.StreamPendingBytesMax - _pendingBytes) / each, 1, ids.Length) : 0;
             if (fit > 0)
-                Append(new WatchShare(run, revision, ids, 0, fit));
+                Append(new WatchQueueEntry(run, revision, ids, 0, fit));
 
             _full |= fit < ids.Length;
         }
@@ -349,7 +349,7 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>Completes a request that needs no response.</summary>
-    internal void SkipResponse() => Interlocked.Decrement(ref _pendingAnswers);
+    internal void SkipResponse() => Interlocked.Decrement(ref _pendingResponses);
 
     /// <summary>
     /// Whether the stream must be notified of new responses. False if a notification is already pending; so there is at most one per
@@ -374,7 +374,7 @@ internal sealed partial class WatchStream
     }
 
     /// <summary>Takes responses that differ only in the watch id: as many as stay below the limit, plus one.</summary>
-    private bool TryTakeEntry(long bytesMax, out WatchShare share)
+    private bool TryTakeEntry(long bytesMax, out WatchQueueEntry share)
     {
         if (_next.Count == 0)
         {
@@ -430,7 +430,7 @@ internal sealed partial class WatchStream
     private void Taken(int responses, bool canResume)
     {
         if (responses > 0)
-            Interlocked.Add(ref _pendingAnswers, -responses);
+            Interlocked.Add(ref _pendingResponses, -responses);
 
         if (canResume)
             _hub.Requests.PostResume(this);
@@ -443,7 +443,7 @@ internal sealed partial class WatchStream
         return !_full;
     }
 
-    private void Append(in WatchShare share)
+    private void Append(in WatchQueueEntry share)
     {
         if (!_closed)
         {

@@ -35,7 +35,7 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
     /// <summary>The length of the key and the range end, as they were reserved.</summary>
     public int KeyBytes { get; } = request.KeyBytes;
 
-    public WatcherForm Form { get; } = new(
+    public WatchResponseFormat Format { get; } = new(
         request.Filters & (WatchFilters.NoPut | WatchFilters.NoDelete), request.WithPreviousKeyValue, request.Fragment);
 
     public bool ProgressNotify { get; } = request.ProgressNotify;
@@ -54,7 +54,7 @@ internal sealed class Watcher(WatchStream stream, long id, byte[] key, KeyRangeE
     /// <summary>No event has been sent since the last progress tick.</summary>
     public bool ProgressDue { get; set; } = true;
 
-    public Interest? Interest { get; set; }
+    public WatchedRange? WatchedRange { get; set; }
 
     /// <summary>The watchers that get the same responses; null if the watcher is in no index.</summary>
     public WatchGroup? Group { get; set; }

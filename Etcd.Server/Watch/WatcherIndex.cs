@@ -8,7 +8,7 @@ namespace Etcd.Server.Watch;
 /// </summary>
 internal sealed class WatcherIndex(int seed)
 {
-    private readonly Dictionary<byte[], Interest> _singles = new(KeyBytesComparer.Instance);
+    private readonly Dictionary<byte[], WatchedRange> _singles = new(KeyBytesComparer.Instance);
     private readonly IntervalTree _ranges = new();
     private readonly Random _priorities = new(seed);
 
@@ -16,28 +16,28 @@ internal sealed class WatcherIndex(int seed)
 
     public void Add(Watcher watcher)
     {
-        Invariant.Check(watcher.Interest is null, "a watcher is in one index at a time");
-        Interest interest = Find(watcher) ?? Create(watcher);
-        watcher.Interest = interest;
-        interest.Add(watcher);
+        Invariant.Check(watcher.WatchedRange is null, "a watcher is in one index at a time");
+        WatchedRange watchedRange = Find(watcher) ?? Create(watcher);
+        watcher.WatchedRange = watchedRange;
+        watchedRange.Add(watcher);
         Count++;
     }
 
     public void Remove(Watcher watcher)
     {
-        Interest interest = watcher.Interest!;
-        interest.Remove(watcher);
-        watcher.Interest = null;
+        WatchedRange watchedRange = watcher.WatchedRange!;
+        watchedRange.Remove(watcher);
+        watcher.WatchedRange = null;
         Count--;
-        if (interest.Groups.Count == 0)
-            Forget(interest);
+        if (watchedRange.Groups.Count == 0)
+            Forget(watchedRange);
     }
 
     /// <summary>Appends the watched keys and ranges that contain <paramref name="key"/>.</summary>
-    public void Match(ReadOnlySpan<byte> key, List<Interest> into)
+    public void Match(ReadOnlySpan<byte> key, List<WatchedRange> into)
     {
         if (_singles.Count > 0
-            && _singles.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out Interest? single))
+            && _singles.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out WatchedRange? single))
         {
             into.Add(single);
         }
@@ -45,34 +45,34 @@ internal sealed class WatcherIndex(int seed)
         _ranges.Stab(key, into);
     }
 
-    private Interest? Find(Watcher watcher) => watcher.End.IsSingleKey
+    private WatchedRange? Find(Watcher watcher) => watcher.End.IsSingleKey
         ? _singles.GetValueOrDefault(watcher.Key)
         : _ranges.Find(watcher.Key, watcher.End);
 
-    private Interest Create(Watcher watcher)
+    private WatchedRange Create(Watcher watcher)
     {
-        var interest = new Interest(watcher.Key, watcher.End, _priorities.Next());
+        var watchedRange = new WatchedRange(watcher.Key, watcher.End, _priorities.Next());
         if (watcher.End.IsSingleKey)
         {
-            _singles.Add(watcher.Key, interest);
+            _singles.Add(watcher.Key, watchedRange);
         }
         else
         {
-            _ranges.Insert(interest);
+            _ranges.Insert(watchedRange);
         }
 
-        return interest;
+        return watchedRange;
     }
 
-    private void Forget(Interest interest)
+    private void Forget(WatchedRange watchedRange)
     {
-        if (interest.End.IsSingleKey)
+        if (watchedRange.End.IsSingleKey)
         {
-            _singles.Remove(interest.Key);
+            _singles.Remove(watchedRange.Key);
         }
         else
         {
-            _ranges.Remove(interest);
+            _ranges.Remove(watchedRange);
         }
     }
 }

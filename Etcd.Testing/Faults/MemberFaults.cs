@@ -9,7 +9,7 @@ namespace Etcd.Testing.Faults;
 /// of both ends.
 /// </summary>
 /// <param name="dials">Shared by the cluster's members; null for a standalone server.</param>
-internal sealed class MemberFaults(PeerDials? dials) : IFaultInjector
+internal sealed class MemberFaults(PeerConnectionRegistry? dials) : IFaultInjector
 {
     /// <summary>Closed by a pause.</summary>
     public Gate AllTraffic { get; } = new();

@@ -20,8 +20,8 @@ internal sealed class DiagnosisReport
         [
             .. MemberRules.OfQuorum(facts), .. MemberRules.OfEndpoints(facts), .. HistoryRules.Of(facts), .. MemberRules.OfMembers(facts),
             .. DataRules.OfIntegrity(facts),
-            .. ResourceRules.OfSpace(facts), .. ResourceRules.OfMembers(facts), .. DataRules.OfArchive(facts), .. UpkeepRules.OfVersions(facts),
-            .. UpkeepRules.OfCertificates(facts), .. UserRules.OfDeclarations(facts), .. UserRules.OfRotations(facts), .. UserRules.OfIssuers(facts),
+            .. ResourceRules.OfSpace(facts), .. ResourceRules.OfMembers(facts), .. DataRules.OfArchive(facts), .. MaintenanceRules.OfVersions(facts),
+            .. MaintenanceRules.OfCertificates(facts), .. UserRules.OfDeclarations(facts), .. UserRules.OfRotations(facts), .. UserRules.OfIssuers(facts),
             .. UserRules.OfTokenRules(facts),
             .. DataRules.OfSettings(facts),
             .. DataRules.OfOrigin(facts),
@@ -31,7 +31,7 @@ internal sealed class DiagnosisReport
         [
             .. facts.Gaps,
             .. facts.Members.Where(m => facts.Find(m) is not { Last.Responds: true } && facts.IsUp(m))
-                .Select(m => $"{facts.NameOf(m.ID)}, which {(facts.LacksPeersWord ? "may be down: it" : "is connected to its peers, but")} cannot be reached from here at {string.Join(',', m.ClientURLs)}"),
+                .Select(m => $"{facts.NameOf(m.ID)}, which {(facts.LacksPeerReports ? "may be down: it" : "is connected to its peers, but")} cannot be reached from here at {string.Join(',', m.ClientURLs)}"),
         ];
     }
 

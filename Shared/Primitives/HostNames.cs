@@ -8,8 +8,8 @@ namespace Etcd.Server.Primitives;
 /// </summary>
 internal static class HostNames
 {
-    private static readonly SharedLookups<IPAddress[]> Addresses = new(static host => OffPool(() => Dns.GetHostAddresses(host)), TimeProvider.System);
-    private static readonly SharedLookups<IPHostEntry> Entries = new(static address => OffPool(() => Dns.GetHostEntry(address)), TimeProvider.System);
+    private static readonly DnsLookupCache<IPAddress[]> Addresses = new(static host => OffPool(() => Dns.GetHostAddresses(host)), TimeProvider.System);
+    private static readonly DnsLookupCache<IPHostEntry> Entries = new(static address => OffPool(() => Dns.GetHostEntry(address)), TimeProvider.System);
 
     /// <inheritdoc cref="ResolveAsync(string, Action{string}, CancellationToken)"/>
     public static Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellation) => ResolveAsync(host, null, cancellation);

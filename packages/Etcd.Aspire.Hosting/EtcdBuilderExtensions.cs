@@ -44,13 +44,13 @@ public static class EtcdBuilderExtensions
         var cluster = new EtcdClusterResource(name) { IsPublished = builder.ExecutionContext.IsPublishMode };
         string check = $"{name}_check";
         builder.Services.TryAddSingleton<ClusterClients>();
-        builder.Services.TryAddSingleton<ClusterFolders>();
+        builder.Services.TryAddSingleton<ClusterDirectories>();
         builder.Services.TryAddSingleton<MemberChanges>();
         builder.Services.AddHealthChecks().Add(
             QuietHealthCheck.CreateRegistration(check, services => ClusterHealthCheck.Create(cluster, services)));
         if (!cluster.IsPublished)
         {
-            builder.Services.AddBeforeOthers<MemberKeeper>();
+            builder.Services.AddBeforeOthers<MemberSupervisor>();
             builder.Services.AddBeforeOthers<ClusterWatcher>();
             builder.Services.AddBeforeOthers<ClusterGrowth>();
             builder.Services.AddBeforeOthers<StartProgress>();
@@ -92,8 +92,8 @@ public static class EtcdBuilderExtensions
         ArgumentOutOfRangeException.ThrowIfGreaterThan(count, MembersMax);
 
         EtcdClusterResource it = cluster.Resource;
-        while (it.Places.Count < count)
-            cluster.ApplicationBuilder.AddPlace(it, check => cluster.ApplicationBuilder.Services.AddHealthChecks().Add(check));
+        while (it.MemberSlots.Count < count)
+            cluster.ApplicationBuilder.AddMemberSlot(it, check => cluster.ApplicationBuilder.Services.AddHealthChecks().Add(check));
 
         it.SetMembers(static _ => true);
         it.DeclaredMembers = count;
@@ -167,7 +167,7 @@ public static class EtcdBuilderExtensions
             return cluster;
 
         cluster.Resource.HasTls = true;
-        foreach (EtcdMemberResource member in cluster.Resource.Places)
+        foreach (EtcdMemberResource member in cluster.Resource.MemberSlots)
         {
             member.Endpoint(EtcdMemberResource.ClientEndpointName).UriScheme = "https";
             member.Endpoint(EtcdMemberResource.PeerEndpointName).UriScheme = "https";
@@ -186,7 +186,7 @@ public static class EtcdBuilderExtensions
         ArgumentException.ThrowIfNullOrEmpty(path);
 
         cluster.Resource.Executable = path;
-        foreach (EtcdMemberResource member in cluster.Resource.Places)
+        foreach (EtcdMemberResource member in cluster.Resource.MemberSlots)
             cluster.ApplicationBuilder.CreateResourceBuilder(member).WithCommand(path);
 
         return cluster;
@@ -225,23 +225,23 @@ public static class EtcdBuilderExtensions
         foreach (EtcdClusterResource cluster in clusters)
         {
             cluster.Seed?.Read();
-            while (cluster.Places.Count < MembersMax)
-                builder.AddPlace(cluster, checks.Add);
+            while (cluster.MemberSlots.Count < MembersMax)
+                builder.AddMemberSlot(cluster, checks.Add);
         }
 
         ClusterStart.Prepare(
-            clusters, e.Services.GetRequiredService<ClusterFolders>(), e.Services.GetRequiredService<ResourceLoggerService>().GetLogger);
+            clusters, e.Services.GetRequiredService<ClusterDirectories>(), e.Services.GetRequiredService<ResourceLoggerService>().GetLogger);
         foreach (EtcdClusterResource cluster in clusters)
         {
-            foreach (EtcdMemberResource later in cluster.Places.Except(cluster.Members))
+            foreach (EtcdMemberResource later in cluster.MemberSlots.Except(cluster.Members))
                 builder.CreateResourceBuilder(later).WithExplicitStart().WithInitialState(Hidden);
 
             LoadTimeout.Extend(builder, cluster);
             if (cluster.Certificates is { } certificates)
-                Trust.Add(builder, cluster, certificates);
+                CaTrust.Add(builder, cluster, certificates);
         }
 
         foreach (IResource resource in e.Model.Resources.Where(static r => r is EtcdMemberResource or EtcdBrowserResource))
-            PlainUrls.Use(resource);
+            EndpointUrlWorkaround.Use(resource);
     }
 }

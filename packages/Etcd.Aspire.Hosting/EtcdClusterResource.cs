@@ -47,7 +47,7 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     internal List<DeclaredService> Services { get; } = [];
 
     /// <summary>All member resources: the current members, and the spare ones that a command can add.</summary>
-    internal List<EtcdMemberResource> Places { get; } = [];
+    internal List<EtcdMemberResource> MemberSlots { get; } = [];
 
     /// <summary>The number of members that the AppHost declares.</summary>
     internal int DeclaredMembers { get; set; }
@@ -74,7 +74,7 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     internal PublishedTls? PublishedTls { get; set; }
 
     /// <summary>Null without single sign-on.</summary>
-    internal PublishedPeople? PublishedPeople { get; set; }
+    internal PublishedSignOn? PublishedSignOn { get; set; }
 
     internal PublishedBrowser? PublishedBrowser { get; set; }
 
@@ -189,7 +189,7 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     }
 
     /// <summary>Sets which member resources are current members.</summary>
-    internal void SetMembers(Func<EtcdMemberResource, bool> isMember) => _members = [.. Places.Where(isMember)];
+    internal void SetMembers(Func<EtcdMemberResource, bool> isMember) => _members = [.. MemberSlots.Where(isMember)];
 
     internal ReferenceExpression PublishedConnectionString(string user, ParameterResource? password)
     {

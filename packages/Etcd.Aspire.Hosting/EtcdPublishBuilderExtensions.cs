@@ -110,7 +110,7 @@ public static class EtcdPublishBuilderExtensions
             throw new ArgumentException("The browser's URL must be https://host, or http on localhost, without a path.", nameof(publicUrl));
         }
 
-        cluster.Resource.PublishedPeople = signOn is null ? null : PublishedPeople.Of(signOn);
+        cluster.Resource.PublishedSignOn = signOn is null ? null : PublishedSignOn.Of(signOn);
         image = string.IsNullOrWhiteSpace(image) ? null : image;
         IResourceBuilder<ContainerResource> browser = PublishedBrowser.Add(cluster, publicUrl, signOn, image);
         cluster.Resource.PublishedBrowser = new PublishedBrowser(browser.Resource, publicUrl, signOn, image, IsConfigured: configure is not null);

@@ -119,7 +119,7 @@ public static class EtcdServerBuilderExtensions
         ArgumentNullException.ThrowIfNull(configure);
 
         cluster.Resource.ConfigureMember += configure;
-        foreach (EtcdMemberResource member in cluster.Resource.Places)
+        foreach (EtcdMemberResource member in cluster.Resource.MemberSlots)
             configure(cluster.ApplicationBuilder.CreateResourceBuilder(member));
 
         return cluster;

@@ -13,15 +13,15 @@ internal static class MemberBuilder
     /// <param name="builder">The application.</param>
     /// <param name="cluster">The cluster.</param>
     /// <param name="addCheck">Registers the member's health check.</param>
-    public static IResourceBuilder<EtcdMemberResource> AddPlace(
+    public static IResourceBuilder<EtcdMemberResource> AddMemberSlot(
         this IDistributedApplicationBuilder builder, EtcdClusterResource cluster, Action<HealthCheckRegistration> addCheck)
     {
         (string server, string[] serverArguments) = PackagedProgram.Find(PackagedProgram.Server, builder.AppHostAssembly);
-        string name = $"{cluster.Name}-{cluster.Places.Count}";
+        string name = $"{cluster.Name}-{cluster.MemberSlots.Count}";
         EtcdMemberResource resource = cluster.IsPublished
             ? new StatefulMemberResource(name, server, builder.AppHostDirectory, cluster)
             : new EtcdMemberResource(name, cluster.Executable ?? server, builder.AppHostDirectory, cluster);
-        cluster.Places.Add(resource);
+        cluster.MemberSlots.Add(resource);
         string scheme = cluster.HasTls ? "https" : "http";
         IResourceBuilder<EtcdMemberResource> member = builder.AddResource(resource)
             .WithIconName(ClusterWatcher.MemberIcon)

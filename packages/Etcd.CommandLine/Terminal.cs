@@ -40,7 +40,7 @@ public sealed record Terminal(Stream Input, ByteOutput Output, ByteOutput Error,
         return new Terminal(
             new BufferedStream(
                 IsTerminal(Console.IsInputRedirected) ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0) : Console.OpenStandardInput()),
-            new ByteOutput(IsTerminal(Console.IsOutputRedirected) ? new TerminalStream(1) : Console.OpenStandardOutput()) { HasNoReader = Descriptor.OutputHasNoReader },
+            new ByteOutput(IsTerminal(Console.IsOutputRedirected) ? new TerminalStream(1) : Console.OpenStandardOutput()) { HasNoReader = FileDescriptorPoll.OutputHasNoReader },
             new ByteOutput(IsTerminal(Console.IsErrorRedirected) ? new TerminalStream(2) : Console.OpenStandardError()) { IsOptional = true },
             Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(v => (string)v.Key, v => (string?)v.Value ?? ""))
         {

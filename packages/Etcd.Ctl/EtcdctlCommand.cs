@@ -23,7 +23,7 @@ internal sealed class EtcdctlCommand : ProgramCommand
         : base("etcdctl", "A command-line client for etcd.")
     {
         Groups = CommandGroups.All;
-        HelpEnd = "Use \"etcdctl options\" to list the global flags.";
+        HelpFooter = "Use \"etcdctl options\" to list the global flags.";
         ListsOwnFlags = false;
         VariablePrefix = "ETCDCTL";
         // Tutorials for etcd 3.3 and older set the first one; the others are arguments of watch.
@@ -51,5 +51,5 @@ internal sealed class EtcdctlCommand : ProgramCommand
     /// <summary>Whether the process runs only this command, which may then change process-wide settings.</summary>
     public bool OwnsProcess { get; init; }
 
-    protected override CommandFailedException? Explain(Exception exception) => Failures.Explain(exception);
+    protected override CommandFailedException? Explain(Exception exception) => ErrorMessages.Explain(exception);
 }

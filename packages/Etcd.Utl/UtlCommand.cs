@@ -6,7 +6,7 @@ using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Utl.Archives;
 using Etcd.Utl.Databases;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 using Etcd.Utl.Defragmentation;
 using Etcd.Utl.Migration;
 using Etcd.Utl.Snapshots;
@@ -26,7 +26,7 @@ internal sealed class UtlCommand : ProgramCommand
     public UtlCommand()
         : base("etcdutl", "Offline tools for etcd data directories, snapshots and archives.")
     {
-        HelpsByUsage = true;
+        ShowsOnlyUsage = true;
         RepeatsErrors = true;
         foreach (Option flag in new Option[] { _timeout, _writeOut })
         {
@@ -36,12 +36,12 @@ internal sealed class UtlCommand : ProgramCommand
 
         ConsoleCommand[] all =
         [
-            new CommandFamily(
+            new ParentCommand(
                 "archive <subcommand>", "Lists, verifies and restores continuous backups", null, new ArchiveListCommand(), new ArchiveRestoreCommand(), new ArchiveVerifyCommand()),
             new DefragCommand(),
             new HashKvCommand(),
             new MigrateCommand(),
-            new CommandFamily(
+            new ParentCommand(
                 "snapshot <subcommand>", "Manages snapshots", null, new SnapshotRestoreCommand(), new SnapshotSaveCommand(), new SnapshotStatusCommand()),
             new VerifyCommand(),
             new VersionCommand(Name),
@@ -57,7 +57,7 @@ internal sealed class UtlCommand : ProgramCommand
 
     /// <summary>Writes a command's output in the requested format.</summary>
     /// <exception cref="CommandFailedException">There is no such format.</exception>
-    public static void Write(Invocation call, Answer answer) => answer.Write(FormatOf(call), call.Terminal.Output);
+    public static void Write(Invocation call, CommandOutput commandOutput) => commandOutput.Write(FormatOf(call), call.Terminal.Output);
 
     /// <summary>The format that was asked for. Commands check it before long work.</summary>
     /// <exception cref="CommandFailedException">There is no such format.</exception>

@@ -8,7 +8,7 @@ internal sealed record PageState(
     IReadOnlyList<Shipper> Shippers,
     long Shipped,
     ShopSettings Settings,
-    OrderFigures Orders,
+    OrderMetrics Orders,
     IReadOnlyList<Moment> Moments,
     IReadOnlyList<Note> Notes,
     bool IsHurried,
@@ -36,4 +36,4 @@ internal sealed record Member(string Name, string Role, long Revision, string Pr
 /// <param name="PerSecond">Orders a second, now.</param>
 /// <param name="Median">The median latency in milliseconds, now.</param>
 /// <param name="Slowest">The 99th percentile of the last minute.</param>
-internal sealed record OrderFigures(long Placed, int Lost, int Doubled, long Errors, decimal Price, double PerSecond, double Median, double Slowest);
+internal sealed record OrderMetrics(long Placed, int Lost, int Doubled, long Errors, decimal Price, double PerSecond, double Median, double Slowest);

@@ -13,7 +13,7 @@ builder.AddShopSettings();
 builder.Services.AddEtcdServiceEndpointProvider();
 
 // An order that fails is sent again, to any instance of the orders service. It keeps its id, so it is placed once.
-builder.Services.AddHttpClient(Customers.Orders, http => http.BaseAddress = new Uri("http://orders"));
+builder.Services.AddHttpClient(CustomerSimulator.Orders, http => http.BaseAddress = new Uri("http://orders"));
 builder.Services.ConfigureAll<HttpStandardResilienceOptions>(http =>
 {
     http.Retry.Delay = TimeSpan.FromMilliseconds(100);
@@ -21,17 +21,17 @@ builder.Services.ConfigureAll<HttpStandardResilienceOptions>(http =>
     http.CircuitBreaker.FailureRatio = 0.9;
 });
 
-builder.Services.AddSingleton<Audit>().AddSingleton<LastMinute>();
-builder.Services.AddSingleton<Customers>().AddHostedService(services => services.GetRequiredService<Customers>());
-builder.Services.AddSingleton<Observer>().AddHostedService(services => services.GetRequiredService<Observer>());
+builder.Services.AddSingleton<OrderAudit>().AddSingleton<OrderStatistics>();
+builder.Services.AddSingleton<CustomerSimulator>().AddHostedService(services => services.GetRequiredService<CustomerSimulator>());
+builder.Services.AddSingleton<ClusterObserver>().AddHostedService(services => services.GetRequiredService<ClusterObserver>());
 
 WebApplication app = builder.Build();
 app.MapDefaultEndpoints();
 app.UseFileServer();
 
 // What the page shows, twice a second.
-app.MapGet("/live", (Observer observer, IHostApplicationLifetime lifetime, CancellationToken aborted) =>
-    TypedResults.ServerSentEvents(observer.ReadAsync(lifetime.ApplicationStopping, aborted)));
+app.MapGet("/live", (ClusterObserver clusterObserver, IHostApplicationLifetime lifetime, CancellationToken aborted) =>
+    TypedResults.ServerSentEvents(clusterObserver.ReadAsync(lifetime.ApplicationStopping, aborted)));
 
 // The AppHost passes these addresses.
 app.MapGet("/links", (IConfiguration configuration) =>
@@ -51,15 +51,15 @@ app.MapPut("/settings/{name}", async Task<IResult> (string name, [FromBody] stri
     return Results.NoContent();
 });
 
-app.MapPut("/load", (Customers customers) => customers.Hurry());
-app.MapDelete("/load", (Customers customers) => customers.Rest());
+app.MapPut("/load", (CustomerSimulator customerSimulator) => customerSimulator.Hurry());
+app.MapDelete("/load", (CustomerSimulator customerSimulator) => customerSimulator.Rest());
 
 // The AppHost kills the process, and starts it again. These endpoints avoid POST, which other sites' pages could send.
-app.MapDelete("/leader", async Task<IResult> (Observer observer, CancellationToken aborted) =>
-    await observer.KillLeaderAsync(aborted) ? Results.NoContent() : Results.Conflict());
+app.MapDelete("/leader", async Task<IResult> (ClusterObserver clusterObserver, CancellationToken aborted) =>
+    await clusterObserver.KillLeaderAsync(aborted) ? Results.NoContent() : Results.Conflict());
 
 // The AppHost suspends the process for a few seconds.
-app.MapPut("/leader/frozen", async Task<IResult> (Observer observer, CancellationToken aborted) =>
-    await observer.FreezeLeaderAsync(aborted) ? Results.NoContent() : Results.Conflict());
+app.MapPut("/leader/frozen", async Task<IResult> (ClusterObserver clusterObserver, CancellationToken aborted) =>
+    await clusterObserver.FreezeLeaderAsync(aborted) ? Results.NoContent() : Results.Conflict());
 
 app.Run();

@@ -6,7 +6,7 @@ namespace Etcd.Bench.Tests;
 public sealed class ApplyHeldTests
 {
     [Fact]
-    public void The_figure_is_of_what_came_between()
+    public void Histogram_difference_covers_only_the_interval_between_two_scrapes()
     {
         var before = ApplyHeld.Parse(Page(5, 7, 9, 9));
         var after = ApplyHeld.Parse(Page(15, 18, 20, 20));
@@ -18,7 +18,7 @@ public sealed class ApplyHeldTests
     }
 
     [Fact]
-    public void What_is_longer_than_all_bounds_is_seen()
+    public void A_duration_above_all_buckets_is_reported_as_infinite()
     {
         var held = ApplyHeld.Parse(Page(1, 1, 1, 2));
 
@@ -26,7 +26,7 @@ public sealed class ApplyHeldTests
     }
 
     [Fact]
-    public void A_server_without_the_figure_has_none()
+    public void A_server_without_the_metric_yields_no_histogram()
     {
         var none = ApplyHeld.Parse("etcd_debugging_mvcc_watcher_total 1\n");
 

@@ -15,7 +15,7 @@ namespace Etcd.Bench.Tests;
 public sealed class ArgumentTests
 {
     [Fact]
-    public void Reports_do_not_overwrite_the_published_figures() => Assert.All(
+    public void Reports_do_not_overwrite_the_published_results() => Assert.All(
         [Compare().MarkdownPath, Store().MarkdownPath, Sdk().MarkdownPath, Watch().MarkdownPath],
         path => Assert.EndsWith(Path.Combine("artifacts", "bench"), Path.GetDirectoryName(path), StringComparison.Ordinal));
 
@@ -108,7 +108,7 @@ public sealed class ArgumentTests
     [InlineData("--ours-only and --etcd-only exclude each other", "--ours-only", "--etcd-only")]
     [InlineData("File does not exist: '/does/not/exist'.", "--server", "/does/not/exist")]
     [InlineData("Unrecognized command or argument '--clients'.", "--clients", "1")]
-    public void What_is_wrong_with_a_failover_is_said(string message, params string[] arguments) =>
+    public void Invalid_failover_arguments_are_reported(string message, params string[] arguments) =>
         Assert.Contains(message, Errors(FailoverCommand.Create(), arguments));
 
     [Fact]
@@ -147,14 +147,14 @@ public sealed class ArgumentTests
     [InlineData("Unrecognized command or argument '--rate'.", "--rate", "1")]
     [InlineData("--members requires --gigabytes", "--members", "3")]
     [InlineData("--part excludes --gigabytes", "--gigabytes", "3", "--part", "rest")]
-    public void What_is_wrong_with_a_run_of_the_store_is_said(string message, params string[] arguments) =>
+    public void Invalid_store_arguments_are_reported(string message, params string[] arguments) =>
         Assert.Contains(message, Errors(StoreCommand.Create(), arguments));
 
     [Theory]
     [InlineData("--target follower: it is one of all, leader", "--target", "follower")]
     [InlineData("File does not exist: '/does/not/exist'.", "--baseline", "/does/not/exist")]
     [InlineData("Unrecognized command or argument '--kills'.", "--kills", "1")]
-    public void What_is_wrong_with_a_comparison_is_said(string message, params string[] arguments) =>
+    public void Invalid_comparison_arguments_are_reported(string message, params string[] arguments) =>
         Assert.Contains(message, Errors(CompareCommand.Create(), arguments));
 
     [Fact]
@@ -176,7 +176,7 @@ public sealed class ArgumentTests
     [InlineData("--operations put,delete: some of put, get, past, watch are needed, with commas between", "--operations", "put,delete")]
     [InlineData("--callers 0: numbers above 0 are needed, with commas between", "--callers", "0")]
     [InlineData("--value-size 7: a whole number of at least 8 is needed", "--value-size", "7")]
-    public void What_is_wrong_with_a_measurement_of_the_client_is_said(string message, params string[] arguments) =>
+    public void Invalid_client_benchmark_arguments_are_reported(string message, params string[] arguments) =>
         Assert.Contains(message, Errors(SdkCommand.Create(), arguments));
 
     [Fact]
@@ -196,7 +196,7 @@ public sealed class ArgumentTests
     }
 
     [Fact]
-    public void A_load_is_what_was_typed()
+    public void Load_options_match_the_arguments()
     {
         LoadOptions options = LoadCommand.Read(Typed(LoadCommand.Create(), "--endpoint", "http://[::1]:41379", "--workload=range", "--total", "10"));
 

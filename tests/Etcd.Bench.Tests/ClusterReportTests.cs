@@ -37,7 +37,7 @@ public sealed class ClusterReportTests
     }
 
     [Fact]
-    public void A_status_says_who_it_is_who_leads_and_how_far_it_is()
+    public void A_status_has_the_member_ID_the_leader_and_the_progress()
     {
         // header { cluster_id 1, member_id 300, revision 5 }, version "3", dbSize 9, leader 300, raftIndex 8, raftTerm 2
         byte[] message = [0x0A, 7, 0x08, 1, 0x10, 0xAC, 0x02, 0x18, 5, 0x12, 1, (byte)'3', 0x18, 9, 0x20, 0xAC, 0x02, 0x28, 8, 0x30, 2];

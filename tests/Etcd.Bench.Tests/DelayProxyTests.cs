@@ -52,7 +52,7 @@ public sealed class DelayProxyTests : IDisposable
     }
 
     [Fact]
-    public async Task A_connection_to_nobody_ends()
+    public async Task A_connection_to_an_unreachable_target_is_closed()
     {
         _server.Stop();
         using var client = new TcpClient();

@@ -20,7 +20,7 @@ public sealed class LimitsReportTests
     private readonly LimitsReport _report = new(Options, new MachineFacts("", "", 2, "", "", "", "", ""), new Side("ours", "Etcd.Server"));
 
     [Fact]
-    public void What_costs_more_for_each_of_ten_times_as_many_is_named()
+    public void Superlinear_growth_is_reported()
     {
         _report.Rows.Add(new LimitRow("keys", 1000, new LimitFigure("put", 10, 100), new LimitFigure("put", 12, 130)));
         _report.Rows.Add(new LimitRow("keys", 1000, new LimitFigure("restart", 2), new LimitFigure("restart", 5)));
@@ -32,7 +32,7 @@ public sealed class LimitsReportTests
     }
 
     [Fact]
-    public void What_the_real_etcd_needs_has_rows_of_its_own_and_counts_for_nothing()
+    public void Results_of_etcd_have_their_own_rows_and_are_not_checked_for_growth()
     {
         _report.Rows.Add(new LimitRow("keys", 1000, new LimitFigure("put", 10, 100), new LimitFigure("put", 10, 100)));
         _report.Rows.Add(new LimitRow("keys", 1000, new LimitFigure("put", 20, 100), new LimitFigure("put", 90, 900)) { IsOfEtcd = true });
@@ -44,7 +44,7 @@ public sealed class LimitsReportTests
     }
 
     [Fact]
-    public void If_nothing_grows_that_is_said()
+    public void The_report_says_so_if_nothing_grows_superlinearly()
     {
         _report.Rows.Add(new LimitRow("keys", 1000, new LimitFigure("put", 10, 100), new LimitFigure("put", 10, 90)));
         _report.Rows.Add(new LimitRow("keys", 1000, new LimitFigure("put", 10, 0), new LimitFigure("put", 10, 90)));
@@ -53,7 +53,7 @@ public sealed class LimitsReportTests
     }
 
     [Fact]
-    public void A_refusal_has_its_limit_and_its_time()
+    public void A_refusal_row_shows_the_limit_and_the_latency()
     {
         _report.Refusals.Add(new Refusal("a put of 15 MiB", "--max-request-bytes=1572864", "InvalidArgument: too large", 12.34));
 

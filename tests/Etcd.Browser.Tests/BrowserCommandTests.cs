@@ -7,7 +7,7 @@ public sealed class BrowserCommandTests
     private const string SignOn = "--public-url=https://a.example --oidc-issuer=https://b.example --oidc-client-id=c";
 
     [Fact]
-    public void It_shows_the_usual_member_on_this_machine_alone()
+    public void Defaults_are_the_local_member_and_a_loopback_listener()
     {
         BrowserOptions options = Read()!;
         Assert.Equal(["http://127.0.0.1:2379"], options.Store.Endpoints);
@@ -38,7 +38,7 @@ public sealed class BrowserCommandTests
     [InlineData("--listen takes an address such as http://127.0.0.1:8379, not '8379'.", "--listen", "8379")]
     [InlineData("Unrecognized option '--endpoint'. See --help.", "--endpoint")]
     [InlineData("Unrecognized option '--urls'. See --help.", "--endpoints", "localhost:2379", "--urls", "http://127.0.0.1:1")]
-    public void What_is_wrong_is_named(string expected, params string[] arguments)
+    public void Invalid_arguments_are_named_in_the_error(string expected, params string[] arguments)
     {
         var command = new BrowserCommand();
         ParseResult values = command.Parse(arguments);

@@ -14,7 +14,7 @@ namespace Etcd.Client.Tests;
 /// </summary>
 [Collection(Name)]
 [CollectionDefinition(Name, DisableParallelization = true)]
-public sealed class AllocationTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class AllocationTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     public const string Name = "measures the process";
 

@@ -8,4 +8,4 @@ using Etcd.TestKit;
 namespace Etcd.Client.Tests;
 
 /// <summary>See <see cref="LongestFirst"/>.</summary>
-public sealed class FailuresFirst() : LongestFirst(nameof(ConnectionFailureTests), nameof(AnswerFailureTests));
+public sealed class FailuresFirst() : LongestFirst(nameof(ConnectionFailureTests), nameof(ErrorResponseFailureTests));

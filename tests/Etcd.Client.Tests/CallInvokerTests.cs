@@ -8,12 +8,12 @@ using Grpc.Core;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: generated clients of etcd's services work over the connections of an <see cref="EtcdClient"/>, with its retries and its errors.</summary>
-public sealed class CallInvokerTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class CallInvokerTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 
     [Fact]
-    public async Task An_answer_comes_with_all_that_is_in_it()
+    public async Task A_response_includes_its_full_header()
     {
         EtcdClient client = NewClient();
         foreach (CallInvoker invoker in new[] { client.CreateCallInvoker(), client.CreateCallInvoker(Url) })
@@ -69,7 +69,7 @@ public sealed class CallInvokerTests(OurMember member) : ClientSuite, IClassFixt
     }
 
     [Fact]
-    public async Task A_long_answer_comes_in_parts()
+    public async Task A_streamed_range_merges_into_a_complete_response()
     {
         var keys = new KV.KVClient(NewClient().CreateCallInvoker());
         await keys.PutAsync(new PutRequest { Key = Key("k"), Value = ByteString.CopyFromUtf8("v") }, cancellationToken: Token);

@@ -41,7 +41,7 @@ public sealed class ClusterChangeTests : ClientSuite, IAsyncLifetime
 
     /// <summary>A watch at its next revision would be silent until the new data have as many; the ids are the same.</summary>
     [Fact]
-    public async Task A_cluster_that_was_made_anew_is_known_by_its_lower_revision()
+    public async Task A_recreated_cluster_is_detected_by_its_lower_revision()
     {
         EtcdClient client = NewClient();
         for (int i = 0; i < 20; i++)
@@ -65,7 +65,7 @@ public sealed class ClusterChangeTests : ClientSuite, IAsyncLifetime
     [Theory]
     [InlineData(null)]
     [InlineData("another")]
-    public async Task Who_waits_at_a_queue_or_a_barrier_waits_on_where_the_data_were_replaced(string? token)
+    public async Task Queue_and_barrier_waiters_follow_a_replacement_of_the_data(string? token)
     {
         EtcdClient client = NewClient();
         for (int i = 0; i < 20; i++)
@@ -86,7 +86,7 @@ public sealed class ClusterChangeTests : ClientSuite, IAsyncLifetime
 
     /// <summary>They look at the old data, and their watches begin at the new, one after the other on a stream that stays.</summary>
     [Fact]
-    public async Task Who_waits_for_what_comes_after_a_look_notices_that_the_data_were_replaced_since()
+    public async Task A_waiter_notices_data_that_was_replaced_between_its_read_and_its_watch()
     {
         EtcdClient client = NewClient();
         for (int i = 0; i < 20; i++)
@@ -95,8 +95,8 @@ public sealed class ClusterChangeTests : ClientSuite, IAsyncLifetime
         await new EtcdBarrier(client, "barrier").HoldAsync(cancellationToken: Token);
         using var mayGoOn = new SemaphoreSlim(0);
         int looks = 0;
-        IEtcdClient slow = BetweenKv.Create(client, (name, _, go) =>
-            name == nameof(IEtcdKv.GetRangeAsync) ? Between.Answer(LookAsync((ValueTask<EtcdRangeResult>)go()!)) : go());
+        IEtcdClient slow = KvInterceptor.Create(client, (name, _, go) =>
+            name == nameof(IEtcdKv.GetRangeAsync) ? InterceptingProxy.Answer(LookAsync((ValueTask<EtcdRangeResult>)go()!)) : go());
         Task passing = new EtcdBarrier(slow, "barrier").WaitAsync(Token).AsTask();
         Task<EtcdKeyValue> taking = new EtcdQueue(slow, "queue").DequeueAsync(Token).AsTask();
         await UntilAsync(() => Volatile.Read(ref looks) == 2);
@@ -122,7 +122,7 @@ public sealed class ClusterChangeTests : ClientSuite, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watch_lists_again_where_it_is_told_so()
+    public async Task A_watch_relists_after_a_cluster_change_if_configured()
     {
         EtcdClient client = NewClient();
         await client.Kv.PutAsync("gone", "old", cancellationToken: Token);
@@ -154,7 +154,7 @@ public sealed class ClusterChangeTests : ClientSuite, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_cache_becomes_that_of_the_new_cluster_and_its_watchers_know()
+    public async Task A_cache_reloads_from_the_new_cluster_and_notifies_its_watchers()
     {
         EtcdClient client = NewClient();
         await client.Kv.PutAsync("gone", "old", cancellationToken: Token);

@@ -87,7 +87,7 @@ public sealed class CutConnectionTests : ClientSuite
     {
         await using var connection = new EtcdConnection(new EtcdClientOptions { Endpoints = { "http://127.0.0.1:1" } }, null);
 
-        Exception? failure = Caller.Translate(raw, connection.Pool.All[0], changes: true, CancellationToken.None);
+        Exception? failure = CallExecutor.Translate(raw, connection.Pool.All[0], changes: true, CancellationToken.None);
 
         Assert.True(Assert.IsType<EtcdUnavailableException>(failure).IsTransient);
     }

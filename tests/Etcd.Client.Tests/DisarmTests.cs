@@ -1,10 +1,10 @@
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: an alarm without a member or a kind disarms all that it matches, although the server takes only exact ones.</summary>
-public sealed class DisarmTests(OurMember member) : IClassFixture<OurMember>
+public sealed class DisarmTests(ClientServerFixture member) : IClassFixture<ClientServerFixture>
 {
     [Fact]
-    public async Task What_is_left_open_matches_any()
+    public async Task Disarming_without_a_member_or_a_type_matches_any()
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         await using var client = new EtcdClient($"Endpoints={member.Url};Timeout=00:01:00");

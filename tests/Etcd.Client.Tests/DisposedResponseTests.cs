@@ -6,16 +6,16 @@ namespace Etcd.Client.Tests;
 /// Goal: a call whose response gRPC disposes of while it opens it ends like any cancelled or interrupted call. Method: the race lasts a few
 /// instructions, so the tests get the exception from a response whose stream is gone, and wrap it as gRPC does.
 /// </summary>
-public sealed class DisposedResponseTests(OurMember member) : IClassFixture<OurMember>
+public sealed class DisposedResponseTests(ClientServerFixture member) : IClassFixture<ClientServerFixture>
 {
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task It_is_a_cancellation_if_the_caller_has_cancelled(bool isDisposed)
+    public async Task A_disposed_response_is_a_cancellation_if_the_caller_has_cancelled(bool isDisposed)
     {
         var cancelled = new CancellationToken(canceled: true);
 
-        Exception? seen = Caller.Translate(await RaceAsync(isDisposed), null, changes: true, cancelled);
+        Exception? seen = CallExecutor.Translate(await RaceAsync(isDisposed), null, changes: true, cancelled);
 
         Assert.Equal(cancelled, Assert.IsType<OperationCanceledException>(seen).CancellationToken);
     }
@@ -23,10 +23,10 @@ public sealed class DisposedResponseTests(OurMember member) : IClassFixture<OurM
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Otherwise_it_is_transient_and_a_write_may_have_applied(bool isDisposed)
+    public async Task A_disposed_response_is_otherwise_transient_with_an_unknown_write_outcome(bool isDisposed)
     {
         EtcdUnavailableException seen = Assert.IsType<EtcdUnavailableException>(
-            Caller.Translate(await RaceAsync(isDisposed), null, changes: true, CancellationToken.None));
+            CallExecutor.Translate(await RaceAsync(isDisposed), null, changes: true, CancellationToken.None));
 
         Assert.True(seen.IsTransient && seen.OutcomeUnknown);
     }

@@ -298,11 +298,11 @@ public sealed class ConnectionFailureTests : FailureTests
     [InlineData("no HTTP/2")]
     [InlineData("HTTP 503")]
     [Trait("Category", "CI")]
-    public Task What_fails_is_an_exception_of_the_client(string trouble) => CheckAsync(trouble);
+    public Task Every_failure_surfaces_as_an_SDK_exception(string trouble) => CheckAsync(trouble);
 }
 
 /// <summary>Each call is answered with an error.</summary>
-public sealed class AnswerFailureTests : FailureTests
+public sealed class ErrorResponseFailureTests : FailureTests
 {
     [Theory]
     [InlineData(StatusCode.Cancelled)]
@@ -312,5 +312,5 @@ public sealed class AnswerFailureTests : FailureTests
     [InlineData(StatusCode.Internal)]
     [InlineData(StatusCode.Unavailable)]
     [InlineData(StatusCode.Unauthenticated)]
-    public Task What_fails_is_an_exception_of_the_client(StatusCode code) => CheckAsync(code.ToString());
+    public Task Every_failure_surfaces_as_an_SDK_exception(StatusCode code) => CheckAsync(code.ToString());
 }

@@ -15,7 +15,7 @@ namespace Etcd.Client.Tests;
 /// Goal: the client sees from its sockets which endpoint hangs. Etcd.VirtualTime.Tests covers what follows from that. Method: pings and
 /// attempt timeouts are off, and the test moves the client's clock.
 /// </summary>
-public sealed class HungEndpointTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class HungEndpointTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
 

@@ -6,7 +6,7 @@ namespace Etcd.Client.Tests;
 /// <summary>Goal: a connection string carries CAs, and a mistake in them fails before the first call.</summary>
 public sealed class InlineCaTests
 {
-    private static readonly Issued Ca = CertificateShapes.Ca(null);
+    private static readonly IssuedCertificate Ca = CertificateShapes.Ca(null);
 
     [Theory]
     [InlineData("Endpoints=http://a:1;CaData=x", "an http:// endpoint would not use TLS")]
@@ -27,7 +27,7 @@ public sealed class InlineCaTests
     }
 
     [Fact]
-    public void Mistakes_are_named()
+    public void Invalid_CA_data_is_reported_with_its_cause()
     {
         Refused("https://a:1", "ca.pem", "not a PEM file in base64");
         Refused("https://a:1", Encode(Ca.Pem)[..100], "no PEM certificate");

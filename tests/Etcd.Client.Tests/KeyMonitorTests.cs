@@ -85,7 +85,7 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "CI")]
-    public async Task A_holder_is_told_when_an_exact_restore_revives_its_predecessor(string kind)
+    public async Task A_holder_is_notified_when_an_exact_restore_revives_its_predecessor(string kind)
     {
         if (kind == "semaphore")
             await HoldAsync(kind, await NewSessionAsync());

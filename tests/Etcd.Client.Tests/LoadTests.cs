@@ -5,7 +5,7 @@ using Etcd.TestKit.Network;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: many calls at once neither stall nor lose anything, also while an endpoint dies under them.</summary>
-public sealed class LoadTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class LoadTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 

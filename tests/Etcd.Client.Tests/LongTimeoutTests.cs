@@ -4,7 +4,7 @@ using Etcd.Client.Tests.Suites;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: <see cref="TimeSpan.MaxValue"/> works as any timeout, or is refused with the option's name. Method: every such property.</summary>
-public sealed class LongTimeoutTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class LongTimeoutTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     public static TheoryData<string> Options => [.. Properties.Select(static property => property.Name)];
 

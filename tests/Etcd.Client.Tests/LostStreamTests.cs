@@ -7,12 +7,12 @@ namespace Etcd.Client.Tests;
 /// Goal: watches and sessions do not wait for ever at a call that is dead. Method: a server that ends the first call before it has heard its first
 /// request, and a member that takes the server's place before the client can know.
 /// </summary>
-public sealed class LostStreamTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class LostStreamTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 
     [Fact]
-    public async Task A_watch_that_a_server_hands_back_as_it_goes_is_opened_anew()
+    public async Task A_watch_refused_during_server_shutdown_is_reopened()
     {
         EtcdClient client = NewClient(StartGoing().Url);
 

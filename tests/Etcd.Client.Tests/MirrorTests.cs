@@ -5,9 +5,9 @@ namespace Etcd.Client.Tests;
 
 /// <summary>
 /// Goal: a copy does not become older than it was. Method: a destination whose answers are lost when the test says so. What else a mirror does is in
-/// <see cref="CopySuite"/>.
+/// <see cref="CacheAndMirrorSuite"/>.
 /// </summary>
-public sealed class MirrorTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class MirrorTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 
@@ -26,14 +26,14 @@ public sealed class MirrorTests(OurMember member) : ClientSuite, IClassFixture<O
         EtcdClient client = NewClient();
         bool loses = false;
         EtcdTxn? late = null;
-        IEtcdClient destination = BetweenKv.Create(NewClient(), (name, arguments, go) =>
+        IEtcdClient destination = KvInterceptor.Create(NewClient(), (name, arguments, go) =>
         {
             if (name != nameof(IEtcdKv.CommitAsync) || !Volatile.Read(ref loses) || late is not null)
                 return go();
 
             late = (EtcdTxn)arguments[0]!;
             var unknown = new Failure { Message = "lost", Code = Grpc.Core.StatusCode.Unavailable, OutcomeUnknown = true };
-            return Between.Answer(ValueTask.FromException<EtcdTxnResult>(new EtcdException(unknown)));
+            return InterceptingProxy.Answer(ValueTask.FromException<EtcdTxnResult>(new EtcdException(unknown)));
         });
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(Token);
         var mirror = new EtcdMirror(client, destination, new EtcdMirrorOptions { Prefix = from, DestinationPrefix = (EtcdKey)to });
@@ -69,14 +69,14 @@ public sealed class MirrorTests(OurMember member) : ClientSuite, IClassFixture<O
         EtcdClient client = NewClient();
         EtcdTxn? late = null;
         using var first = CancellationTokenSource.CreateLinkedTokenSource(Token);
-        IEtcdClient destination = BetweenKv.Create(NewClient(), (name, arguments, go) =>
+        IEtcdClient destination = KvInterceptor.Create(NewClient(), (name, arguments, go) =>
         {
             if (name != nameof(IEtcdKv.CommitAsync) || late is not null)
                 return go();
 
             late = (EtcdTxn)arguments[0]!;
             first.Cancel();
-            return Between.Answer(ValueTask.FromCanceled<EtcdTxnResult>(first.Token));
+            return InterceptingProxy.Answer(ValueTask.FromCanceled<EtcdTxnResult>(first.Token));
         });
         var options = new EtcdMirrorOptions { Prefix = from, DestinationPrefix = (EtcdKey)to };
         await client.Kv.PutAsync(from + "k", "1", cancellationToken: Token);

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: null where it is not allowed is refused at once, and named.</summary>
-public sealed class NullArgumentTests(OurMember member) : IClassFixture<OurMember>
+public sealed class NullArgumentTests(ClientServerFixture member) : IClassFixture<ClientServerFixture>
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 

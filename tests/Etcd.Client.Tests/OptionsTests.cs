@@ -98,7 +98,7 @@ public sealed class OptionsTests
     [InlineData("Endpoints=http://a;Pasword=secret")]
     [InlineData("Endpoints=http://a;Timeout=secret")]
     [InlineData("Endpoints=http://a;RequireLeader=secret")]
-    public void What_does_not_fit_is_named_without_its_value(string text)
+    public void An_invalid_option_is_named_without_its_value(string text)
     {
         string message = Assert.Throws<FormatException>(() => EtcdClientOptions.Parse(text)).Message;
 
@@ -107,7 +107,7 @@ public sealed class OptionsTests
     }
 
     [Fact]
-    public void All_that_is_wrong_is_told_at_once()
+    public void All_invalid_options_are_reported_together()
     {
         var options = new EtcdClientOptions
         {

@@ -97,7 +97,7 @@ public sealed class OrderingTests : ClientSuite, IAsyncLifetime
     }
 
     [Fact]
-    public async Task Where_all_that_answer_are_behind_the_read_fails_and_says_why()
+    public async Task A_read_fails_with_the_reason_if_all_reachable_members_are_behind()
     {
         EtcdClient client = NewClient(configure: options => options.Retry.MaxDelay = TimeSpan.FromMilliseconds(50));
         IEtcdKv throwing = client.Kv.WithOrdering(new EtcdOrderingOptions { OnBehind = EtcdBehindPolicy.Throw });
@@ -119,7 +119,7 @@ public sealed class OrderingTests : ClientSuite, IAsyncLifetime
 
     /// <summary>A revision of the caller's choice says itself how old the answer is.</summary>
     [Fact]
-    public async Task Reads_of_the_past_are_answered_by_those_who_have_it()
+    public async Task Historical_reads_are_served_by_members_that_have_the_revision()
     {
         EtcdClient client = NewClient();
         IEtcdKv ordered = client.Kv.WithOrdering(new EtcdOrderingOptions { OnBehind = EtcdBehindPolicy.Throw });

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: an outage is two lines in an application's log, however long it lasts, and a normal end is none.</summary>
-public sealed class OutageLogTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class OutageLogTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     private const int AttemptsMin = 10;
 

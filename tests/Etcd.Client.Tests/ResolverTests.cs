@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: any gRPC client finds a service by its name in etcd. Method: two servers that tell who they are, and a channel that knows no address.</summary>
-public sealed class ResolverTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class ResolverTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 

@@ -24,7 +24,7 @@ public sealed class RestartedMemberTests : ClientSuite, IAsyncLifetime
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task It_gets_no_call_until_it_responds_to_a_probe(bool hasHealthService)
+    public async Task A_restarted_member_gets_no_call_until_it_responds_to_a_probe(bool hasHealthService)
     {
         EtcdClient client = await RestartAsync(hasHealthService);
 
@@ -38,7 +38,7 @@ public sealed class RestartedMemberTests : ClientSuite, IAsyncLifetime
     }
 
     [Fact]
-    public async Task It_gets_calls_without_a_probe_if_no_other_endpoint_works()
+    public async Task A_restarted_member_gets_calls_without_a_probe_if_no_other_endpoint_works()
     {
         EtcdClient client = await RestartAsync(hasHealthService: true, holdsReads: false);
         _hasLeader = false;

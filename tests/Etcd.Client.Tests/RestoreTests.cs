@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: the running member gets the keys of a snapshot whole or not at all, whatever the snapshot's stream and the endpoints do.</summary>
-public sealed class RestoreTests(OurMember member) : CoordinationSuite, IClassFixture<OurMember>
+public sealed class RestoreTests(ClientServerFixture member) : CoordinationSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 
@@ -65,7 +65,7 @@ public sealed class RestoreTests(OurMember member) : CoordinationSuite, IClassFi
     }
 
     [Fact]
-    public async Task What_was_prepared_and_disposed_of_is_gone()
+    public async Task A_disposed_or_superseded_restore_cannot_be_switched_to()
     {
         await ResetAsync("old");
         using MemoryStream snapshot = await SaveAsync();
@@ -100,7 +100,7 @@ public sealed class RestoreTests(OurMember member) : CoordinationSuite, IClassFi
     }
 
     [Fact]
-    public async Task A_snapshot_that_is_damaged_or_cannot_be_read_changes_nothing()
+    public async Task A_snapshot_that_is_corrupt_or_cannot_be_read_changes_nothing()
     {
         await ResetAsync("old");
         using MemoryStream snapshot = await SaveAsync();

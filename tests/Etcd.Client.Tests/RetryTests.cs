@@ -16,7 +16,7 @@ namespace Etcd.Client.Tests;
 /// Goal: calls fail over and are tried again exactly where that is safe. Method: a proxy holds answers back until the test has seen
 /// that the member carried the request out.
 /// </summary>
-public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class RetryTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     private static readonly TimeSpan Short = TimeSpan.FromMilliseconds(300);
 
@@ -60,7 +60,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
     }
 
     [Fact]
-    public async Task A_plain_write_that_may_have_been_carried_out_is_not_repeated()
+    public async Task A_plain_write_that_may_have_been_applied_is_not_repeated()
     {
         FaultProxy proxy = NewProxy();
         EtcdClient direct = NewClient();
@@ -81,7 +81,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
 
     /// <summary>The first attempt revokes the lease and its answer is lost; the second finds no leader.</summary>
     [Fact]
-    public async Task A_revoke_that_may_have_been_carried_out_succeeds_where_the_lease_is_gone()
+    public async Task A_revoke_that_may_have_been_applied_succeeds_where_the_lease_is_gone()
     {
         var answers = new Revokes(
             new Status(StatusCode.Unavailable, "etcdserver: request timed out"),
@@ -96,7 +96,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
 
     /// <summary>A learner refuses until somebody promotes it. etcd's client gets an answer at once, too.</summary>
     [Fact]
-    public async Task A_learner_is_asked_once_where_there_is_nobody_else()
+    public async Task A_call_is_not_retried_if_the_only_endpoint_is_a_learner()
     {
         int asked = 0;
         RequestDelegate learner = http =>
@@ -179,7 +179,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
     }
 
     [Fact]
-    public async Task Where_nobody_is_there_the_call_says_so_after_its_last_attempt()
+    public async Task A_call_reports_unreachable_endpoints_after_its_last_attempt()
     {
         EtcdClient client = NewClient($"{Nobody},{Nobody}", options => options.Retry.MaxRetries = 5);
 
@@ -273,7 +273,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
     }
 
     [Fact]
-    public async Task Endpoints_are_taken_from_the_members()
+    public async Task Endpoints_are_synced_from_the_member_list()
     {
         InProcessMember advertising = Keep(await InProcessMember.StartAsync());
         FaultProxy proxy = Keep(FaultProxy.Start(advertising.Url));
@@ -289,7 +289,7 @@ public sealed class RetryTests(OurMember member) : ClientSuite, IClassFixture<Ou
     /// <summary>Method: the only endpoint that was configured goes away, after the members were asked for theirs once.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Endpoints_are_taken_from_the_members_again_and_again_where_that_is_asked_for()
+    public async Task Endpoints_are_synced_periodically_if_configured()
     {
         InProcessMember advertising = Keep(await InProcessMember.StartAsync());
         FaultProxy proxy = Keep(FaultProxy.Start(advertising.Url));

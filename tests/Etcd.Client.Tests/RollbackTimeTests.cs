@@ -23,7 +23,7 @@ public sealed class RollbackTimeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_time_ago_is_by_the_clock_of_the_member()
+    public async Task A_relative_time_uses_the_clock_of_the_member()
     {
         await _client.Kv.PutAsync("k", "old", cancellationToken: Token);
         _clock.Advance(TimeSpan.FromMinutes(10));
@@ -59,7 +59,7 @@ public sealed class RollbackTimeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_may_only_read_changes_nothing()
+    public async Task A_rollback_without_write_permission_for_all_its_keys_changes_nothing()
     {
         long then = (await _client.Kv.PutAsync("a", "old", cancellationToken: Token)).Revision;
         await _client.Kv.PutAsync("b", "old", cancellationToken: Token);
@@ -132,7 +132,7 @@ public sealed class RollbackTimeTests : IAsyncLifetime
     [InlineData("etcd-cut-3.7.1", "")]
     [InlineData("etcd-restored-then-used", "")]
     [Trait("Category", "CI")]
-    public async Task An_old_folder_is_rolled_back_to_revisions_and_knows_times_from_its_first_start_on(string folder, string prefix)
+    public async Task An_old_data_directory_supports_revisions_and_has_times_from_its_first_start(string folder, string prefix)
     {
         DirectoryInfo data = Directory.CreateTempSubdirectory("etcd-left-");
         try

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Client.Tests;
 
 /// <summary>Goal: one span and one measurement for each call, with the names that dashboards expect and without keys or values.</summary>
-public sealed class TelemetryTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class TelemetryTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 
@@ -119,7 +119,7 @@ public sealed class TelemetryTests(OurMember member) : ClientSuite, IClassFixtur
     }
 
     [Fact]
-    public void Log_events_have_ids_of_their_own()
+    public void Log_event_IDs_are_unique()
     {
         int[] ids =
         [

@@ -14,12 +14,12 @@ namespace Etcd.Client.Tests;
 public sealed class TlsTests : ClientSuite
 {
     private readonly TempFolder _folder = new();
-    private readonly TestAuthority _authority = new();
+    private readonly TestCa _authority = new();
 
     protected override string Url => throw new NotSupportedException();
 
     [Fact]
-    public async Task A_client_with_a_certificate_of_the_authority_is_served()
+    public async Task A_client_with_a_certificate_from_the_CA_is_served()
     {
         EtcdTlsOptions tls = Issue("client");
         InProcessMember member = await StartAsync(tls);
@@ -38,7 +38,7 @@ public sealed class TlsTests : ClientSuite
     [Trait("Category", "CI")]
     public async Task A_server_that_is_not_trusted_is_named_at_once(string trouble, string expected)
     {
-        using var other = new TestAuthority();
+        using var other = new TestCa();
         EtcdTlsOptions tls = Issue("client");
         InProcessMember member = await StartAsync(tls);
         tls.CaFile = trouble == "another authority" ? other.File : tls.CaFile;
@@ -70,7 +70,7 @@ public sealed class TlsTests : ClientSuite
     [InlineData(true)]
     public async Task A_client_whose_certificate_is_refused_is_told_where_to_look(bool hasCertificate)
     {
-        using var other = new TestAuthority();
+        using var other = new TestCa();
         EtcdTlsOptions tls = Issue("client");
         InProcessMember member = await StartAsync(tls);
         TestCertificate strange = other.Issue("stranger");
@@ -99,7 +99,7 @@ public sealed class TlsTests : ClientSuite
     {
         using var issuer = new TcpListener(IPAddress.Loopback, 0);
         issuer.Start();
-        Issued root = CertificateShapes.Ca(null);
+        IssuedCertificate root = CertificateShapes.Ca(null);
         var access = new X509AuthorityInformationAccessExtension(null, [$"http://{issuer.LocalEndpoint}/ca.crt"]);
 
         string error = await FailAsync(new([root], [CertificateShapes.Leaf(CertificateShapes.Ca(root), access)]), skipsVerification);

@@ -2,7 +2,7 @@ using Etcd.Client.Tests.Suites;
 
 namespace Etcd.Client.Tests;
 
-public sealed class TokenRenewalTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class TokenRenewalTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 

@@ -8,7 +8,7 @@ namespace Etcd.Client.Tests;
 /// Goal: keys that processes make at the same moment are different keys. Method: the client's assembly is loaded twice, each time with statics
 /// of its own, as in two processes; a clock that stands still gives both the same moment.
 /// </summary>
-public sealed class UniqueKeyTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class UniqueKeyTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 

@@ -9,14 +9,14 @@ namespace Etcd.Client.Tests;
 /// applications log or die of. Method: everything fails and is given up; then the garbage is collected.
 /// </summary>
 [Collection(AllocationTests.Name)]
-public sealed class UnobservedFailureTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class UnobservedFailureTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     private static readonly string[] OfClients = ["Grpc.Core.RpcException", "Grpc.Net.Client", "System.Net.Http", "Etcd.Client.Etcd"];
 
     protected override string Url => member.Url;
 
     [Fact]
-    public async Task What_is_given_up_leaves_no_unobserved_exception()
+    public async Task Abandoned_operations_leave_no_unobserved_exception()
     {
         // What other tests have left behind is theirs.
         Collect();

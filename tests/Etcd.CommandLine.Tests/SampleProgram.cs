@@ -20,7 +20,7 @@ internal sealed class SampleProgram : ProgramCommand
         Add(_timeout);
         Add(_places);
         Add(new ShowCommand(this));
-        Add(new CommandFamily("family <subcommand>", "Has commands below it", null, new ChildCommand("first"), new ChildCommand("second")));
+        Add(new ParentCommand("family <subcommand>", "Has commands below it", null, new ChildCommand("first"), new ChildCommand("second")));
     }
 
     private sealed class ShowCommand : ConsoleCommand

@@ -6,7 +6,7 @@ using Microsoft.FeatureManagement;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: mistakes that no options validator sees reject a change, but never keep an application from starting.</summary>
-public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
+public sealed class AdvisoryRuleTests(ConfigurationServerFixture etcd) : ApplicationSuite(etcd)
 {
     private const int StartsInSpiteOf = 18;
 
@@ -35,7 +35,7 @@ public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
-    public async Task An_application_that_ignores_missing_filters_takes_them()
+    public async Task Unknown_filters_are_accepted_if_the_application_ignores_missing_filters()
     {
         WebApplication app = Build(static b => b.Services.ValidateEtcdConfiguration()
             .Configure<FeatureManagementOptions>(static o => o.IgnoreMissingFeatureFilters = true).AddFeatureManagement());
@@ -75,7 +75,7 @@ public sealed class AdvisoryRuleTests(OurEtcd etcd) : ApplicationSuite(etcd)
     }
 
     [Fact]
-    public async Task Without_any_a_start_warns_and_other_changes_still_apply()
+    public async Task Without_valid_settings_a_start_warns_and_other_changes_still_apply()
     {
         await PutTogetherAsync(("Net/Ports/0", "80"), ("Net/Ports/1", "44e"));
 

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>For tests that run a web application on the keys below their prefix.</summary>
-public abstract class ApplicationSuite(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public abstract class ApplicationSuite(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     protected override string Url => etcd.Url;
 

@@ -16,7 +16,7 @@ using OpenTelemetry.Trace;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: one line in an application, by the conventions of Aspire's own integrations.</summary>
-public sealed class AspireTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class AspireTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     protected override string Url => etcd.Url;
 
@@ -99,7 +99,7 @@ public sealed class AspireTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
     }
 
     [Fact]
-    public async Task The_delegates_come_last()
+    public async Task Configuration_delegates_override_all_other_settings()
     {
         await PutAsync("Color", "blue");
         HostApplicationBuilder builder = NewHost(("ConnectionStrings:etcd", "http://nowhere:1"));
@@ -124,7 +124,7 @@ public sealed class AspireTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
     }
 
     [Fact]
-    public void What_is_disabled_is_not_there()
+    public void Disabled_health_checks_tracing_and_metrics_are_not_registered()
     {
         HostApplicationBuilder builder = NewHost(("ConnectionStrings:etcd", Url));
 
@@ -155,7 +155,7 @@ public sealed class AspireTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
     }
 
     [Fact]
-    public void A_missing_place_is_said_with_both_places_that_were_looked_at()
+    public void A_missing_connection_string_error_names_both_locations()
     {
         InvalidOperationException e = Assert.Throws<InvalidOperationException>(() => NewHost().AddEtcdConfiguration("settings"));
 

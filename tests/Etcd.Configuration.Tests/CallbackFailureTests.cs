@@ -6,7 +6,7 @@ using Grpc.Core;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a failure of the application's code is named by its cause, and never by its message. Method: parsers that throw what vaults do.</summary>
-public sealed class CallbackFailureTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class CallbackFailureTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private const string Secret = "hunter2";
 

@@ -14,7 +14,7 @@ using ShopOptions = Etcd.Configuration.Tests.ValidationTests.ShopOptions;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: however an application puts its configuration together, a feature works or says that it cannot.</summary>
-public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
+public sealed class CompositionTests(ConfigurationServerFixture etcd) : ApplicationSuite(etcd)
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-composition-").FullName;
 
@@ -154,7 +154,7 @@ public sealed class CompositionTests(OurEtcd etcd) : ApplicationSuite(etcd)
         EtcdConfigurationProvider provider = Keep(host.Services.GetRequiredService<IConfiguration>().GetEtcdProviders().Single());
         await host.StartAsync(Token);
         _ = host.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
-        await UntilAsync(async () => await Store.GetInstancesAsync(Token) is [{ Rollout.Provider: var id }] && id == provider.Parts.Reporter!.ProviderId);
+        await UntilAsync(async () => await Store.GetInstancesAsync(Token) is [{ Rollout.Provider: var id }] && id == provider.Components.Reporter!.ProviderId);
 
         Assert.Null(await RollOutAsync("Shop:Limit", "6"));
         Assert.Contains("keeps its old value", await RollOutAsync("Shop:Name", "new"), StringComparison.Ordinal);

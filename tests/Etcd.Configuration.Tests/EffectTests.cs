@@ -16,7 +16,7 @@ using Microsoft.FeatureManagement;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: for each way in which an application reads a setting, the store says what a change does.</summary>
-public sealed class EffectTests(OurEtcd etcd) : ApplicationSuite(etcd)
+public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSuite(etcd)
 {
     private const string InEffect = "in effect";
     private const string Kept = "waiting for a restart (IOptions<Shop>)";

@@ -8,7 +8,7 @@ using Microsoft.FeatureManagement;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a put switches a feature of a running application, through Microsoft.FeatureManagement as it is.</summary>
-public sealed class FeatureFlagTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class FeatureFlagTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     protected override string Url => etcd.Url;
 

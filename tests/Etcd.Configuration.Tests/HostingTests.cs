@@ -15,14 +15,14 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: an operator sees how the settings are: in the log, in metrics and spans, in the health check.</summary>
-public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class HostingTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     protected override string Url => etcd.Url;
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_was_logged_before_there_was_logging_is_logged_when_the_host_is_built(bool isRegistered)
+    public async Task Early_log_messages_are_written_when_the_host_is_built(bool isRegistered)
     {
         await PutAsync("Color", "blue");
         HostApplicationBuilder builder = NewHost();
@@ -135,7 +135,7 @@ public sealed class HostingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtu
     }
 
     [Fact]
-    public async Task The_health_is_what_the_registration_says_where_nothing_was_loaded()
+    public async Task Health_is_the_registered_failure_status_if_nothing_was_loaded()
     {
         IConfigurationRoot root = Build(
             source =>

@@ -13,7 +13,7 @@ namespace Etcd.Configuration.Tests;
 /// Without pruning, that still holds for the file's lists and flags.
 /// Method: random files with awkward names and values, each imported over the previous one.
 /// </summary>
-public sealed class ImportPropertyTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class ImportPropertyTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private static readonly string[] EnvNames =
         ["Shop", "shop", "Limit", "0", "1", "01", "System.Text.Json", "a-b", "größe", "null", "export", "Shop:x", "c/one", "/"];

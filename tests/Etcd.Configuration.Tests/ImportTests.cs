@@ -5,7 +5,7 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: after an import, a seed or an edit, the settings are what the file says, or a warning says how they differ.</summary>
-public sealed class ImportTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class ImportTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private const string Origins = """{"Origins":["a","b","old"]}""";
     private const string BetaOn = """{"FeatureManagement":{"Beta":true}}""";
@@ -80,7 +80,7 @@ public sealed class ImportTests(OurEtcd etcd) : ConfigurationSuite, IClassFixtur
     [InlineData("""{"FeatureManagement":{"eu:Beta":true}}""", "FeatureManagement:eu:Beta defines no usable feature flag")]
     [InlineData("""{"feature_management":{"feature_flags":[{"id":"HOST:Beta"}]}}""", "0:id defines no usable feature flag")]
     [InlineData(BetaFiltered, null)]
-    public async Task What_may_be_misread_is_stored_with_a_warning(string file, string? warning)
+    public async Task An_ambiguous_file_is_stored_with_a_warning(string file, string? warning)
     {
         EtcdSettingsResult result = await ImportAsync(file);
 

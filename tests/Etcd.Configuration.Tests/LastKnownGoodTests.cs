@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: an application starts with the last good settings while etcd is down, and with no others.</summary>
-public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class LastKnownGoodTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-good-").FullName;
 
@@ -39,7 +39,7 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
     }
 
     [Fact]
-    public async Task An_application_starts_with_it_while_etcd_is_down_and_goes_on_from_etcd()
+    public async Task An_application_starts_from_the_file_during_an_outage_and_then_follows_etcd()
     {
         await PutTogetherAsync(("Color", "blue"), ("Size", "1"));
         await ProviderOf(Start()).DisposeAsync();
@@ -71,7 +71,7 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
     }
 
     [Fact]
-    public async Task It_takes_the_place_of_a_value_that_cannot_be_read()
+    public async Task The_file_is_used_if_a_value_cannot_be_parsed()
     {
         await PutAsync("Color", "\"blue\"");
         await ProviderOf(Start(format: EtcdValueFormat.Json)).DisposeAsync();
@@ -86,7 +86,7 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
     }
 
     [Fact]
-    public async Task It_takes_the_place_of_keys_that_are_gone()
+    public async Task The_file_is_used_if_the_keys_were_deleted()
     {
         await PutAsync("Color", "blue");
         await ProviderOf(Start()).DisposeAsync();
@@ -101,7 +101,7 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
     }
 
     [Fact]
-    public async Task It_follows_the_settings()
+    public async Task The_file_is_updated_when_settings_change()
     {
         await PutAsync("Color", "blue");
         IConfigurationRoot root = Start();
@@ -118,7 +118,7 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
     [InlineData("""{"format":2,"selection":"","revision":1,"savedAt":"2026-01-01T00:00:00Z","settings":{"Color":"blue"}}""")]
     [InlineData("""{"format":1,"selection":"other keys","revision":1,"savedAt":"2026-01-01T00:00:00Z","settings":{"Color":"blue"}}""")]
     [Trait("Category", "CI")]
-    public async Task A_file_that_is_damaged_or_of_other_keys_is_not_used(string content)
+    public async Task A_file_that_is_corrupt_or_of_other_keys_is_not_used(string content)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(File)!);
         await System.IO.File.WriteAllBytesAsync(File, Encoding.UTF8.GetBytes(content), Token);
@@ -136,7 +136,7 @@ public sealed class LastKnownGoodTests(OurEtcd etcd) : ConfigurationSuite, IClas
     }
 
     [Fact]
-    public async Task A_file_that_cannot_be_written_is_said_and_stops_nothing()
+    public async Task An_unwritable_file_is_reported_and_is_not_fatal()
     {
         await PutAsync("Color", "blue");
         await System.IO.File.WriteAllTextAsync(Path.Combine(_folder, "deeper"), "a file where the folder should be", Token);

@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Tests;
 /// Goal: a load, which blocks its caller as configuration does, always ends. Method: callers whose threads could be waited for: one with a
 /// synchronization context that runs nothing meanwhile, and as many threads of the pool as there are, on which client and server work too.
 /// </summary>
-public sealed class LoadingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class LoadingTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     // More than the pool begins with on any machine that tests run on, and each with a client of its own.
     private static readonly int Loads = (2 * Environment.ProcessorCount) + 16;

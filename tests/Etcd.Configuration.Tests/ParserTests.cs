@@ -5,7 +5,7 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a revision whose parser failed is applied once the parser recovers, without another put.</summary>
-public sealed class ParserTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class ParserTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private volatile bool _isDown;
 

@@ -4,7 +4,7 @@ using Etcd.Configuration.Tests.Suites;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a file that names only a part of a section deletes nothing else, alone or merged with others.</summary>
-public sealed class PatchTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class PatchTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     protected override string Url => etcd.Url;
 

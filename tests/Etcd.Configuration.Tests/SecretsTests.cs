@@ -169,7 +169,7 @@ public sealed class SecretsTests
     [Theory]
     [InlineData("Host=a;Pasword=x", "(secret)")]
     [InlineData("Host=a;Integrated Security=true", "Host=a;Integrated Security=true")]
-    public void What_replaces_a_secret_is_shown_only_if_it_parses(string value, string shown) =>
+    public void A_value_that_replaces_a_secret_is_shown_only_if_it_parses(string value, string shown) =>
         Assert.Equal(shown, new EtcdSettingChange("Db", "Host=a;Password=x", value).Mask().NewValue);
 
     [Theory]

@@ -8,10 +8,10 @@ using Microsoft.Extensions.DependencyInjection;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a source that makes no sense says so when it is added, and what is null or empty is refused.</summary>
-public sealed class SourceTests(OurEtcd etcd) : IClassFixture<OurEtcd>
+public sealed class SourceTests(ConfigurationServerFixture etcd) : IClassFixture<ConfigurationServerFixture>
 {
     [Fact]
-    public void A_source_needs_a_place_and_keys()
+    public void An_incomplete_or_invalid_source_is_refused()
     {
         Refused("Set one of ConnectionString", source => source.AddPrefix("a/"));
         Refused("Set one of ConnectionString", source =>
@@ -31,11 +31,11 @@ public sealed class SourceTests(OurEtcd etcd) : IClassFixture<OurEtcd>
     }
 
     [Fact]
-    public void A_connection_string_that_cannot_be_read_is_said() =>
+    public void A_malformed_connection_string_is_reported() =>
         Assert.Throws<FormatException>(() => new ConfigurationBuilder().AddEtcd($"Endpoint={etcd.Url};Nonsense=1", "a/").Build());
 
     [Fact]
-    public void What_is_null_or_empty_is_refused()
+    public void Null_or_empty_arguments_are_refused()
     {
         var builder = new ConfigurationBuilder();
         Assert.Throws<ArgumentNullException>("builder", () => EtcdConfigurationExtensions.AddEtcd(null!, _ => { }));
@@ -67,7 +67,7 @@ public sealed class SourceTests(OurEtcd etcd) : IClassFixture<OurEtcd>
     }
 
     [Fact]
-    public void A_provider_says_what_it_is()
+    public void A_new_provider_describes_its_keys_and_has_an_empty_status()
     {
         var source = new EtcdConfigurationSource { ConnectionString = "http://a:2379", Optional = true };
         using var provider = (EtcdConfigurationProvider)source.AddPrefix("a/").AddKey("b").Build(new ConfigurationBuilder());

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Hosting;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: for as long as an instance runs, etcd holds the revision that it uses, or why it rejected one.</summary>
-public sealed class StatusReportTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class StatusReportTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private static readonly EtcdRange Reports = EtcdRange.Prefix("config-status/orders/");
 

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: when a setting does not arrive, the provider says why.</summary>
-public sealed class TroubleshootingTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class TroubleshootingTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private readonly FakeLogCollector _log = new();
 

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: a value that fails the application's options reaches neither the application nor the last known good file.</summary>
-public sealed class ValidationTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class ValidationTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-valid-").FullName;
     private readonly FakeLogCollector _log = new();

@@ -1,5 +1,5 @@
 using System.Text;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Tests;
@@ -45,7 +45,7 @@ public sealed class ValuesTests
     [InlineData("""{ "a": { "b": 1 }, "a:b": 2 }""", "it has 'a:b' twice")]
     [InlineData("{} {}", "it is not valid JSON at line 1, byte 4")]
     [InlineData("""{ "a": "\ud800" }""", "it has an invalid escape sequence")]
-    public void Json_that_is_wrong_says_where_and_shows_nothing(string json, string message) =>
+    public void Invalid_JSON_is_reported_with_its_position_and_without_its_content(string json, string message) =>
         Assert.Equal(message, Assert.Throws<FormatException>(() => Json(json)).Message);
 
     [Theory]
@@ -73,7 +73,7 @@ public sealed class ValuesTests
     [InlineData("? [1, 2]\n: x", "it has a key that is not a string at line 1")]
     [InlineData("a:\n  <<: 1", "it merges a value that is not a mapping")]
     [InlineData("a: *nothing", "it is not valid YAML at line 1")]
-    public void Yaml_that_is_wrong_says_where(string yaml, string message) =>
+    public void Invalid_YAML_is_reported_with_its_position(string yaml, string message) =>
         Assert.StartsWith(message, Assert.Throws<FormatException>(() => YamlValues.Read(yaml)).Message, StringComparison.Ordinal);
 
     [Fact]

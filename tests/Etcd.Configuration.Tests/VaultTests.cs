@@ -6,7 +6,7 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Tests;
 
 /// <summary>Goal: secrets from a vault arrive quickly, follow rotations, and stay off the disk. Method: the README's example, with a fake vault.</summary>
-public sealed class VaultTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class VaultTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("etcd-vault-").FullName;
     private readonly FakeVault _vault = new();

@@ -12,7 +12,7 @@ public sealed class RoundTripTests
 {
     [Fact]
     [Trait("Category", "Random")]
-    public void Every_message_comes_back_as_it_was() => Seeded.Each(1, seed =>
+    public void Every_message_round_trips() => Seeded.Each(1, seed =>
     {
         var random = new RandomMessages(seed);
         foreach (MessageDescriptor descriptor in ProtocolFiles.Messages())
@@ -26,7 +26,7 @@ public sealed class RoundTripTests
     });
 
     [Fact]
-    public void The_map_of_health_states_comes_back()
+    public void The_map_of_health_states_round_trips()
     {
         var states = new HealthListResponse
         {

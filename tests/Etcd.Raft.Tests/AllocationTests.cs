@@ -16,7 +16,7 @@ public sealed class AllocationTests
     [InlineData(1)]
     [InlineData(10)]
     [InlineData(100)]
-    public void Three_members_allocate_the_entrys_place_only(int batch)
+    public void Three_members_allocate_only_one_log_slot_per_entry(int batch)
     {
         const int calls = 200;
         var cluster = new SteadyCluster(batch);

@@ -42,7 +42,7 @@ public sealed class ArithmeticTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void A_window_is_a_queue() => Seeded.EachRandom(200, random =>
+    public void The_inflight_window_behaves_like_a_queue() => Seeded.EachRandom(200, random =>
     {
         int most = random.Next(1, 40);
         long bytesMax = random.Next(2) * random.Next(1, 200);
@@ -79,7 +79,7 @@ public sealed class ArithmeticTests
     /// <summary>Match is below Next, whatever the follower says.</summary>
     [Fact]
     [Trait("Category", "Random")]
-    public void Progress_never_expects_less_than_it_knows() => Seeded.EachRandom(500, random =>
+    public void The_next_index_always_exceeds_the_match_index() => Seeded.EachRandom(500, random =>
     {
         var progress = new Progress(new MemberId(1), false, new Inflights(4, 0));
         progress.Reset(default, new LogIndex((ulong)random.Next(1, 20)));
@@ -111,7 +111,7 @@ public sealed class ArithmeticTests
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "CI")]
-    public void The_log_in_memory_is_a_list() => Seeded.EachRandom(30, random =>
+    public void The_in_memory_log_behaves_like_a_list() => Seeded.EachRandom(30, random =>
     {
         ulong forgotten = (ulong)random.Next(0, 3000);
         var log = new EntryChunks(new LogIndex(forgotten), new Term(1));
@@ -164,7 +164,7 @@ public sealed class ArithmeticTests
     /// <summary>A follower takes entries as the paper's rule says: figure 2, AppendEntries, steps 2 to 5.</summary>
     [Fact]
     [Trait("Category", "Random")]
-    public void Taking_entries_is_the_rule_of_the_paper() => Seeded.EachRandom(4000, random =>
+    public void Appending_entries_follows_the_rule_of_the_Raft_paper() => Seeded.EachRandom(4000, random =>
     {
         ulong[] mine = Terms(random, random.Next(0, 7));
         ulong[] theirs = Terms(random, random.Next(0, 7));
@@ -225,10 +225,10 @@ public sealed class ArithmeticTests
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "CI")]
-    public void Reports_prove_what_is_still_there() => Seeded.EachRandom(2000, random =>
+    public void Append_notifications_mark_only_surviving_entries_as_durable() => Seeded.EachRandom(2000, random =>
     {
         // The model is the disk: what each write leaves there, and what the log in memory holds now.
-        var reports = new AppendReports();
+        var reports = new PendingAppends();
         var disk = new List<ulong>();
         var memory = new List<ulong>();
         var writes = new Queue<(int From, ulong[] Terms)>();

@@ -12,7 +12,7 @@ public sealed class CoreTests
     private static readonly MemberId Three = new(3);
 
     [Fact]
-    public void A_hand_over_to_a_member_that_is_removed_meanwhile_is_given_up()
+    public void A_leadership_transfer_to_a_member_that_is_removed_meanwhile_is_given_up()
     {
         var group = new Group(4);
         group.Campaign(1);
@@ -26,7 +26,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void A_second_hand_over_replaces_the_first()
+    public void A_second_leadership_transfer_replaces_the_first()
     {
         var group = new Group(3) { Drop = m => m.Type == MessageType.TimeoutNow && m.To == Two };
         group.Campaign(1);
@@ -39,7 +39,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void A_hand_over_brings_a_laggard_up_to_date_first()
+    public void A_leadership_transfer_brings_a_laggard_up_to_date_first()
     {
         var group = new Group(3, o => o with { CatchUpEntries = 2 });
         group.Campaign(1);
@@ -57,7 +57,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void The_word_to_begin_is_not_for_a_learner()
+    public void A_learner_ignores_TimeoutNow()
     {
         var group = new Group(2);
         group.Campaign(1);
@@ -68,7 +68,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void The_word_to_begin_is_the_leaders_only()
+    public void TimeoutNow_from_a_non_leader_is_ignored()
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -77,7 +77,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void A_candidate_that_is_stuck_ahead_is_freed()
+    public void A_candidate_with_a_higher_term_rejoins_after_a_partition()
     {
         // With leases its later term does not get across by votes, but by the answer to the leader's heartbeat.
         var group = new Group(3, o => o with { CheckQuorum = true });
@@ -120,7 +120,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void A_learners_answer_confirms_no_read()
+    public void A_learners_response_confirms_no_read()
     {
         var group = new Group(2);
         group.Campaign(1);
@@ -165,7 +165,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void The_bytes_under_way_are_bounded()
+    public void Inflight_bytes_are_bounded()
     {
         var group = new Group(3, o => o with { InflightBytesMax = 10 });
         group.Campaign(1);
@@ -244,7 +244,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void Applied_entries_are_kept_for_others_only()
+    public void Applied_entries_are_retained_only_while_there_are_followers()
     {
         var group = new Group(2, o => o with { CatchUpEntries = 3 });
         group.Campaign(1);
@@ -274,7 +274,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void What_is_committed_and_not_applied_is_bounded()
+    public void Committed_but_unapplied_bytes_are_bounded()
     {
         RaftNode follower = Bounded(2);
         var ready = new Ready();
@@ -383,7 +383,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void A_change_is_reported_once_per_entry()
+    public void Applying_a_configuration_change_without_an_entry_violates_an_invariant()
     {
         var group = new Group(1);
         group.Campaign(1);
@@ -391,7 +391,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void A_term_is_given_to_a_leader_once_over_restarts()
+    public void A_restarted_member_does_not_vote_twice_in_a_term()
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -404,7 +404,7 @@ public sealed class CoreTests
     }
 
     [Fact]
-    public void Local_messages_are_named()
+    public void IsLocal_identifies_exactly_the_local_message_types()
     {
         MessageType[] local = [.. Enum.GetValues<MessageType>().Where(t => t.IsLocal())];
         Assert.Equal([MessageType.Hup, MessageType.Beat, MessageType.Unreachable, MessageType.SnapStatus, MessageType.CheckQuorum], local);

@@ -109,7 +109,7 @@ public sealed class EtcdScenarioTests
 
     /// <summary>A leader's own log becomes durable when it does not lead any more.</summary>
     [Fact]
-    public void A_report_that_comes_after_the_term_commits_nothing()
+    public void A_local_append_that_completes_after_a_step_down_commits_nothing()
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -189,7 +189,7 @@ public sealed class EtcdScenarioTests
     [Theory]
     [InlineData(1)]
     [InlineData(9)]
-    public void The_leadership_is_not_handed_to_the_leader_or_to_nobodys_member(ulong target)
+    public void Leadership_is_not_transferred_to_the_leader_or_an_unknown_member(ulong target)
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -199,7 +199,7 @@ public sealed class EtcdScenarioTests
 
     /// <summary>A wish that the leader stay takes an earlier wish back.</summary>
     [Fact]
-    public void A_hand_over_is_taken_back()
+    public void A_transfer_to_the_leader_itself_cancels_a_pending_transfer()
     {
         var group = new Group(3) { Drop = static m => m.To.Value == 3 || m.From.Value == 3 };
         group.Campaign(1);
@@ -215,7 +215,7 @@ public sealed class EtcdScenarioTests
     }
 
     [Fact]
-    public void A_hand_over_ends_with_the_term()
+    public void A_leadership_transfer_ends_with_the_term()
     {
         var group = new Group(3) { Drop = static m => m.To.Value == 3 || m.From.Value == 3 };
         group.Campaign(1);
@@ -225,7 +225,7 @@ public sealed class EtcdScenarioTests
     }
 
     [Fact]
-    public void A_hand_over_to_a_member_that_becomes_a_learner_is_given_up()
+    public void A_leadership_transfer_to_a_member_that_becomes_a_learner_is_given_up()
     {
         var group = new Group(3) { Drop = static m => m.Type == MessageType.TimeoutNow };
         group.Campaign(1);
@@ -239,7 +239,7 @@ public sealed class EtcdScenarioTests
 
     /// <summary>The word to begin reaches a member that was taken out.</summary>
     [Fact]
-    public void Who_is_no_member_does_not_begin_whatever_it_is_told()
+    public void A_non_member_never_campaigns()
     {
         RaftNode raft = new(Group.Options(1), Fresh(3) with { Configuration = new ConfState([Two, Three, new MemberId(4)], []) });
         raft.Step(new Message { Type = MessageType.TimeoutNow, From = Two, Term = new Term(1) });
@@ -315,7 +315,7 @@ public sealed class EtcdScenarioTests
 
     /// <summary>A refusal that is older than what is known lowers nothing.</summary>
     [Fact]
-    public void A_late_refusal_lowers_nothing()
+    public void A_stale_append_rejection_does_not_lower_progress()
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -366,7 +366,7 @@ public sealed class EtcdScenarioTests
     }
 
     [Fact]
-    public void A_member_that_is_added_again_is_still_one()
+    public void Adding_an_existing_voter_again_changes_nothing()
     {
         var group = new Group(2);
         group.Campaign(1);

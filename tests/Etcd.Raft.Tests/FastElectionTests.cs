@@ -77,7 +77,7 @@ public sealed class FastElectionTests
     [InlineData(false, true, true)]
     [InlineData(true, false, true)]
     [InlineData(true, true, false)]
-    public void It_needs_a_leader_with_extensions_and_pre_vote_and_check_quorum(bool extensions, bool preVote, bool checkQuorum)
+    public void A_fast_election_needs_extensions_pre_vote_and_check_quorum(bool extensions, bool preVote, bool checkQuorum)
     {
         var group = new Group(3, o => o with { Extensions = extensions || o.Id.Value != 1, PreVote = preVote, CheckQuorum = checkQuorum });
         group.Campaign(1);

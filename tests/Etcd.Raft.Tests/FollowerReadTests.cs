@@ -13,7 +13,7 @@ public sealed class FollowerReadTests
     [InlineData(3, 3, true)]
     [InlineData(4, 0, false)]
     [InlineData(5, 0, false)]
-    public void It_takes_three_voters_and_the_extensions_on_both_sides(int voters, ulong oldRelease, bool isAnswered)
+    public void A_read_without_heartbeats_needs_three_voters_and_extensions_on_both_sides(int voters, ulong oldRelease, bool isAnswered)
     {
         Group group = Lead(voters, oldRelease);
 

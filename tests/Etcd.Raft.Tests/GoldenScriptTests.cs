@@ -16,7 +16,7 @@ public sealed class GoldenScriptTests
 
     [Theory]
     [MemberData(nameof(Scripts))]
-    public void A_script_happens_as_it_is_written(string name)
+    public void A_script_produces_its_golden_trace(string name)
     {
         string file = Path.Combine(Folder, name);
         string written = File.ReadAllText(file);

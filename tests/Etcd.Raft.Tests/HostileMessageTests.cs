@@ -60,7 +60,7 @@ public sealed class HostileMessageTests
 
     /// <summary>An answer beyond the leader's log is no vote for its entries.</summary>
     [Fact]
-    public void An_answer_beyond_the_log_commits_nothing()
+    public void A_response_beyond_the_log_commits_nothing()
     {
         RaftNode raft = In(RaftRole.Leader);
         LogIndex before = raft.Committed;
@@ -80,7 +80,7 @@ public sealed class HostileMessageTests
 
     /// <summary>Entries that would replace what is committed are refused.</summary>
     [Fact]
-    public void What_is_committed_is_never_replaced()
+    public void Committed_entries_are_never_replaced()
     {
         RaftNode raft = In(RaftRole.Follower);
         raft.Step(new Message { Type = MessageType.Heartbeat, From = new MemberId(2), Term = raft.Term, Commit = new LogIndex(3) });
@@ -115,7 +115,7 @@ public sealed class HostileMessageTests
     [InlineData(3, 2, 4, 9, 3)]
     [InlineData(3, 2, 4, 0, 3)]
     [InlineData(0, 2, 1, 2, 3)]
-    public void Entries_that_no_log_holds_are_not_taken(ulong index, ulong logTerm, ulong first, ulong entryTerm, ulong term)
+    public void Impossible_entries_are_rejected(ulong index, ulong logTerm, ulong first, ulong entryTerm, ulong term)
     {
         RaftNode raft = In(RaftRole.Follower);
         Assert.Equal(StepResult.Ignored, raft.Step(new Message
@@ -168,7 +168,7 @@ public sealed class HostileMessageTests
     /// <summary>Whatever comes, no invariant breaks, terms and the commit index never fall, and what was applied stays.</summary>
     [Fact]
     [Trait("Category", "Random")]
-    public void Nothing_breaks_whatever_comes() => Seeded.EachRandom(400, random =>
+    public void Random_messages_never_crash_a_member() => Seeded.EachRandom(400, random =>
     {
         RaftNode raft = In((RaftRole)random.Next(4));
         var ready = new Ready();

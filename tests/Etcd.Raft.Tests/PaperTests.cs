@@ -406,7 +406,7 @@ public sealed class PaperTests
 
     /// <summary>Thesis 3.10: it is given up after an election timeout, and proposals are taken again.</summary>
     [Fact]
-    public void T3_10_AHandOverIsGivenUp()
+    public void T3_10_ALeadershipTransferIsGivenUp()
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -472,7 +472,7 @@ public sealed class PaperTests
 
     /// <summary>Thesis 4.2.3: who hears a leader gives no vote, so that a removed member disrupts nobody.</summary>
     [Fact]
-    public void T4_2_3_WhoHearsALeaderGivesNoVote()
+    public void T4_2_3_AMemberWithALiveLeaderGrantsNoVote()
     {
         var group = new Group(3, o => o with { CheckQuorum = true });
         group.Campaign(1);

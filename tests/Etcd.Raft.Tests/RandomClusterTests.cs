@@ -17,7 +17,7 @@ public sealed class RandomClusterTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void Random_schedules_keep_the_promises()
+    public void Random_schedules_preserve_the_Raft_invariants()
     {
         int reads = 0;
         int changes = 0;

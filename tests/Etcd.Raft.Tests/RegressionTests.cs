@@ -13,7 +13,7 @@ public sealed class RegressionTests
     /// in the leader's later life, never confirm a read that began after them, though both have the same context.
     /// </summary>
     [Fact]
-    public void Etcd20418_AnOldAnswerConfirmsNoLaterRead()
+    public void Etcd20418_AnOldResponseConfirmsNoLaterRead()
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -63,7 +63,7 @@ public sealed class RegressionTests
 
     /// <summary>raft #397: contexts of different requests may be equal; each request has a mark of its own.</summary>
     [Fact]
-    public void Raft397_EqualContextsHaveMarksOfTheirOwn()
+    public void Raft397_ReadsWithEqualContextsGetDistinctHeartbeats()
     {
         var group = new Group(3);
         group.Campaign(1);
@@ -162,7 +162,7 @@ public sealed class RegressionTests
     /// does not make it durable, for the write in between may be the last one before a crash.
     /// </summary>
     [Fact]
-    public void An_entry_that_came_back_is_not_durable_by_its_first_write()
+    public void A_rewritten_entry_is_not_made_durable_by_its_earlier_write()
     {
         RaftNode raft = Group.WithLog(1, 1, 3, 1);
         App(raft, term: 2, commit: 1, entryTerm: 2);

@@ -78,7 +78,7 @@ public sealed class SoleVoterTests
     }
 
     [Fact]
-    public void The_last_of_several_reports_is_enough()
+    public void The_latest_append_notification_covers_the_earlier_ones()
     {
         RaftNode raft = Leading();
         Propose(raft, 1);
@@ -92,7 +92,7 @@ public sealed class SoleVoterTests
     }
 
     [Fact]
-    public void A_report_of_another_term_is_ignored()
+    public void An_append_notification_of_another_term_is_ignored()
     {
         RaftNode raft = Leading();
         Propose(raft, 1);
@@ -102,7 +102,7 @@ public sealed class SoleVoterTests
     }
 
     [Fact]
-    public void A_report_of_what_was_never_taken_is_a_bug()
+    public void An_append_notification_before_Ready_violates_an_invariant()
     {
         RaftNode raft = Leading();
         Propose(raft, 1);
@@ -138,7 +138,7 @@ public sealed class SoleVoterTests
     }
 
     [Fact]
-    public void A_long_log_is_forgotten_behind_what_is_applied()
+    public void Applied_entries_of_a_long_log_are_released()
     {
         RaftNode raft = Leading();
         for (int round = 0; round < 50; round++)

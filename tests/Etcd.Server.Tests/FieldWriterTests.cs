@@ -18,7 +18,7 @@ public sealed class FieldWriterTests
         {
             var put = new PutRequest { Key = ByteString.CopyFrom(bytes, 0, length), Value = ByteString.CopyFrom(bytes, 1, 600), Lease = length };
             var pipe = new Pipe();
-            var fields = new FieldWriter(pipe.Writer);
+            var fields = new BufferedProtoWriter(pipe.Writer);
 
             fields.Raw(new PutRequest { Key = put.Key }.ToByteArray());
             fields.Bytes((2 << 3) | 2, put.Value.Span);

@@ -96,7 +96,7 @@ public sealed class OpenFileTests
     }
 
     private Task<ApiHost> StartArchivingAsync(string archive, TimeSpan stopTimeout) => ApiHost.StartAsync(
-        options => options with { Archive = new ArchivePlace(archive, ""), ArchivePace = new() { StopTimeout = stopTimeout } }, files: _files);
+        options => options with { Archive = new ArchiveLocation(archive, ""), ArchivePace = new() { StopTimeout = stopTimeout } }, files: _files);
 
     private async Task DefragmentAsync(ApiHost host)
     {

@@ -16,7 +16,7 @@ public sealed class WakeSignalTests
     private int _looking;
 
     [Fact]
-    public async Task Work_is_found_by_the_look_or_wakes_the_loop_again()
+    public async Task Work_is_found_by_the_check_or_wakes_the_loop_again()
     {
         for (int round = 0; round < Rounds; round++)
         {

@@ -72,7 +72,7 @@ internal sealed class FakeIssuer : IAsyncDisposable
     public ServerOptions Configure(ServerOptions options) => options with { AuthIssuers = ListFile, InitialIssuers = IssuerList.Read(ListFile) };
 
     /// <summary>Waits until a member has the keys: a call waits for them only briefly.</summary>
-    public Task UntilKnownAsync(EtcdMember member) => Waiting.UntilAsync(
+    public Task UntilKnownAsync(ServerMember member) => Waiting.UntilAsync(
         async () => (await Record.ExceptionAsync(() => member.Api.Auth.Issuers!.VerifyAsync(Token("root"), CancellationToken.None))) is null);
 
     public string Token(string user, int seconds = 3600, Action<JsonObject>? change = null, string? algorithm = null, AsymmetricAlgorithm? key = null)

@@ -40,7 +40,7 @@ internal sealed class FakeS3 : IAsyncDisposable
 
     public bool DeniesDeletes { get; set; }
 
-    public ArchivePlace Place => new("s3://bucket/backups/", Url) { Credentials = new BasicAWSCredentials("key", "secret") };
+    public ArchiveLocation Location => new("s3://bucket/backups/", Url) { Credentials = new BasicAWSCredentials("key", "secret") };
 
     public static async Task<FakeS3> StartAsync()
     {

@@ -29,7 +29,7 @@ public sealed class EtcdTestClusterTests
         Assert.Equal(0, await root.Kv.CountAsync(EtcdRange.All, null, Cancel));
     }
     [Fact]
-    public async Task A_cluster_with_a_folder_goes_on_with_its_data()
+    public async Task Cluster_with_a_data_directory_keeps_its_data_across_starts()
     {
         string folder = Directory.CreateTempSubdirectory("etcd-test-").FullName;
         var options = new EtcdTestServerOptions { DataDirectory = folder };

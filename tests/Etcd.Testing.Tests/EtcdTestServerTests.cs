@@ -98,7 +98,7 @@ public sealed class EtcdTestServerTests
     }
 
     [Fact]
-    public async Task It_logs_what_is_asked_for_and_nothing_by_default()
+    public async Task Server_logs_at_the_configured_level_and_nothing_by_default()
     {
         var quiet = new FakeLogCollector();
         await StartAndStopAsync(new EtcdTestServerOptions { LoggerProvider = new FakeLoggerProvider(quiet) });
@@ -123,7 +123,7 @@ public sealed class EtcdTestServerTests
 
     /// <summary>As the thread of a window does when its code waits for a task: nothing that is posted to its context runs.</summary>
     [Fact]
-    public async Task Waiting_for_it_on_a_context_of_one_thread_does_not_deadlock()
+    public async Task Blocking_on_a_single_threaded_context_does_not_deadlock()
     {
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         new Thread(() =>

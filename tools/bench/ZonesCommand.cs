@@ -35,8 +35,8 @@ internal static class ZonesCommand
         foreach (Side side in sides)
         {
             using var server = RunningServer.StartHealthy(side, typed.GetValue(Members), folder, side.Name, stop, roundTrip);
-            ServerMember leader = server.WaitForLeader(stop);
-            foreach ((string zone, ServerMember near) in new[] { ("leader's zone", leader), ("another zone", server.Members.First(member => member != leader)) })
+            BenchMember leader = server.WaitForLeader(stop);
+            foreach ((string zone, BenchMember near) in new[] { ("leader's zone", leader), ("another zone", server.Members.First(member => member != leader)) })
             {
                 Console.WriteLine($"{side.Name}, {zone} ...");
                 columns.Add(($"{side.Name}, {zone}", await calls.MeasureAsync(server, near, stop).ConfigureAwait(false)));

@@ -52,7 +52,7 @@ public sealed class EtcdBarrier
             EtcdRangeResult found = await _client.Kv.GetRangeAsync(EtcdRange.Single(_key), keysOnly, cancellationToken).ConfigureAwait(false);
             if (found.Items.Count == 0)
                 return;
-            if (await Line.UntilDeletedAsync(_client, _key, found.Header, cancellationToken).ConfigureAwait(false))
+            if (await WaitQueue.UntilDeletedAsync(_client, _key, found.Header, cancellationToken).ConfigureAwait(false))
                 return;
         }
     }

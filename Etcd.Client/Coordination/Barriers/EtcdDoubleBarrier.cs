@@ -24,7 +24,7 @@ public sealed class EtcdDoubleBarrier
     private readonly EtcdKey _ready;
     private readonly EtcdRange _waiters;
     private readonly int _participants;
-    private LineKey? _own;
+    private WaitQueueKey? _own;
 
     // Participants that arrive after this revision wait for the barrier's next round.
     private long _readyRevision;
@@ -51,7 +51,7 @@ public sealed class EtcdDoubleBarrier
     /// <exception cref="InvalidOperationException">This participant has not entered.</exception>
     public CancellationToken LostToken => Own.LostToken;
 
-    private LineKey Own => _own ?? throw new InvalidOperationException("This participant has not entered.");
+    private WaitQueueKey Own => _own ?? throw new InvalidOperationException("This participant has not entered.");
 
     /// <summary>Waits until all participants have arrived.</summary>
     /// <exception cref="InvalidOperationException">This participant has already entered, or the barrier is full.</exception>
@@ -68,7 +68,7 @@ public sealed class EtcdDoubleBarrier
     /// <exception cref="EtcdSessionLostException">The session or this participant's key was lost.</exception>
     public async ValueTask LeaveAsync(CancellationToken cancellationToken = default)
     {
-        LineKey own = Own;
+        WaitQueueKey own = Own;
         try
         {
             await SessionCalls.RunAsync(_session, LeaveCoreAsync, cancellationToken).ConfigureAwait(false);
@@ -84,7 +84,7 @@ public sealed class EtcdDoubleBarrier
     private async ValueTask<object?> EnterCoreAsync(CancellationToken cancellation)
     {
         EtcdKey key = UniqueKeys.Below(_folder, _session.Time);
-        var own = new LineKey(_session, key, null);
+        var own = new WaitQueueKey(_session, key, null);
         try
         {
             var oldest = new EtcdRangeOptions
@@ -94,7 +94,7 @@ public sealed class EtcdDoubleBarrier
                 Limit = _participants,
                 KeysOnly = true,
             };
-            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(key), default, EtcdOp.Get(_waiters, oldest), cancellation).ConfigureAwait(false);
+            CreateKeyResult look = await own.CreateAsync(EtcdCompare.NotExists(key), default, EtcdOp.Get(_waiters, oldest), cancellation).ConfigureAwait(false);
             int older = look.Others.Items.Count(item => item.CreateRevision < own.Revision);
             if (older >= _participants)
                 throw new InvalidOperationException($"The barrier already has its {_participants} participants.");
@@ -132,7 +132,7 @@ public sealed class EtcdDoubleBarrier
                         return batch.Events[0].KeyValue.ModRevision;
                 }
             }
-            catch (EtcdException e) when (WatchRun.IsGone(e))
+            catch (EtcdException e) when (WatchEnumeration.IsHistoryLost(e))
             {
                 EtcdRangeResult ready = await _client.Kv.GetRangeAsync(EtcdRange.Single(_ready), null, cancellation).ConfigureAwait(false);
                 if (ready.Items.SingleOrDefault() is { } said && said.ModRevision > entered)
@@ -145,7 +145,7 @@ public sealed class EtcdDoubleBarrier
     // The first participant keeps its key until the others are gone; they delete theirs and wait for the first one's.
     private async ValueTask<object?> LeaveCoreAsync(CancellationToken cancellation)
     {
-        LineKey own = Own;
+        WaitQueueKey own = Own;
         var together = new EtcdRangeOptions { MaxCreateRevision = _readyRevision };
         while (true)
         {
@@ -158,7 +158,7 @@ public sealed class EtcdDoubleBarrier
             if (first.Key != own.Key)
             {
                 await own.DisposeAsync().ConfigureAwait(false);
-                await Line.UntilDeletedAsync(_client, first.Key, inside.Header, cancellation).ConfigureAwait(false);
+                await WaitQueue.UntilDeletedAsync(_client, first.Key, inside.Header, cancellation).ConfigureAwait(false);
             }
             else if (inside.Items.Count == 1)
             {
@@ -170,7 +170,7 @@ public sealed class EtcdDoubleBarrier
             {
                 EtcdKeyValue last = inside.Items.MaxBy(item => item.CreateRevision)!;
                 await own.WaitAsync(
-                    async token => await Line.UntilDeletedAsync(_client, last.Key, inside.Header, token).ConfigureAwait(false),
+                    async token => await WaitQueue.UntilDeletedAsync(_client, last.Key, inside.Header, token).ConfigureAwait(false),
                     cancellation).ConfigureAwait(false);
             }
         }

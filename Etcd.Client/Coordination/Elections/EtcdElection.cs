@@ -32,7 +32,7 @@ public sealed class EtcdElection
     private readonly EtcdSession _session;
     private readonly EtcdKey _name;
     private readonly EtcdKey _key;
-    private readonly Line _line;
+    private readonly WaitQueue _waitQueue;
 
     /// <summary>Creates a handle to an election. Sends no request.</summary>
     /// <param name="session">The candidate's session. When it ends, so does the leadership.</param>
@@ -43,7 +43,7 @@ public sealed class EtcdElection
         _session = session;
         _name = name;
         _key = EtcdMutex.KeyOf(session, name);
-        _line = new Line(session.Client, name.Append("/"));
+        _waitQueue = new WaitQueue(session.Client, name.Append("/"));
     }
 
     /// <summary>Gets the leader's key and proclamation; null if there is no leader.</summary>
@@ -116,16 +116,16 @@ public sealed class EtcdElection
 
     private async ValueTask<EtcdLeadership> RunAsync(EtcdValue value, CancellationToken cancellation)
     {
-        var own = new LineKey(_session, _key, await _session.EnterAsync(_key, cancellation).ConfigureAwait(false));
+        var own = new WaitQueueKey(_session, _key, await _session.EnterAsync(_key, cancellation).ConfigureAwait(false));
         try
         {
-            LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), value, _line.Count(), cancellation).ConfigureAwait(false);
+            CreateKeyResult look = await own.CreateAsync(EtcdCompare.NotExists(_key), value, _waitQueue.Count(), cancellation).ConfigureAwait(false);
             var leadership = new EtcdLeadership(new LeaderKey(_session, own, look.Found?.ModRevision ?? own.Revision));
             if (look.Found is { } found && found.Value != value)
                 await leadership.ProclaimAsync(value, cancellation).ConfigureAwait(false);
-            if (!_line.IsShort(look.Others, _key))
-                await own.WaitAsync(_line, cancellation).ConfigureAwait(false);
-            own.MonitorAsHolder(_line);
+            if (!_waitQueue.CountProvesFront(look.Others, _key))
+                await own.WaitAsync(_waitQueue, cancellation).ConfigureAwait(false);
+            own.MonitorAsHolder(_waitQueue);
             return leadership;
         }
         catch

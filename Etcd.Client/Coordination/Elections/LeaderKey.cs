@@ -1,7 +1,7 @@
 namespace Etcd.Client;
 
 /// <summary>The key of an election candidate, who can change its value by proclaiming. Safe for concurrent use.</summary>
-internal sealed class LeaderKey(EtcdSession session, LineKey key, long modRevision) : ILeaderKey
+internal sealed class LeaderKey(EtcdSession session, WaitQueueKey key, long modRevision) : ILeaderKey
 {
     private readonly SemaphoreSlim _proclaiming = new(1);
     private long _modRevision = modRevision;

@@ -21,7 +21,7 @@ public sealed class EtcdLockInspector
     private const long GeneratedLeaseMin = 1L << 40;
 
     private readonly IEtcdClient _client;
-    private readonly HoldTimes _times;
+    private readonly HoldTimeFinder _times;
 
     /// <summary>Creates an inspector. Sends no request.</summary>
     /// <param name="client">The client, whose namespace the locks are in.</param>
@@ -29,7 +29,7 @@ public sealed class EtcdLockInspector
     {
         ArgumentNullException.ThrowIfNull(client);
         _client = client;
-        _times = new HoldTimes(client);
+        _times = new HoldTimeFinder(client);
     }
 
     /// <summary>
@@ -67,7 +67,7 @@ public sealed class EtcdLockInspector
             EtcdOp<EtcdRangeResult>[] reads = [.. some.Select(line => EtcdOp.Get(
                 EtcdRange.Prefix(line[0].Form.Name.Append("/")), new EtcdRangeOptions { KeysOnly = true, MaxCreateRevision = line[^1].Stored.CreateRevision }))];
             EtcdTxnResult result = await _client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), null, cancellationToken).ConfigureAwait(false);
-            locks.AddRange(some.Select((line, i) => LockLines.Describe(line, result.ResultOf(reads[i]).Items)));
+            locks.AddRange(some.Select((line, i) => LockInfoBuilder.Describe(line, result.ResultOf(reads[i]).Items)));
         }
 
         return locks;

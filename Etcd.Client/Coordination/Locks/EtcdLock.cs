@@ -11,10 +11,10 @@ public sealed class EtcdLock : IAsyncDisposable
     private readonly IHeldKey _key;
     private int _counted;
 
-    internal EtcdLock(LineKey key, Line line)
+    internal EtcdLock(WaitQueueKey key, WaitQueue waitQueue)
     {
         _key = key;
-        key.MonitorAsHolder(line);
+        key.MonitorAsHolder(waitQueue);
         Telemetry.LocksHeldChanged(1);
         _counted = 1;
     }

@@ -53,7 +53,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     public ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = "locks/" + Expand(name);
-        return TakeAsync(session => new EtcdMutex(session, key) { CombinesTurns = true }.TakeAsync, timeout, cancellationToken);
+        return TakeAsync(session => new EtcdMutex(session, key) { CombinesHandoffs = true }.TakeAsync, timeout, cancellationToken);
     }
 
     /// <inheritdoc/>

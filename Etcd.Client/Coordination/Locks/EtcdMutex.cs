@@ -24,7 +24,7 @@ public sealed class EtcdMutex
 {
     private readonly EtcdSession _session;
     private readonly EtcdKey _key;
-    private readonly Line _line;
+    private readonly WaitQueue _waitQueue;
 
     /// <summary>Creates a handle to a lock. Sends no request.</summary>
     /// <param name="session">The session that holds the lock. When it ends, the lock is released.</param>
@@ -34,14 +34,14 @@ public sealed class EtcdMutex
         ArgumentNullException.ThrowIfNull(session);
         _session = session;
         _key = KeyOf(session, name);
-        _line = new Line(session.Client, name.Append("/"), isFlat: true);
+        _waitQueue = new WaitQueue(session.Client, name.Append("/"), isFlat: true);
     }
 
     /// <summary>
     /// Whether a release may also create the next local caller's key, which then has an alternate name. Use it only with a lease
     /// that nobody else uses: a process that shares or resumes the lease would not recognize that key as its own.
     /// </summary>
-    internal bool CombinesTurns { get; init; }
+    internal bool CombinesHandoffs { get; init; }
 
     /// <summary>Waits for the lock and takes it.</summary>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
@@ -62,7 +62,7 @@ public sealed class EtcdMutex
     /// <inheritdoc cref="LockCalls.Take"/>
     internal async ValueTask<EtcdLock?> TakeAsync(LockTimeout timeout, CancellationToken cancellation)
     {
-        Successor? successor = CombinesTurns ? new Successor(_key, _line) : null;
+        Successor? successor = CombinesHandoffs ? new Successor(_key, _waitQueue) : null;
         LocalLocks.Hold? hold = await LockCalls.AfterEarlierRequestsAsync(
             _session, timeout, token => _session.TryEnterAsync(_key, timeout.IsZero ? null : successor, timeout.Elapsed, token), cancellation).ConfigureAwait(false);
         if (hold is null)
@@ -76,33 +76,33 @@ public sealed class EtcdMutex
         if (successor is { Key: { } created })
         {
             return await created.LockAsync(
-                _line,
-                async () => successor.IsAtFront || await created.TryWaitAsync(_line, timeout.Elapsed, cancellation).ConfigureAwait(false),
+                _waitQueue,
+                async () => successor.IsAtFront || await created.TryWaitAsync(_waitQueue, timeout.Elapsed, cancellation).ConfigureAwait(false),
                 timeout.Overdue).ConfigureAwait(false);
         }
 
-        var own = new LineKey(_session, _key, hold) { Alternate = successor?.KeyAfter(_key) };
+        var own = new WaitQueueKey(_session, _key, hold) { Alternate = successor?.KeyAfter(_key) };
         return await own.LockAsync(
-            _line,
+            _waitQueue,
             () => timeout.IsZero ? JoinIfEmptyAsync(own, hold, timeout, cancellation) : JoinAsync(own, timeout, cancellation),
             timeout.Overdue).ConfigureAwait(false);
     }
 
-    private async ValueTask<bool> JoinAsync(LineKey own, LockTimeout timeout, CancellationToken cancellation)
+    private async ValueTask<bool> JoinAsync(WaitQueueKey own, LockTimeout timeout, CancellationToken cancellation)
     {
-        LineLook look = await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _line.Count(), cancellation).ConfigureAwait(false);
-        return _line.IsShort(look.Others, _key) || await own.TryWaitAsync(_line, timeout.Elapsed, cancellation).ConfigureAwait(false);
+        CreateKeyResult look = await own.CreateAsync(EtcdCompare.NotExists(_key), _session.DescribeHolder(), _waitQueue.Count(), cancellation).ConfigureAwait(false);
+        return _waitQueue.CountProvesFront(look.Others, _key) || await own.TryWaitAsync(_waitQueue, timeout.Elapsed, cancellation).ConfigureAwait(false);
     }
 
     // Create the key only if no one is waiting, so that a try never delays others.
-    private async ValueTask<bool> JoinIfEmptyAsync(LineKey own, LocalLocks.Hold hold, LockTimeout timeout, CancellationToken cancellation)
+    private async ValueTask<bool> JoinIfEmptyAsync(WaitQueueKey own, LocalLocks.Hold hold, LockTimeout timeout, CancellationToken cancellation)
     {
-        EtcdCompare nobody = EtcdCompare.CreateRevision(_line.Range).EqualTo(0);
-        LineLook look = await own.CreateAsync(nobody, _session.DescribeHolder(), _line.Look(), cancellation).ConfigureAwait(false);
-        if (own.Revision != 0 && _line.IsFront(look.Others, own.Revision))
+        EtcdCompare nobody = EtcdCompare.CreateRevision(_waitQueue.Range).EqualTo(0);
+        CreateKeyResult look = await own.CreateAsync(nobody, _session.DescribeHolder(), _waitQueue.ReadFront(), cancellation).ConfigureAwait(false);
+        if (own.Revision != 0 && _waitQueue.IsFront(look.Others, own.Revision))
             return true;
         // A condition cannot leave out the keys of locks with longer names, so join the queue and see who is ahead.
-        if (look.Others.Items is [{ } first] && !_line.Contains(first.Key))
+        if (look.Others.Items is [{ } first] && !_waitQueue.Contains(first.Key))
             return await JoinAsync(own, timeout, cancellation).ConfigureAwait(false);
         hold.OnRefused();
         return false;

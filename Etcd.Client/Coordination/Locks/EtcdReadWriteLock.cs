@@ -23,15 +23,15 @@ public sealed class EtcdReadWriteLock
     public EtcdReadWriteLock(EtcdSession session, EtcdKey name)
     {
         ArgumentNullException.ThrowIfNull(session);
-        var writers = new Line(session.Client, name.Append("/write/"));
-        var all = new Line(session.Client, name.Append("/"));
-        Readers = new SharedLine(session, name.Append("/read"), writers);
-        Writers = new SharedLine(session, name.Append("/write"), all);
+        var writers = new WaitQueue(session.Client, name.Append("/write/"));
+        var all = new WaitQueue(session.Client, name.Append("/"));
+        Readers = new MultiKeyLock(session, name.Append("/read"), writers);
+        Writers = new MultiKeyLock(session, name.Append("/write"), all);
     }
 
-    internal SharedLine Readers { get; }
+    internal MultiKeyLock Readers { get; }
 
-    internal SharedLine Writers { get; }
+    internal MultiKeyLock Writers { get; }
 
     /// <summary>Waits until all earlier writers are done, then takes the lock together with other readers.</summary>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>

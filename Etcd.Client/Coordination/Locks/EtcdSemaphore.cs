@@ -24,13 +24,13 @@ public sealed class EtcdSemaphore
         ArgumentNullException.ThrowIfNull(session);
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
         Places = places;
-        Slots = new SharedLine(session, name, new Line(session.Client, name.Append("/"), places), places);
+        Slots = new MultiKeyLock(session, name, new WaitQueue(session.Client, name.Append("/"), places), places);
     }
 
     /// <summary>The maximum number of holders.</summary>
     public int Places { get; }
 
-    internal SharedLine Slots { get; }
+    internal MultiKeyLock Slots { get; }
 
     /// <summary>Waits for a free slot and takes it.</summary>
     /// <exception cref="EtcdSessionLostException">The session was lost before a slot was taken.</exception>

@@ -4,11 +4,11 @@ namespace Etcd.Client;
 internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortBy order)
 {
     // Read a few items per request: if another reader wins the first, try the next without another request.
-    private const int Looks = 4;
+    private const int ItemsPerRead = 4;
 
     private static readonly EtcdWatchOptions Puts = new() { NoDeletes = true };
 
-    private readonly EtcdRangeOptions _first = new() { SortBy = order, Order = EtcdSortOrder.Ascending, Limit = Looks };
+    private readonly EtcdRangeOptions _first = new() { SortBy = order, Order = EtcdSortOrder.Ascending, Limit = ItemsPerRead };
 
     public async ValueTask<EtcdKeyValue?> TryTakeAsync(CancellationToken cancellation) =>
         (await TakeFirstAsync(cancellation).ConfigureAwait(false)).Item;
@@ -53,7 +53,7 @@ internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortB
                     return;
             }
         }
-        catch (EtcdException e) when (WatchRun.IsGone(e))
+        catch (EtcdException e) when (WatchEnumeration.IsHistoryLost(e))
         {
             // The next read shows whether it is gone.
         }

@@ -11,7 +11,7 @@ namespace Etcd.Client;
 /// wait for a position. An old position is not enough: if an attempt with it gets no response, the members may no longer
 /// remember whether the write was applied. Safe for concurrent use.
 /// </summary>
-internal sealed class PositionRefresher(RecentPosition recent, TimeProvider time)
+internal sealed class PositionRefresher(RecentLogPosition recent, TimeProvider time)
 {
     private static readonly TimeSpan IdleMax = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(10);
@@ -40,7 +40,7 @@ internal sealed class PositionRefresher(RecentPosition recent, TimeProvider time
         {
             // Refresh after half to three quarters of the maximum age. The rest leaves time for the response, and the jitter spreads out
             // clients that wrote at the same time.
-            TimeSpan dueAge = RecentPosition.AgeMax * (0.5 + (time.Random.NextDouble() / 4));
+            TimeSpan dueAge = RecentLogPosition.AgeMax * (0.5 + (time.Random.NextDouble() / 4));
             while (!hasFailed && dueAge - recent.Age is { TotalMilliseconds: >= 1 } left)
                 await Task.Delay(left, time).ConfigureAwait(false);
 

@@ -87,7 +87,7 @@ internal sealed record RolloutReport(string Provider)
 
 /// <param name="Current">The calls with the current settings, from up to a minute before the rollout.</param>
 /// <param name="Candidate">The calls with the candidate.</param>
-internal readonly record struct SignalReport(Calls Current, Calls Candidate);
+internal readonly record struct SignalReport(CallCounts Current, CallCounts Candidate);
 
 /// <summary>
 /// A regression that an instance has detected itself, because a report is too small for all the data that it compares.
@@ -104,7 +104,7 @@ internal sealed record Symptom(string Subject, string Effect, string Evidence, b
 internal readonly record struct CallRate(double Before, double Now);
 
 /// <summary>A number of calls, and how many of them failed.</summary>
-internal readonly record struct Calls(long Total, long Failed)
+internal readonly record struct CallCounts(long Total, long Failed)
 {
     // The G-test statistic for a p-value of about 0.00005. It is this strict because the test is repeated every second.
     private const double Significance = 15;
@@ -115,11 +115,11 @@ internal readonly record struct Calls(long Total, long Failed)
     [JsonIgnore]
     public double FailureRate => Total == 0 ? 0 : (double)Failed / Total;
 
-    public static Calls operator +(Calls a, Calls b) => new(a.Total + b.Total, a.Failed + b.Failed);
+    public static CallCounts operator +(CallCounts a, CallCounts b) => new(a.Total + b.Total, a.Failed + b.Failed);
 
-    public static Calls operator -(Calls a, Calls b) => new(a.Total - b.Total, a.Failed - b.Failed);
+    public static CallCounts operator -(CallCounts a, CallCounts b) => new(a.Total - b.Total, a.Failed - b.Failed);
 
-    public static Calls Sum(IEnumerable<Calls> all) => all.Aggregate(default(Calls), static (sum, calls) => sum + calls);
+    public static CallCounts Sum(IEnumerable<CallCounts> all) => all.Aggregate(default(CallCounts), static (sum, callCounts) => sum + callCounts);
 
     /// <summary>
     /// Whether the failure rate is at least <paramref name="ratio"/> times the usual rate, plus <paramref name="excess"/>. Near
@@ -128,12 +128,12 @@ internal readonly record struct Calls(long Total, long Failed)
     public bool Exceeds(double usual, double ratio, double excess) => FailureRate >= Math.Min(ratio * usual, (1 + usual) / 2) + excess;
 
     /// <summary>Whether the failure rates differ by more than chance explains.</summary>
-    public bool DiffersFrom(Calls reference)
+    public bool DiffersFrom(CallCounts reference)
     {
         reference = reference with { Total = Math.Max(reference.Total, ReferenceMin) };
         return 2 * (LogLikelihood(this) + LogLikelihood(reference) - LogLikelihood(this + reference)) >= Significance;
 
-        static double LogLikelihood(Calls calls) => Term(calls.Failed, calls.Total) + Term(calls.Total - calls.Failed, calls.Total);
+        static double LogLikelihood(CallCounts callCounts) => Term(callCounts.Failed, callCounts.Total) + Term(callCounts.Total - callCounts.Failed, callCounts.Total);
 
         static double Term(long count, long total) => count <= 0 || count >= total ? 0 : count * Math.Log((double)count / total);
     }

@@ -3,7 +3,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using Etcd.Configuration.Management;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration;
 
@@ -62,7 +62,7 @@ public static class EtcdSettingsFile
 
     private static FileSettings Overlay(FileSettings lower, IReadOnlyDictionary<string, string?> file)
     {
-        var whole = new SectionSet(WholeSections.OfFile("", file, lower));
+        var whole = new SectionSet(ReplacedSections.OfFile("", file, lower));
         var merged = new FileSettings(lower.Where(setting => !whole.Contains(setting.Key)))
         {
             Lists = [.. lower.Lists!, .. (file as FileSettings)?.Lists ?? []],
@@ -78,7 +78,7 @@ public static class EtcdSettingsFile
     {
         try
         {
-            ReadOnlyMemory<byte> utf8 = SavedText.ToUtf8(content);
+            ReadOnlyMemory<byte> utf8 = TextDecoding.ToUtf8(content);
             string text = Encoding.UTF8.GetString(utf8.Span);
             // Probably the output of a failed command. With pruning, it would delete every setting.
             if (string.IsNullOrWhiteSpace(text))
@@ -90,8 +90,8 @@ public static class EtcdSettingsFile
                 return EnvFile.Read(text);
             DocumentSettings document = format switch
             {
-                EtcdSettingsFormat.Json => JsonValues.Read(utf8, DocumentTop.Object, isFile: true),
-                EtcdSettingsFormat.Yaml => YamlValues.Read(text, DocumentTop.Object, isFile: true),
+                EtcdSettingsFormat.Json => JsonValues.Read(utf8, DocumentRoot.Object, isFile: true),
+                EtcdSettingsFormat.Yaml => YamlValues.Read(text, DocumentRoot.Object, isFile: true),
                 _ => throw new ArgumentOutOfRangeException(nameof(format)),
             };
             return document.IgnoredTags is [var tag, ..] ? throw new FormatException(tag) : new(document) { Lists = document.Lists };

@@ -138,7 +138,7 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
         string folder = HistoryKeys.FolderOf(item.Key.ToString());
         IEnumerable<(string, string?)> current = keys.Where(key => RolloutKeys.Covers(folder, key))
             .Select(key => (KeyPath.ToName(key[folder.Length..]), now.Settings.GetValueOrDefault(now.NameOf(key))));
-        return item.Key == HistoryKeys.Seed(folder) ? Seed.Purge(item, current)
+        return item.Key == HistoryKeys.Seed(folder) ? SeedMerge.Purge(item, current)
             : item.Key == HistoryKeys.Import(folder) ? ManualEdits.Purge(item, current)
             : null;
     }

@@ -33,14 +33,14 @@ internal sealed class FleetSnapshot(
 
     private IEnumerable<EtcdKeyEffect> EffectsOf(string key) => reports.Where(report => report.Reads(key))
         .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
-        .GroupBy(providers => providers.Select(report => FindingOf(report, key)).MaxBy(static f => Finding.Precedence(f.Effect))!, static providers => providers.First())
+        .GroupBy(providers => providers.Select(report => FindingOf(report, key)).MaxBy(static f => EffectFinding.Precedence(f.Effect))!, static providers => providers.First())
         .OrderByDescending(static same => same.Key.Severity)
         .Select(same => new EtcdKeyEffect { Key = key, Effect = same.Key.Effect, Detail = same.Key.Detail, Setting = same.Key.Setting, Instances = [.. same] })
         .DefaultIfEmpty(new EtcdKeyEffect { Key = key, Effect = EtcdSettingEffect.Unknown, Detail = $"no instance{ofServices} reports this key" });
 
-    private Finding FindingOf(EtcdInstanceReport report, string key) =>
+    private EffectFinding FindingOf(EtcdInstanceReport report, string key) =>
         changedSince[report.Revision].Contains(key) || report.RejectedRevision <= report.Revision
-            ? Finding.Unknown(report.Reason is null ? "the change is pending" : "the change was rejected")
-            : report.Problem is not null ? Finding.Unknown("the instance fails with its settings")
-            : report.Effects?.Of(key, now.ModRevisionOf(key)) ?? Finding.Unknown("the instance does not report effects");
+            ? EffectFinding.Unknown(report.Reason is null ? "the change is pending" : "the change was rejected")
+            : report.Problem is not null ? EffectFinding.Unknown("the instance fails with its settings")
+            : report.Effects?.Of(key, now.ModRevisionOf(key)) ?? EffectFinding.Unknown("the instance does not report effects");
 }

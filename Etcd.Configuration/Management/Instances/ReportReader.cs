@@ -24,7 +24,7 @@ internal sealed class ReportReader(IEtcdKv kv, string prefix, IReadOnlyList<stri
     public string OfServices => _services is [_, ..] some ? $" of {string.Join(" or ", some)}" : "";
 
     /// <summary>A warning that only some services' reports are read; null if all are.</summary>
-    public string? Gap => _services is [_, ..] some
+    public string? CoverageWarning => _services is [_, ..] some
         ? $"Only the reports of {string.Join(", ", some)} were read, so other services that read these settings are not checked."
         : null;
 

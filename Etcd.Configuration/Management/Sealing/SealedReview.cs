@@ -100,7 +100,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
 
         if (Sealing.Length > 0)
         {
-            if (source.Gap is { } gap)
+            if (source.CoverageWarning is { } gap)
                 yield return gap;
             yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance{source.OfServices} reports {unread.Key}. " : "")
                 + "Instances that do not report are not checked. Any that reads a sealed value without its private key, such as another service "
@@ -171,7 +171,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
     {
         SelectedKeys[] selections = SelectionsOf(report);
         List<EtcdKeyValue> items = [];
-        foreach (EtcdRange range in Roots.Of(selections))
+        foreach (EtcdRange range in RootRanges.Of(selections))
             items.AddRange(_layers.GetValueOrDefault(range) ?? (_layers[range] = await ReadAsync(range, cancellation).ConfigureAwait(false)));
         if (Sealing.Length == 0 && !items.Exists(static item => SealedValue.OccursIn(SettingText.Decode(item.Value))))
             return [];

@@ -1,4 +1,4 @@
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 using Microsoft.Extensions.Configuration;
 using static Etcd.Configuration.Mapping.FlagValues;
 using Layer = System.Collections.Generic.Dictionary<string, Etcd.Configuration.EtcdEffectiveSetting>;

@@ -1,5 +1,5 @@
 using System.Text;
-using Etcd.Configuration.Values;
+using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration.Mapping;
 

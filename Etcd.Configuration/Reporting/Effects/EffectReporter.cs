@@ -1,8 +1,8 @@
 using Etcd.Client;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Reporting;
@@ -10,7 +10,7 @@ namespace Etcd.Configuration.Reporting;
 /// <summary>
 /// Computes a provider's effects when a status report is due, so that reloads do not pay for them. Safe for concurrent use.
 /// </summary>
-internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeighbors, ILogger log) : IStateObserver
+internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> findNeighbors, ILogger log) : IStateObserver
 {
     private const int KeysMax = 100;
 
@@ -24,16 +24,16 @@ internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeig
     public void OnState(ReloadState state) => _state = state;
 
     /// <returns>Null if the provider cannot tell.</returns>
-    public EffectsReport? DescribeStored() => Describe(fallback: (EffectsReport?)null, (state, contents, neighbors) =>
+    public EffectsReport? DescribeStored() => Describe(fallback: (EffectsReport?)null, (state, contents, neighborProviders) =>
     {
-        var judge = new EffectJudge(contents, reads, neighbors);
-        Dictionary<string, Finding> listed = [];
+        var judge = new EffectEvaluator(contents, reads, neighborProviders);
+        Dictionary<string, EffectFinding> listed = [];
         (long completeAfter, bool omitsDeletions, int unchanged) = (0, contents.OmitsDeletions, 0);
-        foreach ((EtcdKey key, Finding finding, long changedAt, long revision) in FindNotInEffect(state, contents, judge))
+        foreach ((EtcdKey key, EffectFinding effectFinding, long changedAt, long revision) in FindNotInEffect(state, contents, judge))
         {
-            bool isOld = changedAt == 0 && finding.Effect != EtcdSettingEffect.NeedsRestart;
+            bool isOld = changedAt == 0 && effectFinding.Effect != EtcdSettingEffect.NeedsRestart;
             if (listed.Count < KeysMax && (!isOld || ++unchanged <= UnchangedKeysMax))
-                listed[key.ToString()] = judge.WithNearestName(key, finding);
+                listed[key.ToString()] = judge.WithNearestName(key, effectFinding);
             else
                 (completeAfter, omitsDeletions) = (Math.Max(completeAfter, revision), omitsDeletions || revision == 0);
         }
@@ -46,12 +46,12 @@ internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeig
     /// <param name="keys">The candidate's keys.</param>
     /// <param name="unused">Its settings; null if it is visible.</param>
     public RolloutReport DescribeCandidate(RolloutReport report, IEnumerable<string> keys, SettingsSnapshot? unused) =>
-        Describe(report with { Untried = null }, (state, contents, neighbors) =>
+        Describe(report with { Untried = null }, (state, contents, neighborProviders) =>
         {
             if ((unused ?? state.Overlay?.Settings) is not { } next)
                 return report with { Untried = null };
 
-            var judge = new EffectJudge(unused is null ? contents : new KeyContents(next, long.MaxValue, contents), reads, neighbors);
+            var judge = new EffectEvaluator(unused is null ? contents : new KeyContents(next, long.MaxValue, contents), reads, neighborProviders);
             KeyValuePair<string, EtcdSettingEffect>[] untried =
             [
                 .. from key in keys
@@ -63,14 +63,14 @@ internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeig
             return report with
             {
                 IsUnaffected = next.ChangedSince(state.Settings)
-                    .All(name => neighbors.OverriderOf(name) is not null
-                        || (neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings))),
+                    .All(name => neighborProviders.OverriderOf(name) is not null
+                        || (neighborProviders.ValueOf(name, next) is { } value && value == neighborProviders.ValueOf(name, state.Settings))),
                 Untried = (untried.Length <= KeysMax ? untried : untried.Take(KeysMax).Append(new("", EtcdSettingEffect.Unknown))).ToDictionary(),
             };
         });
 
     /// <summary>Lists the keys that are not in effect: first those that need a restart, then the most recently changed.</summary>
-    private static List<KeyFinding> FindNotInEffect(ReloadState state, KeyContents contents, EffectJudge judge)
+    private static List<KeyFinding> FindNotInEffect(ReloadState state, KeyContents contents, EffectEvaluator judge)
     {
         var tried = state.Overlay?.Source.Keys.Select(static key => new EtcdKey(key)).ToHashSet();
         var revisions = new Dictionary<EtcdKey, long>(contents.Keys.Count);
@@ -82,20 +82,20 @@ internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeig
         List<KeyFinding> found = [];
         foreach ((EtcdKey key, long revision) in revisions)
         {
-            Finding finding = tried?.Contains(key) == true ? Finding.Unknown("a rollout's candidate is in use") : judge.Of(key);
-            if (finding == Finding.InEffect && state.HasFailedListener && contents.ChangedAt(key) > 0)
-                finding = Finding.Unknown("a change listener has failed");
-            if (finding != Finding.InEffect)
-                found.Add(new(key, finding, contents.ChangedAt(key), revision));
+            EffectFinding effectFinding = tried?.Contains(key) == true ? EffectFinding.Unknown("a rollout's candidate is in use") : judge.Of(key);
+            if (effectFinding == EffectFinding.InEffect && state.HasFailedListener && contents.ChangedAt(key) > 0)
+                effectFinding = EffectFinding.Unknown("a change listener has failed");
+            if (effectFinding != EffectFinding.InEffect)
+                found.Add(new(key, effectFinding, contents.ChangedAt(key), revision));
         }
 
         found.Sort(static (a, b) => b.Rank.CompareTo(a.Rank) is not 0 and int order ? order : a.Key.CompareTo(b.Key));
         return found;
     }
 
-    private T Describe<T>(T fallback, Func<ReloadState, KeyContents, Neighbors, T> describe)
+    private T Describe<T>(T fallback, Func<ReloadState, KeyContents, NeighborProviders, T> describe)
     {
-        using var own = OwnReads.Begin();
+        using var own = InternalReadScope.Begin();
         try
         {
             lock (_gate)
@@ -115,8 +115,8 @@ internal sealed class EffectReporter(ReadTracker reads, Func<Neighbors> findNeig
         }
     }
 
-    private sealed record KeyFinding(EtcdKey Key, Finding Finding, long ChangedAt, long Revision)
+    private sealed record KeyFinding(EtcdKey Key, EffectFinding EffectFinding, long ChangedAt, long Revision)
     {
-        public (bool, long, long) Rank => (Finding.Effect == EtcdSettingEffect.NeedsRestart, ChangedAt, Revision);
+        public (bool, long, long) Rank => (EffectFinding.Effect == EtcdSettingEffect.NeedsRestart, ChangedAt, Revision);
     }
 }

@@ -1,6 +1,6 @@
 using Etcd.Client;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 
 namespace Etcd.Configuration.Reporting;
 
@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Reporting;
 /// <param name="ChangedAt">Orders the changes; 0 if it has not changed.</param>
 /// <param name="ShownAt">The <see cref="SettingsVersion"/> from which the application could see that change.</param>
 /// <param name="IsDeleted">Whether the key no longer has it.</param>
-internal sealed record Content(string Name, string? Value, string[] VisibleAs, long ChangedAt, long ShownAt, bool IsDeleted = false)
+internal sealed record KeySetting(string Name, string? Value, string[] VisibleAs, long ChangedAt, long ShownAt, bool IsDeleted = false)
 {
     /// <summary>The version from which the setting has existed.</summary>
     public long AddedAt { get; init; } = ShownAt;
@@ -22,7 +22,7 @@ internal sealed class KeyContents
 {
     private const int DeletedMax = 1_024;
 
-    private readonly Dictionary<EtcdKey, Content[]> _byKey;
+    private readonly Dictionary<EtcdKey, KeySetting[]> _byKey;
     private readonly long _generation;
 
     /// <param name="settings">The settings.</param>
@@ -38,7 +38,7 @@ internal sealed class KeyContents
         ILookup<(EtcdKey, string), KeyValuePair<string, EtcdEffectiveSetting>> visible = settings.Winners
             .Where(pair => changed.Contains(pair.Value.Item.Key)).ToLookup(static pair => (pair.Value.Item.Key, pair.Value.Name));
         foreach (EtcdKey key in changed)
-            _byKey[key] = Merge(this[key], stored[key].Select(s => new Content(s.Name, s.Value, NamesOf(s, visible[(key, s.Name)]), _generation, version)), version);
+            _byKey[key] = Merge(this[key], stored[key].Select(s => new KeySetting(s.Name, s.Value, NamesOf(s, visible[(key, s.Name)]), _generation, version)), version);
         OmitsDeletions = DropOldestDeletions() || before?.OmitsDeletions == true;
     }
 
@@ -48,13 +48,13 @@ internal sealed class KeyContents
 
     public bool OmitsDeletions { get; }
 
-    public Content[] this[EtcdKey key] => _byKey.TryGetValue(key, out Content[]? all) ? all : [];
+    public KeySetting[] this[EtcdKey key] => _byKey.TryGetValue(key, out KeySetting[]? all) ? all : [];
 
     public long ChangedAt(EtcdKey key)
     {
         long latest = 0;
-        foreach (Content content in this[key])
-            latest = Math.Max(latest, content.ChangedAt);
+        foreach (KeySetting keySetting in this[key])
+            latest = Math.Max(latest, keySetting.ChangedAt);
         return latest;
     }
 
@@ -76,14 +76,14 @@ internal sealed class KeyContents
         }
     }
 
-    private Content[] Merge(Content[] earlier, IEnumerable<Content> current, long version)
+    private KeySetting[] Merge(KeySetting[] earlier, IEnumerable<KeySetting> current, long version)
     {
-        Dictionary<string, Content> all = [];
-        foreach (Content content in current)
-            all[content.Name] = content;
-        foreach (Content old in earlier)
+        Dictionary<string, KeySetting> all = [];
+        foreach (KeySetting keySetting in current)
+            all[keySetting.Name] = keySetting;
+        foreach (KeySetting old in earlier)
         {
-            if (!all.TryGetValue(old.Name, out Content? now))
+            if (!all.TryGetValue(old.Name, out KeySetting? now))
                 all[old.Name] = old.IsDeleted ? old : old with { Value = null, ChangedAt = _generation, ShownAt = version, IsDeleted = true };
             else if (!old.IsDeleted && old.VisibleAs.SequenceEqual(now.VisibleAs))
                 all[old.Name] = old.Value == now.Value ? old : now with { AddedAt = old.AddedAt };
@@ -94,11 +94,11 @@ internal sealed class KeyContents
 
     private bool DropOldestDeletions()
     {
-        if (_byKey.Values.Sum(static all => all.Count(static content => content.IsDeleted)) <= DeletedMax)
+        if (_byKey.Values.Sum(static all => all.Count(static keySetting => keySetting.IsDeleted)) <= DeletedMax)
             return false;
-        IEnumerable<(EtcdKey Key, Content Content)> deleted =
+        IEnumerable<(EtcdKey Key, KeySetting Content)> deleted =
             from pair in _byKey from content in pair.Value where content.IsDeleted orderby content.ChangedAt descending select (pair.Key, content);
-        foreach (IGrouping<EtcdKey, Content> dropped in deleted.Skip(DeletedMax).ToLookup(static d => d.Key, static d => d.Content))
+        foreach (IGrouping<EtcdKey, KeySetting> dropped in deleted.Skip(DeletedMax).ToLookup(static d => d.Key, static d => d.Content))
         {
             if ((_byKey[dropped.Key] = [.. this[dropped.Key].Except(dropped)]).Length == 0)
                 _byKey.Remove(dropped.Key);

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using Etcd.Configuration.Core;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Validation;
 
 namespace Etcd.Configuration.Reporting;
@@ -21,7 +21,7 @@ internal sealed class ReadTracker
     private const int MissingNamesMax = 8_192;
     private const int NameLengthMax = 512;
 
-    private readonly ConcurrentDictionary<string, Usage> _names = new(StringComparer.OrdinalIgnoreCase);
+    private readonly ConcurrentDictionary<string, SettingUsage> _names = new(StringComparer.OrdinalIgnoreCase);
     private readonly ThreadLocal<Cursor> _cursor = new(static () => new Cursor());
     private int _count;
     private volatile bool _isFull;
@@ -38,22 +38,22 @@ internal sealed class ReadTracker
 
     public IEnumerable<string> ReadNames => _names.Where(static pair => pair.Value.IsRead).Select(static pair => pair.Key);
 
-    public Usage this[ReadOnlySpan<char> name] => _names.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out Usage? usage) ? usage : Usage.None;
+    public SettingUsage this[ReadOnlySpan<char> name] => _names.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out SettingUsage? settingUsage) ? settingUsage : SettingUsage.None;
 
     public bool MayHaveMissed(string name) => _isFull || name.Length > NameLengthMax;
 
     public void OnRead(string name, string? value, OptionsBinding? binding, bool isListener)
     {
-        if (ReaderOf(binding, isListener) is not { } reader)
+        if (ReaderOf(binding, isListener) is not { } settingReader)
             return;
 
-        Usage? before, after;
+        SettingUsage? before, after;
         do
         {
             before = Admit(name, value is null ? MissingNamesMax : NamesMax);
             if (before is null)
                 return;
-            after = before.AfterRead(reader, value);
+            after = before.AfterRead(settingReader, value);
         }
         while (!TryReplace(name, before, after));
 
@@ -61,7 +61,7 @@ internal sealed class ReadTracker
             return;
 
         // The feature manager reads a flag once for each change.
-        string? site = reader.Kind == ReaderKind.Direct && !FlagValues.IsFlag(name) ? OneTime.Add(name, value) : null;
+        string? site = settingReader.Kind == ReaderKind.Direct && !FlagValues.IsFlag(name) ? OneTime.Add(name, value) : null;
         if (site is not null)
             Changed?.Invoke();
         Cursor cursor = _cursor.Value!;
@@ -71,12 +71,12 @@ internal sealed class ReadTracker
 
     public void OnListed(string? section, bool isEmpty, long version, OptionsBinding? binding, bool isListener)
     {
-        if (ReaderOf(binding, isListener) is not { } reader || (binding is null && TakeBackIfEnumerated(section)) || section is null)
+        if (ReaderOf(binding, isListener) is not { } settingReader || (binding is null && TakeBackIfEnumerated(section)) || section is null)
             return;
 
         while (Admit(section, isEmpty ? MissingNamesMax : NamesMax) is { } before)
         {
-            if (TryReplace(section, before, before.AfterListing(reader, isEmpty, version)))
+            if (TryReplace(section, before, before.AfterListing(settingReader, isEmpty, version)))
                 return;
         }
     }
@@ -91,19 +91,19 @@ internal sealed class ReadTracker
     }
 
     /// <returns>Null for a provider's own reads.</returns>
-    private Reader? ReaderOf(OptionsBinding? binding, bool isListener)
+    private SettingReader? ReaderOf(OptionsBinding? binding, bool isListener)
     {
         // Ignore reads during validation, except those of cached options. Options that a validator depends on may be kept afterward.
-        if (OwnReads.AreRunning || ((Trial.IsRunning || UserCallbackRunner.IsDetached) && binding?.Reader.Kind is null or ReaderKind.Snapshot))
+        if (InternalReadScope.IsActive || ((ValidationScope.IsRunning || UserCallbackRunner.IsDetached) && binding?.SettingReader.Kind is null or ReaderKind.Snapshot))
             return null;
-        return binding?.Reader ?? Reader.Of(
+        return binding?.SettingReader ?? SettingReader.Of(
             isListener ? ReaderKind.Listener : Phase == ReaderKind.Starting && OneTimeReads.IsInWorker() ? ReaderKind.Direct : Phase);
     }
 
     private bool TakeBackIfEnumerated(string? section)
     {
         Cursor cursor = _cursor.Value!;
-        (string Name, string? Value, Usage Before, Usage After, string? Site)? last = cursor.Last;
+        (string Name, string? Value, SettingUsage Before, SettingUsage After, string? Site)? last = cursor.Last;
         cursor.Last = null;
         cursor.WalksAll |= section is null;
         if (last is not { } read || read.Name != section || (string.IsNullOrEmpty(read.Value) && !cursor.WalksAll))
@@ -114,18 +114,18 @@ internal sealed class ReadTracker
 
         // For a setting without a value, a read by the binder looks the same as a configuration dump.
         bool isDump = cursor.WalksAll && !string.IsNullOrEmpty(read.Value);
-        TryReplace(read.Name, read.After, isDump ? read.Before : read.Before.AfterRead(Reader.Of(ReaderKind.Enumerator), read.Value));
+        TryReplace(read.Name, read.After, isDump ? read.Before : read.Before.AfterRead(SettingReader.Of(ReaderKind.Enumerator), read.Value));
         return true;
     }
 
-    private Usage? Admit(string name, int limit)
+    private SettingUsage? Admit(string name, int limit)
     {
-        if (_names.TryGetValue(name, out Usage? known) || name.Length > NameLengthMax)
+        if (_names.TryGetValue(name, out SettingUsage? known) || name.Length > NameLengthMax)
             return known;
         if (Volatile.Read(ref _count) < limit)
         {
             Interlocked.Increment(ref _count);
-            return _names.GetOrAdd(name, Usage.None);
+            return _names.GetOrAdd(name, SettingUsage.None);
         }
 
         if (!_isFull)
@@ -137,7 +137,7 @@ internal sealed class ReadTracker
         return null;
     }
 
-    private bool TryReplace(string name, Usage before, Usage after)
+    private bool TryReplace(string name, SettingUsage before, SettingUsage after)
     {
         if (ReferenceEquals(before, after))
             return true;
@@ -149,7 +149,7 @@ internal sealed class ReadTracker
     private sealed class Cursor
     {
         /// <summary>The thread's latest read, unless it has listed a section since.</summary>
-        public (string Name, string? Value, Usage Before, Usage After, string? Site)? Last { get; set; }
+        public (string Name, string? Value, SettingUsage Before, SettingUsage After, string? Site)? Last { get; set; }
 
         /// <summary>Whether it has listed the root, and a section after each read since.</summary>
         public bool WalksAll { get; set; }

@@ -30,18 +30,18 @@ public sealed class EtcdRolloutSignals
     public void Record(string name, bool succeeded)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        Add(name, new Calls(1, succeeded ? 0 : 1));
+        Add(name, new CallCounts(1, succeeded ? 0 : 1));
     }
 
-    internal void Add(string name, Calls calls)
+    internal void Add(string name, CallCounts callCounts)
     {
         if (!_counters.TryGetValue(name, out Counter? counter))
             counter = _counters.GetOrAdd(_counters.Count < NamesMax || name is SignalNames.Http or SignalNames.SlowHttp ? name : "other", static _ => new Counter());
-        counter.Add(calls, Second);
+        counter.Add(callCounts, Second);
     }
 
     /// <summary>For each signal, all calls so far, and those of the last 30 to 60 seconds.</summary>
-    internal Dictionary<string, (Calls All, Calls Recent)> Read() => _counters.ToDictionary(static c => c.Key, c => c.Value.Add(default, Second));
+    internal Dictionary<string, (CallCounts All, CallCounts Recent)> Read() => _counters.ToDictionary(static c => c.Key, c => c.Value.Add(default, Second));
 
     /// <summary>For each signal, the calls in each of the last ten whole seconds, newest first.</summary>
     internal Dictionary<string, long[]> ReadSeconds() => _counters.ToDictionary(static c => c.Key, c => c.Value.Before(Second));
@@ -56,9 +56,9 @@ public sealed class EtcdRolloutSignals
     {
         private readonly Lock _gate = new();
         private readonly (long Second, long Calls)[] _seconds = new (long, long)[11];
-        private Calls _all;
-        private Calls _open;
-        private Calls _previous;
+        private CallCounts _all;
+        private CallCounts _open;
+        private CallCounts _previous;
         private long _window;
 
         public void ForgetRecent()
@@ -73,16 +73,16 @@ public sealed class EtcdRolloutSignals
                 return [.. Enumerable.Range(1, _seconds.Length - 1).Select(age => Array.Find(_seconds, s => s.Second == now - age).Calls)];
         }
 
-        public (Calls All, Calls Recent) Add(Calls calls, long second)
+        public (CallCounts All, CallCounts Recent) Add(CallCounts callCounts, long second)
         {
             lock (_gate)
             {
                 ref (long Second, long Calls) slot = ref _seconds[second % _seconds.Length];
-                slot = (second, (slot.Second == second ? slot.Calls : 0) + calls.Total);
+                slot = (second, (slot.Second == second ? slot.Calls : 0) + callCounts.Total);
                 long window = second / WindowSeconds;
                 if (window > _window)
                     (_previous, _open, _window) = (window == _window + 1 ? _open : default, default, window);
-                (_all, _open) = (_all + calls, _open + calls);
+                (_all, _open) = (_all + callCounts, _open + callCounts);
                 return (_all, _previous + _open);
             }
         }

@@ -11,8 +11,8 @@ internal sealed class HealthSampler(HostHealth? health)
     private const int RateSamplesMax = 300;
     private const int SymptomsMax = 8;
 
-    private readonly Split _signals = new(health?.Signals);
-    private readonly Split _details = new(health?.Details);
+    private readonly SignalSplit _signals = new(health?.Signals);
+    private readonly SignalSplit _details = new(health?.Details);
     private readonly Dictionary<string, int> _running = health?.Work.ReadRunning() ?? [];
     private RouteComparison _routes = new(health?.Routes.Read() ?? []);
     private long _errorsSince = health?.Errors.Now ?? 0;
@@ -96,25 +96,25 @@ internal sealed class HealthSampler(HostHealth? health)
         Dictionary<string, SignalReport> details = _details.Read();
         foreach ((string work, int count) in _running)
         {
-            (Calls current, Calls candidate) = details.GetValueOrDefault(work);
-            details[work] = new(current + new Calls(count, 0), candidate + new Calls(_runningAtSwitch.GetValueOrDefault(work), 0));
+            (CallCounts current, CallCounts candidate) = details.GetValueOrDefault(work);
+            details[work] = new(current + new CallCounts(count, 0), candidate + new CallCounts(_runningAtSwitch.GetValueOrDefault(work), 0));
         }
 
         return details;
     }
 
     /// <summary>Divides counts into those before and with the candidate.</summary>
-    private sealed class Split(EtcdRolloutSignals? signals)
+    private sealed class SignalSplit(EtcdRolloutSignals? signals)
     {
-        private readonly Dictionary<string, (Calls All, Calls Recent)> _atStart = signals?.Read() ?? [];
-        private Dictionary<string, (Calls All, Calls Recent)>? _atSwitch;
+        private readonly Dictionary<string, (CallCounts All, CallCounts Recent)> _atStart = signals?.Read() ?? [];
+        private Dictionary<string, (CallCounts All, CallCounts Recent)>? _atSwitch;
 
         public void Switch() => _atSwitch = signals?.Read() ?? [];
 
         public Dictionary<string, SignalReport> Read() => (signals?.Read() ?? []).ToDictionary(static signal => signal.Key, signal =>
         {
-            (Calls all, Calls recent) = _atStart.GetValueOrDefault(signal.Key);
-            Calls atSwitch = _atSwitch is null ? signal.Value.All : _atSwitch.GetValueOrDefault(signal.Key).All;
+            (CallCounts all, CallCounts recent) = _atStart.GetValueOrDefault(signal.Key);
+            CallCounts atSwitch = _atSwitch is null ? signal.Value.All : _atSwitch.GetValueOrDefault(signal.Key).All;
             return new SignalReport(atSwitch - all + recent, signal.Value.All - atSwitch);
         });
     }

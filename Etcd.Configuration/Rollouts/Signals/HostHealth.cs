@@ -61,7 +61,7 @@ internal sealed class HostHealth : IDisposable
     public static void AddSignalsTo(IServiceCollection registrations)
     {
         registrations.TryAddSingleton<IWorkObserver, WorkSignals>();
-        registrations.TryAddSingleton<IOptions<HealthCheckServiceOptions>, Probes>();
+        registrations.TryAddSingleton<IOptions<HealthCheckServiceOptions>, HealthProbeDetector>();
         registrations.TryAddSingleton(static services => new LoggedErrors(services.DeadlineClock));
         registrations.TryAddEnumerable(ServiceDescriptor.Singleton<ILoggerProvider, LoggedErrors>(static services => services.GetRequiredService<LoggedErrors>()));
     }

@@ -34,7 +34,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
     public RequestSignals(IServiceProvider services, EtcdRolloutSignals signals, EtcdRolloutSignals details, TimeProvider time)
     {
         (_signals, _details, _time) = (signals, details, time);
-        Slow = new SlowRequests(calls => signals.Add(SignalNames.SlowHttp, calls), time);
+        Slow = new SlowRequests(callCounts => signals.Add(SignalNames.SlowHttp, callCounts), time);
         // Several hosts may share a process. The scope also leaves out the requests of the etcd client and of telemetry exporters.
         object? scope = services.GetService<IMeterFactory>();
         _listener.InstrumentPublished = (instrument, listener) =>
@@ -73,7 +73,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
 
     void IObserver<KeyValuePair<string, object?>>.OnNext(KeyValuePair<string, object?> value)
     {
-        if (value is (RequestStart, { } context) && Probes.HasProbeAgent(context))
+        if (value is (RequestStart, { } context) && HealthProbeDetector.HasProbeAgent(context))
             MarkProbe();
     }
 
@@ -141,7 +141,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
         if (error is "max_request_headers_total_size_exceeded" or "max_request_header_count_exceeded" or "max_concurrent_connections_exceeded")
         {
             _signals.Record(SignalNames.Http, succeeded: true);
-            _details.Add(SignalNames.Refused, new Calls(0, 1));
+            _details.Add(SignalNames.Refused, new CallCounts(0, 1));
         }
 
         // For example, a failed TLS handshake. The excluded errors are normal ways to end a connection that has worked.
@@ -154,7 +154,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
     private void OnResponse(SlowRequests.Request request, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         string? route = Tag(tags, "http.route") as string;
-        if (request.IsProbe || (route is not null && Probes.IsProbeRoute(route)))
+        if (request.IsProbe || (route is not null && HealthProbeDetector.IsProbeRoute(route)))
         {
             Slow.End(request, isTraffic: false);
             return;
@@ -173,8 +173,8 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
         if (route is not null)
             Routes.Add(Tag(tags, "http.request.method") as string ?? "", route, status, latency);
         if (status is >= 300 and < ClientClosedRequest and not 304)
-            _details.Add(status < 400 ? SignalNames.Redirected : SignalNames.Refused, new Calls(0, 1));
+            _details.Add(status < 400 ? SignalNames.Redirected : SignalNames.Refused, new CallCounts(0, 1));
         for (int i = 0; i < SignalNames.SlowerThan.Length && latency > SignalNames.SlowerThan[i].Limit; i++)
-            _details.Add(SignalNames.SlowerThan[i].Name, new Calls(0, 1));
+            _details.Add(SignalNames.SlowerThan[i].Name, new CallCounts(0, 1));
     }
 }

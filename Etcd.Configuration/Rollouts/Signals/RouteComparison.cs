@@ -1,6 +1,6 @@
 using System.Numerics;
 using Etcd.Configuration.Formats;
-using Window = Etcd.Configuration.Rollouts.RouteSignals.Window;
+using Window = Etcd.Configuration.Rollouts.RouteSignals.RouteWindow;
 
 namespace Etcd.Configuration.Rollouts;
 
@@ -8,7 +8,7 @@ namespace Etcd.Configuration.Rollouts;
 /// Finds the routes that are persistently and clearly worse than they were before the change. Not safe for concurrent use.
 /// </summary>
 /// <param name="past">The routes before the change.</param>
-internal sealed class RouteComparison(Dictionary<(string Method, string Route), Window> past)
+internal sealed class RouteComparison(Dictionary<(string Method, string Route), RouteWindow> past)
 {
     // Many routes are compared again and again, so only a large jump counts.
     private const int FailuresMin = 5;
@@ -19,16 +19,16 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
     private const int ConfirmingCalls = 2;
     private const int RecoveryCalls = 5;
 
-    private readonly Calls _errors = Calls.Sum(past.Values.Select(static window => window.CallsOf(window.Errors)));
+    private readonly CallCounts _errors = CallCounts.Sum(past.Values.Select(static routeWindow => routeWindow.CallsOf(routeWindow.Errors)));
     private Dictionary<(string Method, string Route, string Effect), Suspicion> _suspicions = [];
 
-    public Dictionary<(string Method, string Route), Window> Past => past;
+    public Dictionary<(string Method, string Route), RouteWindow> Past => past;
 
-    public List<Symptom> FindWorse(Dictionary<(string Method, string Route), Window> routes, long second)
+    public List<Symptom> FindWorse(Dictionary<(string Method, string Route), RouteWindow> routes, long second)
     {
         Dictionary<(string, string, string), Suspicion> suspicions = [];
         List<Symptom> symptoms = [];
-        foreach (((string method, string route), Window now) in routes)
+        foreach (((string method, string route), RouteWindow now) in routes)
         {
             foreach ((string effect, uint bits, string evidence) in Compare(now, past.GetValueOrDefault((method, route))))
             {
@@ -52,7 +52,7 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
     private static string WithoutTokens(string route) =>
         string.Join('/', route.Split('/').Select(static part => part.Length >= 16 && part.Any(char.IsAsciiDigit) ? "..." : part));
 
-    private IEnumerable<(string Effect, uint Bits, string Evidence)> Compare(Window now, Window before)
+    private IEnumerable<(string Effect, uint Bits, string Evidence)> Compare(RouteWindow now, RouteWindow before)
     {
         (string Effect, string Verb, uint Now, uint Before)[] signals =
         [
@@ -71,15 +71,15 @@ internal sealed class RouteComparison(Dictionary<(string Method, string Route), 
         double repaired = Math.Max(0, before.CallsOf(before.Errors | before.Refused, last: 4).FailureRate - now.CallsOf(now.Errors | now.Refused).FailureRate);
         foreach ((string effect, string verb, uint bits, uint earlier) in hasPast ? signals : signals[..1])
         {
-            (Calls calls, Calls own) = (now.CallsOf(bits), before.CallsOf(earlier));
+            (CallCounts callCounts, CallCounts own) = (now.CallsOf(bits), before.CallsOf(earlier));
             bool hasRecovered = now.CallsOf(bits, last: RecoveryCalls).Failed == 0;
-            if (calls.Failed < FailuresMin || hasRecovered || (effect != SignalNames.Errors && repaired >= Jump))
+            if (callCounts.Failed < FailuresMin || hasRecovered || (effect != SignalNames.Errors && repaired >= Jump))
                 continue;
 
             // A fault that began just before the rollout shows only in the last calls.
-            Calls usual = new[] { own, before.CallsOf(earlier, last: 4), hasPast ? default : _errors }.MaxBy(static reference => reference.FailureRate);
-            if (calls.Exceeds(usual.FailureRate, 2, Jump) && calls.DiffersFrom(usual))
-                yield return (effect, bits, $"the last {calls} {verb}, against {own} before");
+            CallCounts usual = new[] { own, before.CallsOf(earlier, last: 4), hasPast ? default : _errors }.MaxBy(static reference => reference.FailureRate);
+            if (callCounts.Exceeds(usual.FailureRate, 2, Jump) && callCounts.DiffersFrom(usual))
+                yield return (effect, bits, $"the last {callCounts} {verb}, against {own} before");
         }
     }
 

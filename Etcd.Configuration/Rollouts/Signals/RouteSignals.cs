@@ -13,7 +13,7 @@ internal sealed class RouteSignals
     private const int WindowCalls = 32;
 
     private readonly Lock _gate = new();
-    private Dictionary<(string Method, string Route), Window> _routes = [];
+    private Dictionary<(string Method, string Route), RouteWindow> _routes = [];
 
     public void Add(string method, string route, int status, TimeSpan latency)
     {
@@ -24,14 +24,14 @@ internal sealed class RouteSignals
         }
     }
 
-    public Dictionary<(string Method, string Route), Window> Read()
+    public Dictionary<(string Method, string Route), RouteWindow> Read()
     {
         lock (_gate)
             return new(_routes);
     }
 
     /// <summary>Replaces the windows, and returns the previous ones.</summary>
-    public Dictionary<(string Method, string Route), Window> Exchange(Dictionary<(string Method, string Route), Window> routes)
+    public Dictionary<(string Method, string Route), RouteWindow> Exchange(Dictionary<(string Method, string Route), RouteWindow> routes)
     {
         lock (_gate)
             return Interlocked.Exchange(ref _routes, routes);
@@ -40,9 +40,9 @@ internal sealed class RouteSignals
     /// <summary>
     /// The outcomes of a route's last 32 calls, as one bit mask for each kind of problem. The lowest bit is the newest call.
     /// </summary>
-    internal readonly record struct Window(long Total, uint Errors, uint Refused, uint Redirected, uint Slow, uint VerySlow)
+    internal readonly record struct RouteWindow(long Total, uint Errors, uint Refused, uint Redirected, uint Slow, uint VerySlow)
     {
-        public Window With(int status, TimeSpan latency) => new(
+        public RouteWindow With(int status, TimeSpan latency) => new(
             Total + 1,
             Push(Errors, status >= RequestSignals.ClientClosedRequest),
             Push(Refused, status is >= 400 and < RequestSignals.ClientClosedRequest),
@@ -50,7 +50,7 @@ internal sealed class RouteSignals
             Push(Slow, latency.TotalMilliseconds > 800),
             Push(VerySlow, latency.TotalMilliseconds > 1600));
 
-        public Calls CallsOf(uint bits, int last = WindowCalls) => new(Math.Min(Total, last), BitOperations.PopCount(bits << (WindowCalls - last)));
+        public CallCounts CallsOf(uint bits, int last = WindowCalls) => new(Math.Min(Total, last), BitOperations.PopCount(bits << (WindowCalls - last)));
 
         private static uint Push(uint bits, bool isSet) => (bits << 1) | (isSet ? 1u : 0);
     }

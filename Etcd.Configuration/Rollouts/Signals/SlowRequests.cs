@@ -8,13 +8,13 @@ namespace Etcd.Configuration.Rollouts;
 /// </summary>
 /// <param name="record">Gets the requests of each second, once their limit has passed. The slow ones count as failed.</param>
 /// <param name="clock">The clock.</param>
-internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
+internal sealed class SlowRequests(Action<CallCounts> record, TimeProvider clock)
 {
     public const int LimitSeconds = 5;
 
     private readonly long _origin = clock.GetTimestamp();
     private readonly Lock _gate = new();
-    private readonly Calls[] _seconds = new Calls[LimitSeconds + 1];
+    private readonly CallCounts[] _seconds = new CallCounts[LimitSeconds + 1];
     private long _oldest;
     private int _epoch;
 
@@ -23,7 +23,7 @@ internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
         lock (_gate)
         {
             long second = Advance();
-            _seconds[second % _seconds.Length] += new Calls(1, 1);
+            _seconds[second % _seconds.Length] += new CallCounts(1, 1);
             return new Request(second, _epoch, clock.GetTimestamp());
         }
     }
@@ -36,7 +36,7 @@ internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
         lock (_gate)
         {
             Advance();
-            Calls share = new(isTraffic ? request.Share.Total : 0, 0);
+            CallCounts share = new(isTraffic ? request.Share.Total : 0, 0);
             if (IsCurrent(request) && request.Second >= _oldest)
                 _seconds[request.Second % _seconds.Length] += share - request.Share;
             request.Share = share;
@@ -70,7 +70,7 @@ internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
         long now = (long)clock.GetElapsedTime(_origin).TotalSeconds;
         for (long last = Math.Min(now - LimitSeconds, _oldest + _seconds.Length); _oldest < last; _oldest++)
         {
-            ref Calls second = ref _seconds[_oldest % _seconds.Length];
+            ref CallCounts second = ref _seconds[_oldest % _seconds.Length];
             if (second.Total > 0)
                 record(second);
             second = default;
@@ -85,6 +85,6 @@ internal sealed class SlowRequests(Action<Calls> record, TimeProvider clock)
         public bool IsProbe { get; set; }
 
         /// <summary>The request's current contribution to the count of the second in which it began.</summary>
-        public Calls Share { get; set; } = new(1, 1);
+        public CallCounts Share { get; set; } = new(1, 1);
     }
 }

@@ -17,7 +17,7 @@ namespace Etcd.Server.Admission.Calls;
 /// Ties a <see cref="Reservation"/> to an HTTP request: a gRPC call, a call of the gateway, or any other. Every request passes here before its
 /// handler runs, and is counted until its client has read the response.
 /// </summary>
-internal sealed class CallScope : IClient, IDisposable
+internal sealed class CallScope : IReservationHolder, IDisposable
 {
     // Shorter messages cannot grow beyond what a slot covers by much, and measuring one needs its descriptor.
     private const int MeasuredBytesMin = 256;
@@ -70,7 +70,7 @@ internal sealed class CallScope : IClient, IDisposable
             http.Features.Get<ConnectionScope>()?.MarkUsed();
 
         var scope = new CallScope(http, control, policy, caller);
-        refusal = control.Open(policy.Slots, scope) is { } memory ? scope.Begin(memory) : EtcdErrors.TooManyRequests;
+        refusal = control.Open(policy.SlotPool, scope) is { } memory ? scope.Begin(memory) : EtcdErrors.TooManyRequests;
         if (refusal is null)
             return scope;
 
@@ -89,7 +89,7 @@ internal sealed class CallScope : IClient, IDisposable
             throw scope._control.Refuse(Refusal.CallSize, scope.Memory).ToException();
 
         ReadOnlySequence<byte> bytes = request.PayloadAsReadOnlySequence();
-        scope.Memory.Hold(Use.Request, (2 * bytes.Length) + MessageSize.Of(bytes.IsSingleSegment ? bytes.FirstSpan : bytes.ToArray(), type()));
+        scope.Memory.Hold(MemoryUse.Request, (2 * bytes.Length) + MessageSize.Of(bytes.IsSingleSegment ? bytes.FirstSpan : bytes.ToArray(), type()));
     }
 
     public void BecomeAmbient() => Ambient.Value = this;
@@ -103,19 +103,19 @@ internal sealed class CallScope : IClient, IDisposable
         if (_refusal is not var (reason, retryAfter) || ending.IsReadOnly)
             return;
 
-        ending[LimitTrailer.Key] = Refusals.LabelOf(reason);
+        ending[LimitTrailer.Key] = RefusalRecorder.LabelOf(reason);
         if (retryAfter is { } pause)
             ending[LimitTrailer.RetryAfterKey] = ((int)Math.Min(Math.Ceiling(pause.TotalMilliseconds), int.MaxValue)).ToString(CultureInfo.InvariantCulture);
     }
 
     /// <summary>Registers the request body that the call reads, so that an eviction can interrupt a read.</summary>
-    public void Reads(PipeReader request) => _request = request;
+    public void SetRequestBody(PipeReader request) => _request = request;
 
     /// <summary>Counts gRPC messages as they arrive, and the responses.</summary>
     public void CountMessages(int messageBytesMax, Predicate<HttpRequest> isShortCall)
     {
         HttpRequest request = _http!.Request;
-        Reads(request.BodyReader);
+        SetRequestBody(request.BodyReader);
         var body = new RequestBody(request, Memory, _policy.Type, messageBytesMax, isShortCall);
         _isCompressed = request.Headers.GrpcEncoding.Count > 0;
         if (_policy.ParsesRequests || _isCompressed)
@@ -134,7 +134,7 @@ internal sealed class CallScope : IClient, IDisposable
     /// <summary>Waits until the client has read all but the end of the response, and then releases everything.</summary>
     public Task EndAsync()
     {
-        if (_response?.TryFinish(Math.Min(_control.Budget.BufferBytes, ResponseBody.PieceBytes)) == false)
+        if (_response?.TryFinish(Math.Min(_control.Budget.BufferBytes, ResponseBody.ChunkBytes)) == false)
             return FinishAsync();
 
         Dispose();
@@ -168,7 +168,7 @@ internal sealed class CallScope : IClient, IDisposable
         if (http is not null && (_isCompressed || _hasLongHeaders))
             Forget(http);
         if (_control.BlockedConnections > 0)
-            http?.Features.Get<ConnectionScope>()?.Inherit(Slots.CallBytes + (_response?.UnflushedBytes ?? 0));
+            http?.Features.Get<ConnectionScope>()?.ChargeUnsent(SlotPool.CallBytes + (_response?.UnflushedBytes ?? 0));
 
         Memory.Dispose();
     }
@@ -202,17 +202,17 @@ internal sealed class CallScope : IClient, IDisposable
         long headers = BytesOf(_http!.Request.Headers);
         long work = _policy.WorkBytes?.Invoke() ?? 0;
         _hasLongHeaders = headers > LongHeadersBytes;
-        return (headers > Reservation.SmallBytes ? memory.Add(Use.Kept, headers) : null)
-            ?? (work > Reservation.SmallBytes ? memory.Add(Use.Work, work) : null);
+        return (headers > Reservation.SmallBytes ? memory.Add(MemoryUse.Kept, headers) : null)
+            ?? (work > Reservation.SmallBytes ? memory.Add(MemoryUse.Work, work) : null);
     }
 
     private async Task FinishAsync()
     {
         using (this)
         {
-            Memory.Set(Use.Unsent, _response!.UnflushedBytes);
-            Memory.Release(Use.Request);
-            Memory.Rest();
+            Memory.Set(MemoryUse.Unsent, _response!.UnflushedBytes);
+            Memory.Release(MemoryUse.Request);
+            Memory.ReleaseStep();
             await _response.FinishAsync();
         }
     }

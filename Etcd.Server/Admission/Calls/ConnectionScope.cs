@@ -12,7 +12,7 @@ namespace Etcd.Server.Admission.Calls;
 /// buffers of calls that end on it, so the connection is charged for them, and can be evicted like any stalled holder. A connection
 /// that has never made a call can be evicted too.
 /// </summary>
-internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDisposable
+internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IReservationHolder, IDisposable
 {
     /// <summary>Connections allowed beyond the limit, for callers below their fair share. They use spare file descriptors.</summary>
     public const int HeadroomMax = 32;
@@ -60,7 +60,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     /// <returns>A function that returns null for a refused connection. Otherwise, dispose of its result when the socket is closed.</returns>
     public static Func<ConnectionContext, IDisposable?> Admitting(AdmissionControl control, int filesMax)
     {
-        var slots = new Slots("connect", Math.Min(control.Budget.Connections, filesMax), SlotKind.Essential)
+        var slotPool = new SlotPool("connect", Math.Min(control.Budget.Connections, filesMax), SlotKind.Essential)
         {
             BytesEach = ConnectionBytes,
             Refusal = Refusal.Connections,
@@ -72,12 +72,12 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
             {
                 Caller = control.CallerOf(NameOf((connection.RemoteEndPoint as IPEndPoint)?.Address), isUser: false),
             };
-            if (control.Open(slots, scope) is not { } memory)
+            if (control.Open(slotPool, scope) is not { } memory)
                 return null;
 
             // Otherwise a client that reads nothing would earn read credit for the megabytes in the kernel's send buffer.
             if (connection.Features.Get<IConnectionSocketFeature>() is { } transport)
-                TcpOptions.LimitUnsent(transport.Socket, 2 * ResponseBody.PieceBytes);
+                TcpOptions.LimitUnsent(transport.Socket, 2 * ResponseBody.ChunkBytes);
 
             scope._memory = memory;
             memory.AwaitRequest(0);
@@ -101,16 +101,16 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
     }
 
     /// <summary>Charges the connection for the unsent bytes of an ended call, if it cannot send them now.</summary>
-    public void Inherit(long bytes)
+    public void ChargeUnsent(long bytes)
     {
         if (!_memory.AwaitsRead)
             return;
 
-        _memory.Set(Use.Unsent, _memory[Use.Unsent] + bytes);
+        _memory.Set(MemoryUse.Unsent, _memory[MemoryUse.Unsent] + bytes);
 
         // The flush may have completed meanwhile.
         if (!_memory.AwaitsRead)
-            _memory.Release(Use.Unsent);
+            _memory.Release(MemoryUse.Unsent);
     }
 
     /// <summary>Records that the connection has made a call. From then on it may be idle without being evicted.</summary>
@@ -173,7 +173,7 @@ internal sealed class ConnectionScope : PipeWriter, IDuplexPipe, IClient, IDispo
         {
             _memory.ClientRead();
             _control.CountBlocked(-1);
-            _memory.Release(Use.Unsent);
+            _memory.Release(MemoryUse.Unsent);
         }
     }
 }

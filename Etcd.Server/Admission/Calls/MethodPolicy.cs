@@ -8,13 +8,13 @@ namespace Etcd.Server.Admission.Calls;
 /// is not listed here is assumed to be expensive, so that few of its calls run concurrently. List a method once its work is constant,
 /// or once it reserves memory for the work itself.
 /// </summary>
-/// <param name="Slots">Limits the method's open calls.</param>
+/// <param name="SlotPool">Limits the method's open calls.</param>
 /// <param name="Type">Which sides stream.</param>
 /// <param name="WorkBytes">Returns the bytes that each call reserves at its start; null to reserve nothing.</param>
-internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? WorkBytes)
+internal sealed record MethodPolicy(SlotPool SlotPool, MethodType Type, Func<long>? WorkBytes)
 {
     // A copy of the usage counters of every caller.
-    private const long UsageBytes = 2 * Callers.CountMax * 128;
+    private const long UsageBytes = 2 * CallerTable.CountMax * 128;
 
     /// <summary>The longest request; longer ones are too large.</summary>
     public long RequestBytesMax { get; private init; } = long.MaxValue;
@@ -49,11 +49,11 @@ internal sealed record MethodPolicy(Slots Slots, MethodType Type, Func<long>? Wo
             _ => Reserving(() => control.LargestBytes / 2),
         };
 
-        MethodPolicy Own(SlotKind kind = SlotKind.Short) => new(new Slots(method.FullName, control.Budget.CallsPerMethod, kind), method.Type, null);
+        MethodPolicy Own(SlotKind kind = SlotKind.Short) => new(new SlotPool(method.FullName, control.Budget.CallsPerMethod, kind), method.Type, null);
         MethodPolicy Reserving(Func<long>? workBytes) => Own() with { WorkBytes = workBytes };
         MethodPolicy Stored(Func<long>? workBytes) => Reserving(workBytes) with { RequestBytesMax = metadata.RequestBytesMax };
     }
 
     /// <summary>The policy of the plain HTTP endpoints, whose responses are small.</summary>
-    public static MethodPolicy OfHttp(AdmissionControl control) => new(new Slots("HTTP", control.Budget.CallsPerMethod), MethodType.Unary, null);
+    public static MethodPolicy OfHttp(AdmissionControl control) => new(new SlotPool("HTTP", control.Budget.CallsPerMethod), MethodType.Unary, null);
 }

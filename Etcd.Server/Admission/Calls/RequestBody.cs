@@ -48,7 +48,7 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
     {
         if (_partBytes == 0 && type is MethodType.ClientStreaming or MethodType.DuplexStreaming)
         {
-            memory.Release(Use.Request);
+            memory.Release(MemoryUse.Request);
             _hasLong = false;
         }
 
@@ -120,9 +120,9 @@ internal sealed class RequestBody(HttpRequest request, Reservation memory, Metho
         if (_partBytes == 0 || read.IsCompleted)
             memory.RequestArrived();
 
-        long missing = (Copies * length) - memory[Use.Request];
+        long missing = (Copies * length) - memory[MemoryUse.Request];
         EtcdError? refusal = memory.HasEnded ? EtcdErrors.TooManyRequests
-            : missing > Reservation.SmallBytes && length <= messageBytesMax ? memory.Add(Use.Request, missing)
+            : missing > Reservation.SmallBytes && length <= messageBytesMax ? memory.Add(MemoryUse.Request, missing)
             : null;
         if (refusal is null)
             return read;

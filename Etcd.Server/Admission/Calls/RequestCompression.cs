@@ -58,7 +58,7 @@ internal sealed class RequestCompression(int bytesMax) : ICompressionProvider
             }
 
             _read += read;
-            _memory?.Hold(Use.Request, Copies * Math.Min(_read, bytesMax));
+            _memory?.Hold(MemoryUse.Request, Copies * Math.Min(_read, bytesMax));
             if (_read <= bytesMax)
                 return read;
 

@@ -21,10 +21,10 @@ namespace Etcd.Server.Admission.Calls;
 internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 {
     /// <summary>The chunk size: how much of a long response is passed to Kestrel before waiting for the client.</summary>
-    public const int PieceBytes = 64 * 1024;
+    public const int ChunkBytes = 64 * 1024;
 
     // Up to this size, a flush is passed on whole, so a deadline cannot cut it in two.
-    private const int WholeBytes = 4 * PieceBytes;
+    private const int WholeBytes = 4 * ChunkBytes;
     private const int BufferBytes = 16 * 1024;
 
     private readonly Lock? _gate;
@@ -232,7 +232,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
 
     private void Pass()
     {
-        long bytesMax = UnflushedBytes <= WholeBytes ? long.MaxValue : PieceBytes;
+        long bytesMax = UnflushedBytes <= WholeBytes ? long.MaxValue : ChunkBytes;
         while (_buffer is not null && _passedBytes < bytesMax)
         {
             if (_full is null || !_full.TryDequeue(out ArraySegment<byte> next))
@@ -257,7 +257,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
             while (true)
             {
                 _memory?.AwaitRead();
-                _memory?.Set(Use.Unsent, unsent + (_memory.IsReading ? 0 : _windowBytes));
+                _memory?.Set(MemoryUse.Unsent, unsent + (_memory.IsReading ? 0 : _windowBytes));
                 FlushResult result = await flush;
 
                 // The client is gone. Its call may be cancelled much later, and until then a stream would pile up its messages here.
@@ -273,7 +273,7 @@ internal sealed class ResponseBody : PipeWriter, IHttpResponseBodyFeature
         finally
         {
             _memory?.ClientRead();
-            _memory?.Release(Use.Unsent);
+            _memory?.Release(MemoryUse.Unsent);
         }
     }
 

@@ -8,7 +8,7 @@ namespace Etcd.Server.Admission.Estimates;
 /// Estimates the memory of users, roles, members and alarms. They are all in memory, and every checkpoint copies them, so they have a
 /// small budget of their own. The sizes include those copies, which also covers a response that lists everything. Thread-safe.
 /// </summary>
-internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmBoard alarms, AdmissionControl control)
+internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmStore alarms, AdmissionControl control)
 {
     private const int TextCopies = 6;
     private const int ItemBytes = 256;
@@ -41,7 +41,7 @@ internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmBo
 
     /// <summary>Refuses to add a user, a role, a permission or an alarm while the metadata budget is used up.</summary>
     /// <exception cref="Protocol.Errors.EtcdErrorException">The budget is used up.</exception>
-    public void RequireRoom(Reservation call)
+    public void RequireCapacity(Reservation call)
     {
         if (UsedBytes >= BytesMax)
             throw control.Refuse(Refusal.Metadata, call).ToException();

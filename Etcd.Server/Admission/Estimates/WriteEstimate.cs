@@ -53,7 +53,7 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
 
     public void Add(in PutRequestView put) => _cost = Of(put);
 
-    public void Add(in DeleteRangeRequestView delete) => _cost = Of(delete, OwnPuts.None, isInTxn: false);
+    public void Add(in DeleteRangeRequestView delete) => _cost = Of(delete, TxnPutSizes.None, isInTxn: false);
 
     /// <summary>Adds a transaction to the estimate, and reserves its apply time.</summary>
     /// <param name="txn">The transaction.</param>
@@ -65,11 +65,11 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
         if (readsStore)
         {
             _isRough = true;
-            Spend(Of(txn, OwnPuts.None).Steps);
+            Spend(Of(txn, TxnPutSizes.None).Steps);
             _isRough = false;
         }
 
-        _cost = Of(txn, own: readsStore ? null : OwnPuts.None);
+        _cost = Of(txn, own: readsStore ? null : TxnPutSizes.None);
         Spend(_cost.Steps);
     }
 
@@ -85,7 +85,7 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
         if (_cost.Response > Limits.WholeResponseBytesMax)
             throw control.Refuse(Refusal.CallSize, call).ToException();
 
-        call.Hold(Use.Work, _cost.Work);
+        call.Hold(MemoryUse.Work, _cost.Work);
         call.HoldResponse(_cost.Response);
         (command.Memory, command.StateBytes, command.CopiedBytes) = (call, _cost.State, _cost.Copied);
     }
@@ -113,21 +113,21 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
         if (steps - _spentSteps <= StepsUncounted)
             return;
 
-        control.Spend(call, steps - _spentSteps, AllowedSteps);
+        control.ReserveSteps(call, steps - _spentSteps, AllowedSteps);
         _spentSteps = steps;
     }
 
     // The branch is only known when the transaction is applied.
-    private Cost Of(TxnRequestTree txn, OwnPuts? own)
+    private Cost Of(TxnRequestTree txn, TxnPutSizes? own)
     {
         Cost cost = default;
         foreach (CompareCondition compare in txn.Compares)
-            cost.Steps += Measure(new RangeQuery { Key = compare.Key.Span, RangeEnd = compare.RangeEnd.Span }, OwnPuts.None).Steps;
+            cost.Steps += Measure(new RangeQuery { Key = compare.Key.Span, RangeEnd = compare.RangeEnd.Span }, TxnPutSizes.None).Steps;
 
         return cost.Then(Of(txn.Success, own).Or(Of(txn.Failure, own)));
     }
 
-    private Cost Of(TxnOps ops, OwnPuts? own)
+    private Cost Of(TxnOps ops, TxnPutSizes? own)
     {
         Cost cost = default;
         foreach (TxnOp op in ops)
@@ -135,10 +135,10 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
             cost.Response += ResultBytes;
             cost = cost.Then(op.Kind switch
             {
-                TxnOpKind.Range => Measure(RangeRequestReader.Read(op.Payload.Span), own ??= new OwnPuts(ops)),
+                TxnOpKind.Range => Measure(RangeRequestReader.Read(op.Payload.Span), own ??= new TxnPutSizes(ops)),
                 TxnOpKind.Put => Of(new PutRequestView(op.Payload.Span)),
-                TxnOpKind.DeleteRange => Of(new DeleteRangeRequestView(op.Payload.Span), own ??= new OwnPuts(ops)),
-                TxnOpKind.Txn => Of(op.Nested!.Value, own ??= new OwnPuts(ops)),
+                TxnOpKind.DeleteRange => Of(new DeleteRangeRequestView(op.Payload.Span), own ??= new TxnPutSizes(ops)),
+                TxnOpKind.Txn => Of(op.Nested!.Value, own ??= new TxnPutSizes(ops)),
                 _ => default,
             });
         }
@@ -158,7 +158,7 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
         };
     }
 
-    private Cost Of(in DeleteRangeRequestView delete, OwnPuts own, bool isInTxn = true)
+    private Cost Of(in DeleteRangeRequestView delete, TxnPutSizes own, bool isInTxn = true)
     {
         // Without a response, only a transaction's steps and a full disk need the size.
         if (!delete.PrevKv && (delete.RangeEnd.IsEmpty || !(isInTxn || store.IsDiskFull)))
@@ -168,7 +168,7 @@ internal struct WriteEstimate(MvccStore store, AdmissionControl control, Reserva
         return delete.PrevKv ? cost : cost with { Work = 0, Response = 0 };
     }
 
-    private Cost Measure(in RangeQuery query, OwnPuts own, bool deletes = false)
+    private Cost Measure(in RangeQuery query, TxnPutSizes own, bool deletes = false)
     {
         if (_isRough)
             return default(Cost) with { Steps = query.RangeEnd.IsEmpty ? 0 : store.VisitsAtLeast(query) * StepsPerKey };

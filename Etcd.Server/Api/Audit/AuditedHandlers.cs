@@ -10,26 +10,26 @@ namespace Etcd.Server.Api.Audit;
 internal static class AuditedHandlers
 {
     public static UnaryServerMethod<TService, TRequest, TResponse> Unary<TService, TRequest, TResponse>(
-        this AuditLog? audit, UnaryServerMethod<TService, TRequest, TResponse> serve) => audit is null
+        this AuditLogger? audit, UnaryServerMethod<TService, TRequest, TResponse> serve) => audit is null
         ? serve
         : (service, request, call) => ObserveAsync(audit, call, request, () => serve(service, request, call));
 
     public static ClientStreamingServerMethod<TService, object, object> ClientStream<TService>(
-        this AuditLog? audit, ClientStreamingServerMethod<TService, object, object> serve) => audit is null
+        this AuditLogger? audit, ClientStreamingServerMethod<TService, object, object> serve) => audit is null
         ? serve
         : (service, requests, call) => ObserveAsync(audit, call, null, () => serve(service, requests, call));
 
     public static ServerStreamingServerMethod<TService, TRequest, TResponse> ServerStream<TService, TRequest, TResponse>(
-        this AuditLog? audit, ServerStreamingServerMethod<TService, TRequest, TResponse> serve) => audit is null
+        this AuditLogger? audit, ServerStreamingServerMethod<TService, TRequest, TResponse> serve) => audit is null
         ? serve
         : (service, request, responses, call) => ObserveAsync(audit, call, request, () => EndAsync(serve(service, request, responses, call)));
 
     public static DuplexStreamingServerMethod<TService, object, object> Duplex<TService>(
-        this AuditLog? audit, DuplexStreamingServerMethod<TService, object, object> serve) => audit is null
+        this AuditLogger? audit, DuplexStreamingServerMethod<TService, object, object> serve) => audit is null
         ? serve
         : (service, requests, responses, call) => ObserveAsync(audit, call, null, () => EndAsync(serve(service, requests, responses, call)));
 
-    private static async Task<TResponse> ObserveAsync<TResponse>(AuditLog audit, ServerCallContext call, object? request, Func<Task<TResponse>> serve)
+    private static async Task<TResponse> ObserveAsync<TResponse>(AuditLogger audit, ServerCallContext call, object? request, Func<Task<TResponse>> serve)
     {
         TResponse response;
         try

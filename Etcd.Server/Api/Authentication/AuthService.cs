@@ -26,7 +26,7 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
             && !api.Auth.IsExternal(request.Password))
         {
             (ulong revision, string prefix) = await signIns.CheckAsync(request, context);
-            string token = api.Auth.Tokens.Assign(request.Name, prefix, api.Status.Applied) ?? api.Auth.Tokens.Sign(request.Name, revision);
+            string token = api.Auth.TokenProvider.Assign(request.Name, prefix, api.Status.Applied) ?? api.Auth.TokenProvider.Sign(request.Name, revision);
             return revision == api.Auth.Current.Revision
                 ? new() { Header = ResponseHeader.Message(api.Status, api.Status.Revision), Token = token }
                 : throw EtcdErrors.AuthOldRevision.ToException();
@@ -50,13 +50,13 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
             if (revision != api.Auth.Current.Revision)
             {
                 // Users changed while the password was compared, so it may be outdated: try again.
-                AuthLog.PasswordStale(log);
+                AuthLogMessages.PasswordStale(log);
                 continue;
             }
 
             AuthenticateResponse response = AuthenticateResponse.Parser.ParseFrom(outcome.Body.Span);
             response.Header = ResponseHeader.Message(api.Status, outcome.Revision);
-            response.Token = response.Token.Length > 0 ? response.Token : api.Auth.Tokens.Sign(request.Name, revision);
+            response.Token = response.Token.Length > 0 ? response.Token : api.Auth.TokenProvider.Sign(request.Name, revision);
             return response;
         }
     }
@@ -180,9 +180,9 @@ internal sealed class AuthService(ApiContext api, PasswordHasher passwords, Sign
             await api.Reads.LinearizeAsync(context.CancellationToken);
 
         if (kind is RaftCommandKind.AuthUserAdd or RaftCommandKind.AuthUserGrantRole or RaftCommandKind.AuthRoleAdd or RaftCommandKind.AuthRoleGrantPermission)
-            api.Metadata.RequireRoom(context.Memory());
+            api.Metadata.RequireCapacity(context.Memory());
 
-        return await api.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray(), api.Auth.UserRoom), context);
+        return await api.ProposeAsync(RaftCommand.Create(kind, request.ToByteArray(), api.Auth.UserNameBytes), context);
     }
 
     private Protocol.Etcdserverpb.ResponseHeader Header(ApplyOutcome outcome) => ResponseHeader.Message(api.Status, outcome.Revision);

@@ -33,7 +33,7 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
 
     public bool IsEnabled => store.Current.IsEnabled;
 
-    public ITokens Tokens => store.Tokens;
+    public ITokenProvider TokenProvider => store.TokenProvider;
 
     /// <summary>Null without --auth-issuers.</summary>
     public ExternalTokens? Issuers => validator.Issuers;
@@ -41,7 +41,7 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
     public CallerAuthOptions Options => options;
 
     /// <summary>Bytes to reserve in a command for the user's name.</summary>
-    public int UserRoom => IsEnabled ? Limits.UserRoomBytes : 0;
+    public int UserNameBytes => IsEnabled ? Limits.UserNameReserveBytes : 0;
 
     /// <summary>Identifies the caller; null if the call names no user or auth is disabled.</summary>
     /// <returns>Fails with InvalidAuthToken.</returns>
@@ -104,7 +104,7 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
         {
             ExternalIdentity identity = await Issuers!.VerifyAsync(token, call.CancellationToken);
             if (identity.Users.Contains(user) && !OmitsChoice(identity, user))
-                token = TokenChoice.With(user, token);
+                token = TokenUserChoice.With(user, token);
 
             AuthInfo? who = await RememberAsync(validator.FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());
             if (who?.Username != user)

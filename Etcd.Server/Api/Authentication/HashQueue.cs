@@ -8,7 +8,7 @@ namespace Etcd.Server.Api.Authentication;
 /// Runs bcrypt on all cores but one, so that other requests get served. The waiter with the lowest rank runs next, and a full queue drops the
 /// one with the highest: a client that floods the queue mostly delays its own requests. Thread-safe.
 /// </summary>
-internal sealed class HashQueue(Refusals? refusals)
+internal sealed class HashQueue(RefusalRecorder? refusalRecorder)
 {
     // At the default cost, about what one core can do within etcd's request timeout.
     private const int WaitingMax = 128;
@@ -29,12 +29,12 @@ internal sealed class HashQueue(Refusals? refusals)
         using (cancellation.Register(() => slot.TrySetCanceled(cancellation)))
         {
             if (!await slot.Task)
-                throw (refusals?.Refuse(Refusal.Passwords, "bcrypt") ?? EtcdErrors.TooManyRequests).ToException();
+                throw (refusalRecorder?.Refuse(Refusal.Passwords, "bcrypt") ?? EtcdErrors.TooManyRequests).ToException();
         }
 
         try
         {
-            return await LongWork.RunAsync(work, CancellationToken.None);
+            return await LongRunningWork.RunAsync(work, CancellationToken.None);
         }
         finally
         {

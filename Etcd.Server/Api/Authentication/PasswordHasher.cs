@@ -12,14 +12,14 @@ namespace Etcd.Server.Api.Authentication;
 /// cost once. A changed password has a new hash and is compared again. Concurrent logins with the same hash and password share one
 /// check.</para>
 /// </summary>
-internal sealed class PasswordHasher(int cost, Refusals? refusals = null)
+internal sealed class PasswordHasher(int cost, RefusalRecorder? refusalRecorder = null)
 {
     // The number of correct passwords to remember. Beyond it, the cache is cleared, which only costs time.
     private const int RememberedMax = 4096;
 
     // The queues are separate, so that a flood of sign-ins cannot keep root from changing a password.
-    private readonly HashQueue _hashing = new(refusals);
-    private readonly HashQueue _comparing = new(refusals);
+    private readonly HashQueue _hashing = new(refusalRecorder);
+    private readonly HashQueue _comparing = new(refusalRecorder);
     private readonly Dictionary<string, byte[]> _verified = new(StringComparer.Ordinal);
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
 

@@ -30,7 +30,7 @@ internal sealed class SignIns(ApiContext api, PasswordHasher passwords, ILogger<
             throw EtcdErrors.AuthNotEnabled.ToException();
 
         ConnectionInfo client = call.GetHttpContext().Connection;
-        string address = AuditLog.AddressOf(client);
+        string address = AuditLogger.AddressOf(client);
         // An unknown name may be a password that was typed into the wrong field.
         string name = api.Auth.Current.Users.ContainsKey(request.Name) ? request.Name : "";
         return _throttle.RunAsync(ConnectionScope.NameOf(client.RemoteIpAddress), client.RemotePort, name, async rank =>
@@ -42,7 +42,7 @@ internal sealed class SignIns(ApiContext api, PasswordHasher passwords, ILogger<
             catch (Exception e) when (e is EtcdErrorException or OperationCanceledException)
             {
                 api.Metrics.SignInFailures.Add();
-                AuthLog.SignInRefused(log, name, address, (e as EtcdErrorException)?.Error.Text ?? "context canceled");
+                AuthLogMessages.SignInRefused(log, name, address, (e as EtcdErrorException)?.Error.Text ?? "context canceled");
                 throw;
             }
         }, call.CancellationToken);
@@ -52,13 +52,13 @@ internal sealed class SignIns(ApiContext api, PasswordHasher passwords, ILogger<
     public IEnumerable<PasswordOverlap> Overlaps()
     {
         AuthSnapshot now = api.Auth.Current;
-        foreach (AuthUser user in now.Users.Values.Where(user => ManagedRecord.NewHashesOf(now, user).Any()))
+        foreach (AuthUser user in now.Users.Values.Where(user => ManagedUserRecord.NewHashesOf(now, user).Any()))
         {
             var overlap = new PasswordOverlap { User = user.Name };
             if (_withPrevious.TryGetValue(user.Name, out (ulong Revision, DateTimeOffset Time, string Address) last) && last.Revision >= user.PasswordRevision)
                 (overlap.LastSignIn, overlap.Address) = (last.Time.ToUnixTimeSeconds(), last.Address);
 
-            TimeSpan? idle = (api.Auth.Tokens as SimpleTokens)?.IdleTimeOf(user.Name, static token => !token.StartsWith(NewPasswordMark, StringComparison.Ordinal));
+            TimeSpan? idle = (api.Auth.TokenProvider as SimpleTokens)?.IdleTimeOf(user.Name, static token => !token.StartsWith(NewPasswordMark, StringComparison.Ordinal));
             overlap.LastTokenUse = (api.Clock.GetUtcNow() - idle)?.ToUnixTimeSeconds() ?? 0;
             yield return overlap;
         }
@@ -73,7 +73,7 @@ internal sealed class SignIns(ApiContext api, PasswordHasher passwords, ILogger<
         if (user.NoPassword == true)
             throw EtcdErrors.NoPasswordUser.ToException();
 
-        string[] hashes = [Encoding.ASCII.GetString(user.PasswordHash), .. ManagedRecord.NewHashesOf(now, user)];
+        string[] hashes = [Encoding.ASCII.GetString(user.PasswordHash), .. ManagedUserRecord.NewHashesOf(now, user)];
         int matched = await passwords.FindAsync(hashes, request.Password, rank, cancellation);
         if (matched < 0)
             throw EtcdErrors.AuthFailed.ToException();
@@ -81,7 +81,7 @@ internal sealed class SignIns(ApiContext api, PasswordHasher passwords, ILogger<
         if (matched == 0 && hashes.Length > 1)
             _withPrevious[user.Name] = (now.Revision, api.Clock.GetUtcNow(), address);
 
-        string prefix = api.Auth.Tokens.NewPrefix();
+        string prefix = api.Auth.TokenProvider.NewPrefix();
         return (now.Revision, matched > 0 && prefix.Length > 0 ? NewPasswordMark + prefix : prefix);
     }
 }

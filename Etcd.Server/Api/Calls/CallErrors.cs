@@ -9,13 +9,13 @@ namespace Etcd.Server.Api.Calls;
 internal static class CallErrors
 {
     /// <summary>The error that clients get for corrupt data: DataLoss, "etcdserver: corrupt cluster".</summary>
-    public static EtcdErrorException Damaged => EtcdErrors.Corrupt.ToException();
+    public static EtcdErrorException Corrupt => EtcdErrors.Corrupt.ToException();
 
     /// <summary>
     /// Whether an exception comes from a read or write after the client has disconnected, or after gRPC has ended the response at its deadline. Disk
     /// errors have types of their own, and an invalid operation within a service has another source.
     /// </summary>
-    public static bool IsOfConnection(Exception exception) =>
+    public static bool IsConnectionError(Exception exception) =>
         exception.GetType() == typeof(IOException)
         || exception is ConnectionResetException or InvalidOperationException { Source: "Grpc.AspNetCore.Server" }
         // gRPC returns this as a failed task without throwing it, so its source is the service that awaits it.
@@ -30,7 +30,7 @@ internal static class CallErrors
         }
         catch (StoreException)
         {
-            throw Damaged;
+            throw Corrupt;
         }
     }
 
@@ -43,9 +43,9 @@ internal static class CallErrors
         }
         catch (StoreException)
         {
-            throw Damaged;
+            throw Corrupt;
         }
-        catch (Exception e) when (IsOfConnection(e))
+        catch (Exception e) when (IsConnectionError(e))
         {
             // The client is gone: not an error of the server.
             throw EtcdErrors.Canceled.ToException();

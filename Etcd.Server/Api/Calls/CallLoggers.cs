@@ -27,7 +27,7 @@ internal sealed class CallLoggers(ILoggerFactory inner) : ILoggerFactory
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (exception is null || !CallErrors.IsOfConnection(exception))
+            if (exception is null || !CallErrors.IsConnectionError(exception))
                 inner.Log(logLevel, eventId, state, exception, formatter);
         }
     }

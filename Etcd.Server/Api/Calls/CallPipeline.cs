@@ -20,7 +20,7 @@ internal sealed class CallPipeline(ApiContext api)
         EtcdError? shortage = null;
         Caller caller = api.CallerOf(http, http.Request.Headers);
         if (refusal is not null || CallScope.Open(http, api.Admission, route.Policy, caller, out shortage) is not { } scope)
-            return EndAsync(CallAnswer.EndAsync(http, refusal ?? shortage!.ToStatus()), http, route, began, scope: null);
+            return EndAsync(CallStatus.EndAsync(http, refusal ?? shortage!.ToStatus()), http, route, began, scope: null);
 
         KeepAliveBody.Install(http, route);
         scope.CountMessages(api.Options.MessageBytesMax, ShortCalls.Has);
@@ -38,7 +38,7 @@ internal sealed class CallPipeline(ApiContext api)
         long began = CallMeter.Begin(http, route.Metrics, api);
         var response = ResponseBody.Install(http, memory: null, windowBytes: 0);
         Status? refusal = CallAdmission.Refuse(http, api.Status);
-        await EndAsync(refusal is null ? Invoke(http, route) : CallAnswer.EndAsync(http, refusal.Value), http, route, began, scope: null);
+        await EndAsync(refusal is null ? Invoke(http, route) : CallStatus.EndAsync(http, refusal.Value), http, route, began, scope: null);
         await response.FinishAsync();
     }
 
@@ -64,7 +64,7 @@ internal sealed class CallPipeline(ApiContext api)
         finally
         {
             CallMeter.End(http, route.Metrics, api, began);
-            if (scope is { WasRefused: true } && CallAnswer.Ending(http) is { } ending && ending.GrpcStatus != "0")
+            if (scope is { WasRefused: true } && CallStatus.Ending(http) is { } ending && ending.GrpcStatus != "0")
                 scope.WriteRefusal(ending);
 
             await (scope?.EndAsync() ?? Task.CompletedTask);

@@ -25,12 +25,12 @@ internal sealed class CallRoutes(EndpointDataSource endpoints, ApiContext api, C
     /// <summary>Serves a gRPC call, or passes on any other request.</summary>
     public Task InvokeAsync(RequestDelegate next, HttpContext http)
     {
-        if (!HttpMethods.IsPost(http.Request.Method) || !CallAnswer.IsCall(http.Request))
+        if (!HttpMethods.IsPost(http.Request.Method) || !CallStatus.IsCall(http.Request))
             return next(http);
 
         string path = http.Request.Path.Value ?? "";
         if (!Calls.TryGetValue(path, out CallRoute? route))
-            return CallAnswer.EndAsync(http, UnknownCall.Refuse(path, IsService));
+            return CallStatus.EndAsync(http, UnknownCall.Refuse(path, IsService));
 
         http.SetEndpoint(route.Endpoint);
         return pipeline.ServeAsync(http, route);

@@ -41,7 +41,7 @@ internal sealed class KeepAliveBody(HttpContext http) : PipeReader, IRequestBody
             // Newer clients close their side just before the reset, after which Kestrel's AdvanceTo throws too.
             _body.AdvanceTo(read.Buffer.End);
         }
-        catch (IOException e) when (CallErrors.IsOfConnection(e))
+        catch (IOException e) when (CallErrors.IsConnectionError(e))
         {
             http.Feature<IServerCallContextFeature>()!.ServerCallContext.Status = EtcdErrors.Canceled.ToStatus();
         }

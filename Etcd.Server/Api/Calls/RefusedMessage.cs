@@ -22,7 +22,7 @@ internal static class RefusedMessage
     public static void Explain(HttpContext http, IHeaderDictionary ending, int bytesMax)
     {
         if (!ending.IsReadOnly && Head(http.Request.BodyReader) is var (flag, length) && Find(flag, length, bytesMax) is { } status)
-            CallAnswer.Write(ending, status);
+            CallStatus.Write(ending, status);
     }
 
     private static Status? Find(byte flag, uint length, int bytesMax) => flag > Compressed

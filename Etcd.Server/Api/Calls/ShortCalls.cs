@@ -20,7 +20,7 @@ internal static class ShortCalls
         or "/oncepb.KV/Txn"
         or "/oncepb.KV/Position"
         or "/etcdserverpb.Lease/LeaseKeepAlive"
-        && CallAnswer.IsCall(request) && !IsCompressed(request);
+        && CallStatus.IsCall(request) && !IsCompressed(request);
 
     // A few compressed bytes may expand to a long request.
     private static bool IsCompressed(HttpRequest request) => request.Headers.GrpcEncoding is { Count: > 0 } encoding && encoding != "identity";

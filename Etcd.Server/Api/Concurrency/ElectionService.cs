@@ -41,7 +41,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     /// <inheritdoc/>
     public override Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context) => ConcurrencyErrors.Run(async () =>
     {
-        FoundKey first = await _keys.FirstAsync(new Line(request.Name.Span, context), context, context.CancellationToken);
+        FoundKey first = await _keys.FirstAsync(new WaitQueue(request.Name.Span, context), context, context.CancellationToken);
         return first.Kv is { } kv ? new LeaderResponse { Header = first.Header, Kv = kv } : throw ConcurrencyErrors.NoLeader();
     });
 
@@ -56,7 +56,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping, leaderLost);
         try
         {
-            await ConcurrencyErrors.Run(() => ObserveAsync(new Line(request.Name.Span, context), responseStream, context, ended.Token));
+            await ConcurrencyErrors.Run(() => ObserveAsync(new WaitQueue(request.Name.Span, context), responseStream, context, ended.Token));
         }
         catch (OperationCanceledException)
         {
@@ -67,43 +67,43 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     private async Task<CampaignResponse> CampaignAsync(CampaignRequest request, ServerCallContext context)
     {
         LeaseId lease = await _keys.LeaseOrNewAsync(request.Lease, context);
-        var candidacy = new Candidacy(_keys, new Line(request.Name.Span, context), lease, context, api.Logger);
-        Protocol.Etcdserverpb.ResponseHeader header = await candidacy.EnterAsync(request.Value);
-        if (candidacy.ValueBefore is { } before && before != request.Value)
-            await ChangeValueAsync(candidacy, lease, request.Value, context);
+        var waitQueueEntry = new WaitQueueEntry(_keys, new WaitQueue(request.Name.Span, context), lease, context, api.Logger);
+        Protocol.Etcdserverpb.ResponseHeader header = await waitQueueEntry.EnterAsync(request.Value);
+        if (waitQueueEntry.ValueBefore is { } before && before != request.Value)
+            await ChangeValueAsync(waitQueueEntry, lease, request.Value, context);
 
         // If an earlier call with the same lease created the key, cancelling this call must not give it up.
-        if (!candidacy.IsFirst || (candidacy.IsNew && context.CancellationToken.IsCancellationRequested))
-            await WaitAsync(candidacy, context.CancellationToken);
+        if (!waitQueueEntry.IsFirst || (waitQueueEntry.IsNew && context.CancellationToken.IsCancellationRequested))
+            await WaitAsync(waitQueueEntry, context.CancellationToken);
 
         return new CampaignResponse
         {
             // As in etcd, the header from entering the queue, however long the wait was.
             Header = header,
-            Leader = new LeaderKey { Name = request.Name, Key = candidacy.Key, Rev = candidacy.CreateRevision, Lease = lease.Value },
+            Leader = new LeaderKey { Name = request.Name, Key = waitQueueEntry.Key, Rev = waitQueueEntry.CreateRevision, Lease = lease.Value },
         };
     }
 
-    private async Task ChangeValueAsync(Candidacy candidacy, LeaseId lease, ByteString value, ServerCallContext context)
+    private async Task ChangeValueAsync(WaitQueueEntry waitQueueEntry, LeaseId lease, ByteString value, ServerCallContext context)
     {
         try
         {
-            await ProclaimAsync(candidacy.Key, candidacy.CreateRevision, lease, value, context);
+            await ProclaimAsync(waitQueueEntry.Key, waitQueueEntry.CreateRevision, lease, value, context);
         }
         catch (RpcException e) when (e is not EtcdErrorException { Error.Id: EtcdErrorId.TooManyRequests or EtcdErrorId.NoSpace })
         {
             // A refusal has no effect, so it must not cost a leader its key.
-            await candidacy.LeaveAsync();
+            await waitQueueEntry.LeaveAsync();
             throw;
         }
     }
 
-    private async Task WaitAsync(Candidacy candidacy, CancellationToken cancellation)
+    private async Task WaitAsync(WaitQueueEntry waitQueueEntry, CancellationToken cancellation)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, api.Stopping);
         try
         {
-            if ((await candidacy.WhenFirstAsync(ended.Token)).Kv is null)
+            if ((await waitQueueEntry.WhenFirstAsync(ended.Token)).Kv is null)
             {
                 // etcd reports success here, but the lease has expired, and another candidate leads.
                 throw ConcurrencyErrors.NotLeader();
@@ -117,7 +117,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
                 throw EtcdErrors.Stopped.ToException();
             }
 
-            await candidacy.LeaveAsync();
+            await waitQueueEntry.LeaveAsync();
             throw;
         }
     }
@@ -140,28 +140,28 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     }
 
     private async Task<bool> ObserveAsync(
-        Line line, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
+        WaitQueue waitQueue, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
     {
         while (true)
         {
             try
             {
-                await ObserveOneAsync(line, responses, context, cancellation);
+                await ObserveOneAsync(waitQueue, responses, context, cancellation);
             }
             catch (EtcdErrorException e) when (e.Error == EtcdErrors.TooManyRequests)
             {
                 // A new leader wakes all observers at once. An observer that gets no memory holds no copy while it waits, and reads again.
-                context.Memory().Rest();
+                context.Memory().ReleaseStep();
                 await Task.Delay(TimeSpan.FromMilliseconds(100), cancellation);
             }
         }
     }
 
-    private async Task ObserveOneAsync(Line line, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
+    private async Task ObserveOneAsync(WaitQueue waitQueue, IServerStreamWriter<LeaderResponse> responses, ServerCallContext context, CancellationToken cancellation)
     {
-        FoundKey leader = await _keys.FirstAsync(line, context, cancellation);
+        FoundKey leader = await _keys.FirstAsync(waitQueue, context, cancellation);
         if (leader.Kv is null)
-            leader = await WhenElectedAsync(line, leader, context, cancellation);
+            leader = await WhenElectedAsync(waitQueue, leader, context, cancellation);
         if (leader.Kv is null)
             return;
 
@@ -169,15 +169,15 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
 
         // Otherwise each observer would hold a copy of the value for the leader's whole term.
         leader.Kv.Value = ByteString.Empty;
-        context.Memory().Rest();
+        context.Memory().ReleaseStep();
         await FollowAsync(leader, responses, context, cancellation);
     }
 
     /// <summary>Waits for the first key in an empty queue. Returns no key if the caller must read the queue again.</summary>
     private async Task<FoundKey> WhenElectedAsync(
-        Line line, FoundKey seen, ServerCallContext context, CancellationToken cancellation)
+        WaitQueue waitQueue, FoundKey seen, ServerCallContext context, CancellationToken cancellation)
     {
-        using var watch = new KeyWatch(api, line.Prefix, line.End, seen, context);
+        using var watch = new KeyWatch(api, waitQueue.Prefix, waitQueue.End, seen, context);
         while (await watch.NextAsync(cancellation) is { } batch)
         {
             for (int i = 0; i < batch.EventCount; i++)
@@ -208,7 +208,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
                     return;
 
                 Reservation memory = context.Memory();
-                await memory.HoldAsync(Use.Response, (long)memory.ResponseCopies * e.KeyValue.Length, cancellation);
+                await memory.HoldAsync(MemoryUse.Response, (long)memory.ResponseCopies * e.KeyValue.Length, cancellation);
                 var response = new LeaderResponse
                 {
                     Header = ResponseHeader.Message(api.Status, batch.Revision),
@@ -216,7 +216,7 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
                 };
                 await responses.SendAsync(response, cancellation);
                 response.Kv = null;
-                memory.Rest();
+                memory.ReleaseStep();
             }
         }
     }

@@ -57,7 +57,7 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
         while (true)
         {
             if (_isSignedOut)
-                throw StreamEnds.SignedOut();
+                throw StreamTermination.SignedOut();
 
             if (!_stream.TryTake(out WatchBatch? batch))
             {

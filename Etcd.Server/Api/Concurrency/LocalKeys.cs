@@ -48,7 +48,7 @@ internal sealed class LocalKeys(ApiContext api)
     /// <param name="isCleanup">See <see cref="RaftCommand.IsCleanup"/>.</param>
     public async Task<TxnResponse> TxnAsync(TxnRequest request, ServerCallContext call, bool isCleanup = false)
     {
-        var command = RaftCommand.Create(RaftCommandKind.Txn, request.ToByteArray(), api.Auth.UserRoom);
+        var command = RaftCommand.Create(RaftCommandKind.Txn, request.ToByteArray(), api.Auth.UserNameBytes);
         command.IsCleanup = isCleanup;
         var txn = TxnRequestTree.Read(command.Payload);
         if (RequestChecks.Txn(txn, api.Options.MaxTxnOps) is { } error)
@@ -63,7 +63,7 @@ internal sealed class LocalKeys(ApiContext api)
 
         ApplyOutcome outcome = await api.ProposeAsync(command, call);
         api.Audit?.WroteFor(call, command, outcome);
-        call.Memory().Rest();
+        call.Memory().ReleaseStep();
         TxnResponse response = TxnResponse.Parser.ParseFrom(outcome.Body.Span);
         response.Header = ResponseHeader.Message(api.Status, outcome.Revision);
         return response;
@@ -75,7 +75,7 @@ internal sealed class LocalKeys(ApiContext api)
             throw EtcdErrors.EmptyKey.ToException();
 
         byte[] delete = new DeleteRangeRequest { Key = key }.ToByteArray();
-        var command = RaftCommand.Create(RaftCommandKind.DeleteRange, delete, api.Auth.UserRoom);
+        var command = RaftCommand.Create(RaftCommandKind.DeleteRange, delete, api.Auth.UserNameBytes);
 
         ApplyOutcome outcome = await api.ProposeAsync(command, call);
         api.Audit?.WroteFor(call, command, outcome);
@@ -90,13 +90,13 @@ internal sealed class LocalKeys(ApiContext api)
     }
 
     /// <summary>Reads the first key in a queue.</summary>
-    public async Task<FoundKey> FirstAsync(Line line, ServerCallContext call, CancellationToken cancellation)
+    public async Task<FoundKey> FirstAsync(WaitQueue waitQueue, ServerCallContext call, CancellationToken cancellation)
     {
         AuthInfo who = await BeginReadAsync(call, cancellation);
         return Read(who, new RangeQuery
         {
-            Key = line.Prefix,
-            RangeEnd = line.End,
+            Key = waitQueue.Prefix,
+            RangeEnd = waitQueue.End,
             Limit = 1,
             SortTarget = RangeSortTarget.Create,
             SortOrder = RangeSortOrder.Ascend,
@@ -104,17 +104,17 @@ internal sealed class LocalKeys(ApiContext api)
     }
 
     /// <summary>Reads the last key in a queue that was created up to a revision, without its value.</summary>
-    /// <param name="line">The queue.</param>
+    /// <param name="waitQueue">The queue.</param>
     /// <param name="createRevisionMax">The revision; must not be zero, which would mean any.</param>
     /// <param name="call">The client's call.</param>
     /// <param name="cancellation">Stops the wait.</param>
-    public async Task<FoundKey> LastAsync(Line line, long createRevisionMax, ServerCallContext call, CancellationToken cancellation)
+    public async Task<FoundKey> LastAsync(WaitQueue waitQueue, long createRevisionMax, ServerCallContext call, CancellationToken cancellation)
     {
         AuthInfo who = await BeginReadAsync(call, cancellation);
         return Read(who, new RangeQuery
         {
-            Key = line.Prefix,
-            RangeEnd = line.End,
+            Key = waitQueue.Prefix,
+            RangeEnd = waitQueue.End,
             Limit = 1,
             SortTarget = RangeSortTarget.Create,
             SortOrder = RangeSortOrder.Descend,

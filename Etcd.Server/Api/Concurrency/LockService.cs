@@ -25,21 +25,21 @@ internal sealed class LockService(ApiContext api) : Protocol.V3Lockpb.Lock.LockB
     private async Task<LockResponse> LockAsync(LockRequest request, ServerCallContext context)
     {
         LeaseId lease = await _keys.LeaseOrNewAsync(request.Lease, context);
-        var candidacy = new Candidacy(_keys, new Line(request.Name.Span, context), lease, context, api.Logger);
-        Protocol.Etcdserverpb.ResponseHeader header = await candidacy.EnterAsync(ByteString.Empty);
+        var waitQueueEntry = new WaitQueueEntry(_keys, new WaitQueue(request.Name.Span, context), lease, context, api.Logger);
+        Protocol.Etcdserverpb.ResponseHeader header = await waitQueueEntry.EnterAsync(ByteString.Empty);
         // If an earlier call with the same lease created the key, cancelling this call must not give it up.
-        if (!candidacy.IsFirst || (candidacy.IsNew && context.CancellationToken.IsCancellationRequested))
-            header = await WaitAsync(candidacy, context.CancellationToken);
+        if (!waitQueueEntry.IsFirst || (waitQueueEntry.IsNew && context.CancellationToken.IsCancellationRequested))
+            header = await WaitAsync(waitQueueEntry, context.CancellationToken);
 
-        return new LockResponse { Header = header, Key = candidacy.Key };
+        return new LockResponse { Header = header, Key = waitQueueEntry.Key };
     }
 
-    private async Task<Protocol.Etcdserverpb.ResponseHeader> WaitAsync(Candidacy candidacy, CancellationToken cancellation)
+    private async Task<Protocol.Etcdserverpb.ResponseHeader> WaitAsync(WaitQueueEntry waitQueueEntry, CancellationToken cancellation)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation, api.Stopping);
         try
         {
-            FoundKey own = await candidacy.WhenFirstAsync(ended.Token);
+            FoundKey own = await waitQueueEntry.WhenFirstAsync(ended.Token);
             return own.Kv is null ? throw ConcurrencyErrors.SessionExpired() : own.Header;
         }
         catch (Exception e) when (e is OperationCanceledException or EtcdErrorException)
@@ -50,7 +50,7 @@ internal sealed class LockService(ApiContext api) : Protocol.V3Lockpb.Lock.LockB
                 throw EtcdErrors.Stopped.ToException();
             }
 
-            await candidacy.LeaveAsync();
+            await waitQueueEntry.LeaveAsync();
             throw;
         }
     }

@@ -98,7 +98,7 @@ internal sealed class GatewayRequestHandler
         }
 
         ExplainRefusal(http, scope);
-        scope.Reads(body);
+        scope.SetRequestBody(body);
         scope.BecomeAmbient();
         scope.Memory.ResponseCopies = InnerCall.ResponseCopies;
         var requests = new JsonValues(body, (long)JsonOverhead * _requestBytesMax, scope.Memory)

@@ -124,7 +124,7 @@ internal sealed class InnerCall : IAsyncDisposable
 
         int length = BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(1));
         await ReserveAsync((long)ResponseCopies * length, mayRefuse);
-        byte[] message = Heap.Bytes(length);
+        byte[] message = LargeArrayAllocator.Bytes(length);
         if (!await TryFillAsync(message))
             return null;
 
@@ -136,14 +136,14 @@ internal sealed class InnerCall : IAsyncDisposable
     }
 
     /// <summary>Releases the memory of the last response.</summary>
-    public void Release() => _memory.Release(Use.Unsent);
+    public void Release() => _memory.Release(MemoryUse.Unsent);
 
     /// <summary>Releases the fair-share slot and the copies of a unary response once it is JSON, because its client may read it slowly.</summary>
     public void KeepOnly(ReadOnlyMemory<byte> text)
     {
-        _memory.EndTurn();
+        _memory.ReleaseFairShareSlot();
         if (MemoryMarshal.TryGetArray(text, out ArraySegment<byte> buffer))
-            _memory.Set(Use.Unsent, Math.Min(_memory[Use.Unsent], buffer.Array!.Length));
+            _memory.Set(MemoryUse.Unsent, Math.Min(_memory[MemoryUse.Unsent], buffer.Array!.Length));
     }
 
     /// <inheritdoc/>
@@ -177,17 +177,17 @@ internal sealed class InnerCall : IAsyncDisposable
     {
         if (!mayRefuse)
         {
-            _memory.Set(Use.Unsent, bytes);
+            _memory.Set(MemoryUse.Unsent, bytes);
         }
         else if (!IsStream)
         {
-            _memory.Hold(Use.Unsent, bytes);
+            _memory.Hold(MemoryUse.Unsent, bytes);
         }
-        else if (!_memory.TryHold(Use.Unsent, bytes))
+        else if (!_memory.TryHold(MemoryUse.Unsent, bytes))
         {
             // The call holds events whose memory others may wait for, so it counts as stalled meanwhile.
             _memory.AwaitRead();
-            await _memory.HoldAsync(Use.Unsent, bytes, Aborted);
+            await _memory.HoldAsync(MemoryUse.Unsent, bytes, Aborted);
             _memory.ClientRead();
         }
     }

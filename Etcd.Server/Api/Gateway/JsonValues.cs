@@ -52,7 +52,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? me
         // System.Text.Json rents arrays as long as the text, and the shared pool keeps one of each size for as long as the thread lives.
         return text.Length <= ShortBytes
             ? Parse(text, convert)
-            : await LongWork.RunAsync(() => Parse(text, convert), cancellation);
+            : await LongRunningWork.RunAsync(() => Parse(text, convert), cancellation);
     }
 
     private static T Parse<T>(byte[] text, Func<JsonElement, T> convert)
@@ -70,7 +70,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? me
 
     private async ValueTask<byte[]?> NextTextAsync(CancellationToken cancellation)
     {
-        memory?.Release(Use.Request);
+        memory?.Release(MemoryUse.Request);
         while (true)
         {
             // Between two requests, a stream is idle rather than stalled.
@@ -115,7 +115,7 @@ internal sealed class JsonValues(PipeReader body, long bytesMax, Reservation? me
         if (memory is { HasEnded: true })
             throw EtcdErrors.TooManyRequests.ToException();
 
-        memory?.Hold(Use.Request, (Copies * Math.Min(bytes.Length, bytesMax)) + (_tokens * TokenBytes));
+        memory?.Hold(MemoryUse.Request, (Copies * Math.Min(bytes.Length, bytesMax)) + (_tokens * TokenBytes));
 
         if (end < 0 && !(result.IsCompleted && _begun && _depth == 0))
             return false;

@@ -39,12 +39,12 @@ internal sealed class AccessRules
         string host = HostName(http.Request.Host.Value ?? "");
         if (!http.Request.IsHttps && !IsAllowed(_hosts, host))
         {
-            return Reply.ErrorAsync(http, StatusCodes.Status421MisdirectedRequest, UnknownHost(host));
+            return HttpResponses.ErrorAsync(http, StatusCodes.Status421MisdirectedRequest, UnknownHost(host));
         }
 
         if (http.Request.IsHttps && _users is not null && GatewayCertificates.Refuses(http, _users))
         {
-            return Reply.ErrorAsync(http, StatusCodes.Status400BadRequest, GatewayCertificates.Refusal);
+            return HttpResponses.ErrorAsync(http, StatusCodes.Status400BadRequest, GatewayCertificates.Refusal);
         }
 
         AddCors(http);

@@ -69,7 +69,7 @@ internal sealed class HealthChecks
     {
         if (!HttpMethods.IsGet(http.Request.Method))
         {
-            await Reply.MethodNotAllowedAsync(http);
+            await HttpResponses.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -85,12 +85,12 @@ internal sealed class HealthChecks
 
         if (!allSucceeded)
         {
-            await Reply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, lines.ToString());
+            await HttpResponses.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, lines.ToString());
             return;
         }
 
         http.Response.Headers.XContentTypeOptions = "nosniff";
         string details = http.Request.Query.ContainsKey("verbose") ? lines.ToString() : "";
-        await Reply.TextAsync(http, details + "ok\n");
+        await HttpResponses.TextAsync(http, details + "ok\n");
     }
 }

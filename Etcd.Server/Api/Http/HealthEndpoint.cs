@@ -20,7 +20,7 @@ internal static class HealthEndpoint
     {
         if (!HttpMethods.IsGet(http.Request.Method))
         {
-            await Reply.MethodNotAllowedAsync(http);
+            await HttpResponses.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -35,8 +35,8 @@ internal static class HealthEndpoint
     /// <param name="http">The request.</param>
     /// <param name="reason">Why the member is unhealthy; empty if it is healthy.</param>
     public static Task ReplyAsync(HttpContext http, string reason) => reason.Length == 0
-        ? Reply.TextAsync(http, Body("true", ""))
-        : Reply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, Body("false", reason));
+        ? HttpResponses.TextAsync(http, Body("true", ""))
+        : HttpResponses.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, Body("false", reason));
 
     private static string Body(string health, string reason) =>
         $$"""{"health":"{{health}}","reason":{{JsonSerializer.Serialize(reason, StringJson.Default.String)}}}""";

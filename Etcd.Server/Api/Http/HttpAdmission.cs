@@ -21,7 +21,7 @@ internal static class HttpAdmission
         using var scope = CallScope.Open(http, api.Admission, policy, api.CallerOf(http, http.Request.Headers), out EtcdError? refusal);
         if (scope is null)
         {
-            await Reply.ErrorAsync(http, StatusCodes.Status429TooManyRequests, refusal!.Text);
+            await HttpResponses.ErrorAsync(http, StatusCodes.Status429TooManyRequests, refusal!.Text);
             return;
         }
 

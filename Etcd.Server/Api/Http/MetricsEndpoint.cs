@@ -8,5 +8,5 @@ internal static class MetricsEndpoint
 {
     /// <summary>Accepts any HTTP method, as etcd does.</summary>
     public static Task Handle(HttpContext http, ApiContext api) =>
-        Reply.TextAsync(http, new MetricsPage(api).Write(), MetricText.ContentType);
+        HttpResponses.TextAsync(http, new MetricsPage(api).Write(), PrometheusWriter.ContentType);
 }

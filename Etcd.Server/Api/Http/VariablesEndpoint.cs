@@ -16,7 +16,7 @@ internal static class VariablesEndpoint
     public static Task Handle(HttpContext http, ApiContext api)
     {
         if (!HttpMethods.IsGet(http.Request.Method))
-            return Reply.MethodNotAllowedAsync(http);
+            return HttpResponses.MethodNotAllowedAsync(http);
 
         var text = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Indented = true }))
@@ -32,7 +32,7 @@ internal static class VariablesEndpoint
             json.WriteEndObject();
         }
 
-        return Reply.TextAsync(http, Encoding.UTF8.GetString(text.WrittenSpan), "application/json; charset=utf-8");
+        return HttpResponses.TextAsync(http, Encoding.UTF8.GetString(text.WrittenSpan), "application/json; charset=utf-8");
     }
 
     private static void WriteCommandLine(Utf8JsonWriter json, IReadOnlyList<string> arguments)

@@ -15,12 +15,12 @@ internal static class VersionEndpoint
     {
         if (!HttpMethods.IsGet(http.Request.Method))
         {
-            return Reply.MethodNotAllowedAsync(http);
+            return HttpResponses.MethodNotAllowedAsync(http);
         }
 
         string cluster = JsonSerializer.Serialize(clusterVersion ?? "not_decided", StringJson.Default.String);
         string storage = EtcdVersion.StorageOf(clusterVersion) ?? "unknown";
-        return Reply.TextAsync(
+        return HttpResponses.TextAsync(
             http,
             $$"""{"etcdserver":"{{serverVersion}}","etcdcluster":{{cluster}},"storage":"{{storage}}"}""",
             "application/json");

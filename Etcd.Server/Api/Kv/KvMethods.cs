@@ -32,7 +32,7 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         _rangeStream = _metrics.Of(rangeStream);
         Add(context, new Method<RangeExchange, RangeExchange>(MethodType.Unary, Service, "Range", range, range), service.Range);
         ServerStreamingServerMethod<RangeExchange, RangeChunk> stream =
-            api.Admission.StreamInTurn<RangeExchange, RangeChunk>(TurnPolicy.Of(rangeStream), _streamer.Stream);
+            api.Admission.StreamWithFairShare<RangeExchange, RangeChunk>(FairSharePolicy.Of(rangeStream), _streamer.Stream);
         context.AddServerStreamingMethod(
             rangeStream,
             [],
@@ -49,7 +49,7 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         where TRequest : class
         where TResponse : class
     {
-        UnaryServerMethod<TRequest, TResponse> fair = api.Admission.InTurn(TurnPolicy.Of(method), WellFormed(serve));
+        UnaryServerMethod<TRequest, TResponse> fair = api.Admission.WithFairShare(FairSharePolicy.Of(method), WellFormed(serve));
         context.AddUnaryMethod(method, [], api.Audit.Unary<KvService, TRequest, TResponse>((_, request, call) => fair(request, call)));
     }
 
@@ -81,7 +81,7 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
             payload =>
             {
                 _metrics.ReceivedBytes.Add(payload.PayloadLength);
-                return RaftCommand.Create(kind, payload.PayloadAsReadOnlySequence(), api.Auth.UserRoom);
+                return RaftCommand.Create(kind, payload.PayloadAsReadOnlySequence(), api.Auth.UserNameBytes);
             }),
         outcome);
 
@@ -106,7 +106,7 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         int headerLength = ResponseHeader.Write(header, api.Status, outcome.Revision);
         _metrics.SentBytes.Add(headerLength + outcome.Body.Length);
         to.SetPayloadLength(headerLength + outcome.Body.Length);
-        var fields = new FieldWriter(to.GetBufferWriter());
+        var fields = new BufferedProtoWriter(to.GetBufferWriter());
         fields.Raw(header[..headerLength]);
         fields.Raw(outcome.Body.Span);
         fields.Flush();
@@ -126,11 +126,11 @@ internal sealed class KvMethods(ApiContext api, KvService service) : IServiceMet
         Span<byte> header = stackalloc byte[ResponseHeader.BytesMax];
         int headerLength = chunk.IsLast ? ResponseHeader.Write(header, api.Status, chunk.Revision) : 0;
         int inner = checked(headerLength + RangeFields.Size(chunk.Kvs, chunk.More, chunk.Count));
-        int length = FieldWriter.FieldSize(inner);
+        int length = BufferedProtoWriter.FieldSize(inner);
         _metrics.SentBytes.Add(length);
         _rangeStream!.CountSent();
         to.SetPayloadLength(length);
-        var fields = new FieldWriter(to.GetBufferWriter());
+        var fields = new BufferedProtoWriter(to.GetBufferWriter());
         fields.Length(RangeResponseTag, inner);
         RangeFields.Write(ref fields, header[..headerLength], chunk.Kvs, chunk.More, chunk.Count);
         to.Complete();

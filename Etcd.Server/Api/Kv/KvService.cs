@@ -35,7 +35,7 @@ internal sealed class KvService(ApiContext api)
     // A longer response is streamed, and so is a shorter one while memory is short.
     private const int WholeRangeBytesMax = 1 << 20;
 
-    private readonly LongRange _longRange = new(api);
+    private readonly LargeRangeWriter _largeRangeWriter = new(api);
 
     public Task<RangeExchange> Range(RangeExchange exchange, ServerCallContext context)
     {
@@ -90,7 +90,7 @@ internal sealed class KvService(ApiContext api)
     public Task<ApplyOutcome> Txn(RaftCommand command, ServerCallContext context)
     {
         var txn = TxnRequestTree.Check(command.Payload, out int keyed);
-        context.Memory().Hold(Use.Work, ((long)keyed * BytesPerTxnKey) + (api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length)));
+        context.Memory().Hold(MemoryUse.Work, ((long)keyed * BytesPerTxnKey) + (api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length)));
         if (!api.Reserve.IsOn && !api.Alarms.HasRoomFor(txn, command.Payload.Length))
             return api.Alarms.RefuseAsync();
 
@@ -242,13 +242,13 @@ internal sealed class KvService(ApiContext api)
             return Task.FromException<RangeExchange>(error.ToException());
         }
 
-        context.Memory().Found(exchange.Result.Pinned?.EncodedBytes ?? exchange.Result.KvBytes, exchange.Result.Count);
+        context.Memory().RecordReadSize(exchange.Result.Pinned?.EncodedBytes ?? exchange.Result.KvBytes, exchange.Result.Count);
         if (exchange.Result.Pinned is not null)
-            return _longRange.SendAsync(exchange, context);
+            return _largeRangeWriter.SendAsync(exchange, context);
 
         // The connection gets a copy of the records.
         if (exchange.Result.KvBytes > Reservation.SmallBytes)
-            context.Memory().Hold(Use.Response, exchange.Result.KvBytes);
+            context.Memory().Hold(MemoryUse.Response, exchange.Result.KvBytes);
 
         return Task.FromResult(exchange);
     }
@@ -297,7 +297,7 @@ internal sealed class KvService(ApiContext api)
         if (error is not null)
             throw error.ToException();
 
-        context.Memory().Found(outcome!.Body.Length);
+        context.Memory().RecordReadSize(outcome!.Body.Length);
         context.Memory().HoldResponse(outcome.Body.Length);
         return outcome;
     }
@@ -318,11 +318,11 @@ internal sealed class KvService(ApiContext api)
     {
         error = null;
         if (Trampoline.IsRunning)
-            return api.Reads.Store.TryRangeWithoutWaiting(query, ResponseBody.PieceBytes, result);
+            return api.Reads.Store.TryRangeWithoutWaiting(query, ResponseBody.ChunkBytes, result);
 
         try
         {
-            result.BytesMax = api.Admission.PieceBytes(WholeRangeBytesMax);
+            result.BytesMax = api.Admission.ChunkBytes(WholeRangeBytesMax);
             error = api.Reads.Store.Range(query, result).ToError();
         }
         catch (StoreException)

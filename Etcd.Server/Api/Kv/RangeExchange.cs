@@ -29,7 +29,7 @@ internal sealed class RangeExchange
     /// <summary>The encoded etcdserverpb.RangeRequest.</summary>
     public ReadOnlySpan<byte> Request => _request.AsSpan(0, _requestLength);
 
-    /// <summary>The result. If its records are pinned, <see cref="LongRange"/> sends them.</summary>
+    /// <summary>The result. If its records are pinned, <see cref="LargeRangeWriter"/> sends them.</summary>
     public RangeResult Result { get; } = new();
 
     /// <summary>Takes an exchange from the pool and copies the request into it.</summary>
@@ -58,7 +58,7 @@ internal sealed class RangeExchange
     {
         int length = checked(header.Length + RangeFields.Size(Result.Kvs, Result.More, Result.Count));
         to.SetPayloadLength(length);
-        var fields = new FieldWriter(to.GetBufferWriter());
+        var fields = new BufferedProtoWriter(to.GetBufferWriter());
         RangeFields.Write(ref fields, header, Result.Kvs, Result.More, Result.Count);
         to.Complete();
         Return();
@@ -71,7 +71,7 @@ internal sealed class RangeExchange
     /// <summary>Writes what precedes a record in the response.</summary>
     public static void WriteRecordHead(IBufferWriter<byte> output, int length)
     {
-        var fields = new FieldWriter(output);
+        var fields = new BufferedProtoWriter(output);
         fields.Length(RangeFields.KvsTag, length);
         fields.Flush();
     }
@@ -79,7 +79,7 @@ internal sealed class RangeExchange
     /// <summary>Writes the fields that follow the records.</summary>
     public void WriteRest(IBufferWriter<byte> output)
     {
-        var fields = new FieldWriter(output);
+        var fields = new BufferedProtoWriter(output);
         RangeFields.Write(ref fields, header: [], kvs: [], Result.More, Result.Count);
     }
 

@@ -14,9 +14,9 @@ internal static class RangeFields
     /// <summary>The size of what <see cref="Write"/> writes after the header.</summary>
     public static int Size(ReadOnlySpan<ReadOnlyMemory<byte>> kvs, bool more, long count)
     {
-        int size = FieldWriter.VarintFieldSize(more ? 1u : 0) + FieldWriter.VarintFieldSize((ulong)count);
+        int size = BufferedProtoWriter.VarintFieldSize(more ? 1u : 0) + BufferedProtoWriter.VarintFieldSize((ulong)count);
         foreach (ReadOnlyMemory<byte> kv in kvs)
-            size = checked(size + FieldWriter.FieldSize(kv.Length));
+            size = checked(size + BufferedProtoWriter.FieldSize(kv.Length));
 
         return size;
     }
@@ -27,7 +27,7 @@ internal static class RangeFields
     /// <param name="kvs">Encoded mvccpb.KeyValue records.</param>
     /// <param name="more">Whether the limit has left keys out.</param>
     /// <param name="count">Number of keys in the range.</param>
-    public static void Write(ref FieldWriter fields, scoped ReadOnlySpan<byte> header, ReadOnlySpan<ReadOnlyMemory<byte>> kvs, bool more, long count)
+    public static void Write(ref BufferedProtoWriter fields, scoped ReadOnlySpan<byte> header, ReadOnlySpan<ReadOnlyMemory<byte>> kvs, bool more, long count)
     {
         fields.Raw(header);
         foreach (ReadOnlyMemory<byte> kv in kvs)

@@ -22,7 +22,7 @@ namespace Etcd.Server.Api.Kv;
 /// </summary>
 internal sealed class RangeStreamer(ApiContext api)
 {
-    private long ChunkBytesMax => api.Admission.PieceBytes(PinnedRecords.PieceBytes);
+    private long ChunkBytesMax => api.Admission.ChunkBytes(PinnedRecords.ChunkBytes);
 
     public async Task Stream(RangeExchange request, IServerStreamWriter<RangeChunk> chunks, ServerCallContext context)
     {
@@ -115,13 +115,13 @@ internal sealed class RangeStreamer(ApiContext api)
             count += result.Kvs.Length;
             bool last = !result.More || count == wanted;
             long bytes = result.KvBytes;
-            memory.Hold(Use.Response, bytes);
+            memory.Hold(MemoryUse.Response, bytes);
             await chunks.SendAsync(Chunk(cursor, result, last, first.HeaderRevision, count), context.CancellationToken);
 
             // Only the memory is released: the call keeps its fair-share slot to the end.
-            memory.Release(Use.Work);
-            memory.Release(Use.Response);
-            memory.Found(sentBytes += bytes);
+            memory.Release(MemoryUse.Work);
+            memory.Release(MemoryUse.Response);
+            memory.RecordReadSize(sentBytes += bytes);
             if (last)
                 return;
 

@@ -103,7 +103,7 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
                 else if (tag == SinceTag)
                     since = ReadPosition(reader.ReadMessage());
                 else if (tag == TagOf(kind))
-                    command = RaftCommand.Create(kind, reader.ReadBytes(), api.Auth.UserRoom + RetryableWrite.FieldBytes);
+                    command = RaftCommand.Create(kind, reader.ReadBytes(), api.Auth.UserNameBytes + RetryableWrite.FieldBytes);
                 else
                     reader.Skip(tag);
             }
@@ -121,16 +121,16 @@ internal sealed class RetryableWriteMethods(ApiContext api, RetryableWrites serv
 
     private void Write(RaftCommandKind kind, ApplyOutcome outcome, SerializationContext to)
     {
-        (ulong index, long revision) = service.Here;
-        int position = FieldWriter.VarintFieldSize(index) + FieldWriter.VarintFieldSize((ulong)revision);
+        (ulong index, long revision) = service.CurrentPosition;
+        int position = BufferedProtoWriter.VarintFieldSize(index) + BufferedProtoWriter.VarintFieldSize((ulong)revision);
         Span<byte> header = stackalloc byte[ResponseHeader.BytesMax];
         int headerLength = ResponseHeader.Write(header, api.Status, outcome.Revision);
         ulong isLeader = api.Status.Leader == api.Status.MemberId ? 1UL : 0;
-        int length = FieldWriter.FieldSize(position) + FieldWriter.VarintFieldSize(isLeader) + FieldWriter.FieldSize(headerLength + outcome.Body.Length);
+        int length = BufferedProtoWriter.FieldSize(position) + BufferedProtoWriter.VarintFieldSize(isLeader) + BufferedProtoWriter.FieldSize(headerLength + outcome.Body.Length);
         _metrics.SentBytes.Add(length);
         to.SetPayloadLength(length);
 
-        var fields = new FieldWriter(to.GetBufferWriter());
+        var fields = new BufferedProtoWriter(to.GetBufferWriter());
         fields.Length(PositionTag, position);
         fields.VarintUnlessZero(IndexTag, index);
         fields.VarintUnlessZero(RevisionTag, (ulong)revision);

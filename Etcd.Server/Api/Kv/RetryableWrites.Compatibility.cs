@@ -13,13 +13,13 @@ internal sealed partial class RetryableWrites
     private static readonly TimeSpan BurstGap = TimeSpan.FromMilliseconds(250);
 
     private bool MayHaveMetProvisioning(ApplyOutcome outcome) =>
-        outcome.Error == EtcdErrors.AuthOldRevision && api.Auth.Current.Roles.ContainsKey(ManagedRecord.Role);
+        outcome.Error == EtcdErrors.AuthOldRevision && api.Auth.Current.Roles.ContainsKey(ManagedUserRecord.Role);
 
     /// <summary>
     /// Managed users are provisioned in a burst of entries, and each entry fails the writes in flight. So the error is delayed until the burst
     /// ends, as long as the call has time left for a retry.
     /// </summary>
-    private async Task OutlastProvisioningAsync(ServerCallContext call)
+    private async Task WaitForProvisioningAsync(ServerCallContext call)
     {
         ulong seen = 0;
         for (int i = 0; i < BurstChecksMax && seen != api.Auth.Current.Revision && call.Deadline - DateTime.UtcNow > 4 * BurstGap; i++)

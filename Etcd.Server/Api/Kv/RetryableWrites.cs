@@ -14,8 +14,8 @@ namespace Etcd.Server.Api.Kv;
 internal sealed partial class RetryableWrites(ApiContext api, KvService kv)
 {
     // Fair sharing is applied here, because a retry that is refused a slot must still get its result.
-    private readonly UnaryServerMethod<RaftCommand, ApplyOutcome> _write = api.Admission.InTurn<RaftCommand, ApplyOutcome>(
-        TurnPolicy.OfCommand,
+    private readonly UnaryServerMethod<RaftCommand, ApplyOutcome> _write = api.Admission.WithFairShare<RaftCommand, ApplyOutcome>(
+        FairSharePolicy.OfCommand,
         (command, call) => command.Kind switch
         {
             RaftCommandKind.Put => kv.Put(command, call),
@@ -24,7 +24,7 @@ internal sealed partial class RetryableWrites(ApiContext api, KvService kv)
         });
 
     /// <summary>This member's applied index and revision. The index is read first, so the revision is never older than it.</summary>
-    public (ulong Index, long Revision) Here => (api.Status.Applied.Value, api.Status.Revision);
+    public (ulong Index, long Revision) CurrentPosition => (api.Status.Applied.Value, api.Status.Revision);
 
     public PositionResponse Position()
     {
@@ -32,7 +32,7 @@ internal sealed partial class RetryableWrites(ApiContext api, KvService kv)
         if (api.Status.Outage is { } outage)
             throw outage.Refusal.ToException();
 
-        (ulong index, long revision) = Here;
+        (ulong index, long revision) = CurrentPosition;
         return new PositionResponse
         {
             Position = new LogPosition { Index = index, Revision = revision },
@@ -54,24 +54,24 @@ internal sealed partial class RetryableWrites(ApiContext api, KvService kv)
         {
             throw MalformedRequest.Error(malformed);
         }
-        catch (RpcException) when (api.Proposals.Recall(command, "") is not null)
+        catch (RpcException) when (api.Proposals.FindPreviousOutcome(command, "") is not null)
         {
             // A retry must get its result even if a new write would be refused, for example because the first attempt filled the quota.
             AuthInfo who = await api.Auth.IdentifyOrAnonymousAsync(call);
-            outcome = api.Proposals.Recall(command, who.Username);
+            outcome = api.Proposals.FindPreviousOutcome(command, who.Username);
             if (outcome is null)
                 throw;
         }
 
         if (MayHaveMetProvisioning(outcome))
-            await OutlastProvisioningAsync(call);
+            await WaitForProvisioningAsync(call);
 
         if (outcome.Error is { } error)
             throw Failure(outcome, error);
 
         // No estimate covers the remembered response of an earlier attempt. The write has run, so wait for memory instead of refusing.
         if (outcome.Body.Length > Reservation.SmallBytes / 2)
-            await call.Memory().HoldAsync(Use.Response, (long)call.Memory().ResponseCopies * outcome.Body.Length, call.CancellationToken);
+            await call.Memory().HoldAsync(MemoryUse.Response, (long)call.Memory().ResponseCopies * outcome.Body.Length, call.CancellationToken);
 
         return outcome;
     }

@@ -45,7 +45,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     {
         await api.Auth.RequireUserAsync(context);
         ApplyOutcome outcome = await api.ProposeAsync(
-            RaftCommand.Create(RaftCommandKind.LeaseRevoke, request.ToByteArray(), api.Auth.UserRoom), context);
+            RaftCommand.Create(RaftCommandKind.LeaseRevoke, request.ToByteArray(), api.Auth.UserNameBytes), context);
         return new LeaseRevokeResponse { Header = ResponseHeader.Message(api.Status, outcome.Revision) };
     }
 
@@ -69,7 +69,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
                     ID = id.Value,
                 };
                 Func<ValueTask>? check = api.Auth.IsEnabled ? () => CheckAsync(KeyAccess.Write, [id], context) : null;
-                response.TTL = await api.LeaseTime.RenewAsync(id, check, ended.Token);
+                response.TTL = await api.LeaseRenewals.RenewAsync(id, check, ended.Token);
                 await responseStream.SendAsync(response, ended.Token);
             }
         }
@@ -77,14 +77,14 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
         {
             throw api.EndReason(EtcdErrors.Canceled, leaderLost).ToException();
         }
-        catch (Exception e) when (CountBreak(context, e))
+        catch (Exception e) when (CountStreamFailure(context, e))
         {
             throw;
         }
     }
 
     /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>
-    private bool CountBreak(ServerCallContext context, Exception e)
+    private bool CountStreamFailure(ServerCallContext context, Exception e)
     {
         if (!context.HasClientLeft(e) && e is not EtcdErrorException)
             api.Metrics.Grpc.CountStreamFailure(e is RpcException ? "receive" : "send", "lease-keepalive");
@@ -100,9 +100,9 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
             await CheckAsync(KeyAccess.Read, request.Keys ? [new LeaseId(request.ID)] : [], context);
 
         if (request.Keys)
-            context.Memory().Hold(Use.Work, api.Local.Leases.BytesToListKeys(new LeaseId(request.ID)));
+            context.Memory().Hold(MemoryUse.Work, api.Local.Leases.BytesToListKeys(new LeaseId(request.ID)));
 
-        LeaseTimeToLive found = await api.LeaseTime.TimeToLiveAsync(
+        LeaseTimeToLive found = await api.LeaseRenewals.TimeToLiveAsync(
             new LeaseId(request.ID), request.Keys, context.CancellationToken);
         if (request.Keys && api.Auth.IsEnabled)
         {
@@ -127,8 +127,8 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
         await api.Reads.LinearizeAsync(context.CancellationToken);
-        context.Memory().Found((long)api.Local.Leases.Count * ListedLeaseBytes);
-        context.Memory().Hold(Use.Work, (long)api.Local.Leases.Count * ListedLeaseBytes);
+        context.Memory().RecordReadSize((long)api.Local.Leases.Count * ListedLeaseBytes);
+        context.Memory().Hold(MemoryUse.Work, (long)api.Local.Leases.Count * ListedLeaseBytes);
         IReadOnlyList<LeaseId> leases = api.Local.Leases.List();
         AuthSnapshot rights = api.Auth.Current;
         if (rights.IsEnabled)

@@ -25,7 +25,7 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
                 throw new RpcException(new Status(StatusCode.InvalidArgument, "the snapshot is empty"));
 
             long bytes = (long)Math.Min(requestStream.Current.TotalBytes, long.MaxValue);
-            PreparedSnapshot prepared = await api.Restores.PrepareAsync(PiecesAsync(requestStream, either.Token), bytes, either.Token);
+            PreparedSnapshot prepared = await api.LiveRestores.PrepareAsync(PiecesAsync(requestStream, either.Token), bytes, either.Token);
             return new PrepareResponse
             {
                 Header = ResponseHeader.Message(api.Status, api.Status.Revision),
@@ -46,11 +46,11 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
 
     /// <inheritdoc/>
     public override Task<SwitchResponse> Switch(SwitchRequest request, ServerCallContext context) =>
-        SwitchAsync(api.Restores.SwitchAsync, request, context);
+        SwitchAsync(api.LiveRestores.SwitchAsync, request, context);
 
     /// <inheritdoc/>
     public override Task<SwitchResponse> SwitchKeepingLeases(SwitchRequest request, ServerCallContext context) =>
-        SwitchAsync(api.Restores.SwitchKeepingLeasesAsync, request, context);
+        SwitchAsync(api.LiveRestores.SwitchKeepingLeasesAsync, request, context);
 
     /// <inheritdoc/>
     public override async Task<DiscardResponse> Discard(DiscardRequest request, ServerCallContext context)
@@ -58,7 +58,7 @@ internal sealed class RestoreService(ApiContext api) : Protocol.Restorepb.Restor
         await api.Auth.RequireCurrentAdminAsync(context);
         try
         {
-            await api.Restores.DiscardAsync(request.Id, context.CancellationToken);
+            await api.LiveRestores.DiscardAsync(request.Id, context.CancellationToken);
             return new DiscardResponse { Header = ResponseHeader.Message(api.Status, api.Status.Revision) };
         }
         catch (RestoreException e)

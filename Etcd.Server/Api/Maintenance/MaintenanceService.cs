@@ -12,7 +12,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Hashes;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -69,10 +69,10 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         });
 
         if (request.Action == AlarmRequest.Types.AlarmAction.Activate && api.Status.Members.All(member => member.Id.Value != request.MemberID))
-            api.Metadata.RequireRoom(context.Memory());
+            api.Metadata.RequireCapacity(context.Memory());
 
         ApplyOutcome outcome = await api.ProposeAsync(
-            RaftCommand.Create(RaftCommandKind.Alarm, request.ToByteArray(), api.Auth.UserRoom), context);
+            RaftCommand.Create(RaftCommandKind.Alarm, request.ToByteArray(), api.Auth.UserNameBytes), context);
         AlarmResponse response = AlarmResponse.Parser.ParseFrom(outcome.Body.Span);
         response.Header = ResponseHeader.Message(api.Status, api.Status.Revision);
         return response;
@@ -119,9 +119,9 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
         {
             await api.Metrics.MeasureDefragmentationAsync(api.Reads.DefragmentAsync).MayFailLate().WaitAsync(context.CancellationToken);
         }
-        catch (IOException) when (api.Reads.Store.IsDamaged)
+        catch (IOException) when (api.Reads.Store.IsCorrupt)
         {
-            throw CallErrors.Damaged;
+            throw CallErrors.Corrupt;
         }
         catch (IOException e)
         {
@@ -146,13 +146,13 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
     {
         await api.Auth.RequireAdminAsync(context);
         long began = Stopwatch.GetTimestamp();
-        uint hash = await FullReads.RunAsync(
+        uint hash = await FullScanLimiter.RunAsync(
             async () =>
             {
                 // Reserve only now: a call that waits for a slot must not pin the history.
                 ReserveExport(context);
                 using StateExport state = await api.Reads.ExportAsync();
-                return await LongWork.RunAsync(() => state.Hash(context.CancellationToken), context.CancellationToken);
+                return await LongRunningWork.RunAsync(() => state.Hash(context.CancellationToken), context.CancellationToken);
             },
             context.CancellationToken);
         api.Metrics.Hashes.Observe(Stopwatch.GetElapsedTime(began));
@@ -164,7 +164,7 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
     {
         await api.Auth.RequireAdminAsync(context);
         long began = Stopwatch.GetTimestamp();
-        (ReadStatus status, HistoryHash hash, long revision) = await FullReads.RunAsync(
+        (ReadStatus status, HistoryHash hash, long revision) = await FullScanLimiter.RunAsync(
             () => api.Reads.Store.HashKvAsync(request.Revision, readsValues: true, context.CancellationToken), context.CancellationToken);
         if (status.ToError() is { } error)
             throw error.ToException();
@@ -181,7 +181,7 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
 
     /// <summary>An export copies the leases and the metadata, and reads one segment of records at a time.</summary>
     private void ReserveExport(ServerCallContext context) => context.Memory().Hold(
-        Use.Work,
+        MemoryUse.Work,
         LogSegment.BlockBytes + Math.Min(api.Options.MaxRequestBytes, api.Admission.Budget.CallBytesMin / 2)
             + (api.Reads.Store.Records * 2) + (api.Local.Leases.Count * 64L) + api.Metadata.UserBytes);
 }

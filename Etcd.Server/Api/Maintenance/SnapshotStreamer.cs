@@ -24,7 +24,7 @@ internal sealed class SnapshotStreamer(ApiContext api)
     {
         CancellationToken cancellation = call.CancellationToken;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, api.Stopping);
-        using StateExport state = (await api.Reads.ExportAsync()).WithWholeLeases();
+        using StateExport state = (await api.Reads.ExportAsync()).WithLeaseTtlsReset();
         // The state may be newer than the first check.
         await api.Auth.RequireAdminAsync(call);
         try
@@ -44,9 +44,9 @@ internal sealed class SnapshotStreamer(ApiContext api)
     {
         string version = state.StorageVersion ?? "";
         // Computing the length visits every record: keep it off the threads that serve connections.
-        long remaining = await FullReads.RunAsync(() => LongWork.RunAsync(() => state.Length, cancellation), cancellation);
+        long remaining = await FullScanLimiter.RunAsync(() => LongRunningWork.RunAsync(() => state.Length, cancellation), cancellation);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        foreach (ReadOnlyMemory<byte> piece in state.Pieces())
+        foreach (ReadOnlyMemory<byte> piece in state.Chunks())
         {
             hash.AppendData(piece.Span);
             for (int at = 0; at < piece.Length; at += ResponseBytes)

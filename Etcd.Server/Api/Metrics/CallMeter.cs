@@ -37,7 +37,7 @@ internal static class CallMeter
 
     private static StatusCode StatusOf(HttpContext http, ApiContext api)
     {
-        if (CallAnswer.Ending(http) is not { } ending)
+        if (CallStatus.Ending(http) is not { } ending)
         {
             // The client was gone.
             return StatusCode.Cancelled;

@@ -15,18 +15,18 @@ internal sealed class GrpcMetrics(bool isExtensive)
     private const string UnknownVersion = "unknown";
 
     private readonly ConcurrentDictionary<string, MethodMetrics> _methods = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<(bool IsUnary, string Version), Tally> _clients = new();
-    private readonly ConcurrentDictionary<(string Direction, string Api), Tally> _streamFailures = new();
+    private readonly ConcurrentDictionary<(bool IsUnary, string Version), StripedCounter> _clients = new();
+    private readonly ConcurrentDictionary<(string Direction, string Api), StripedCounter> _streamFailures = new();
 
     // Most clients send no version; this saves them the dictionary lookup.
-    private Tally? _unsaidUnary;
-    private Tally? _unsaidStreams;
+    private StripedCounter? _unversionedUnary;
+    private StripedCounter? _unsaidStreams;
 
     /// <summary>etcd_network_client_grpc_received_bytes_total: messages without their framing.</summary>
-    public Tally ReceivedBytes { get; } = new();
+    public StripedCounter ReceivedBytes { get; } = new();
 
     /// <summary>etcd_network_client_grpc_sent_bytes_total.</summary>
-    public Tally SentBytes { get; } = new();
+    public StripedCounter SentBytes { get; } = new();
 
     /// <summary>etcd_debugging_server_watch_send_loop_watch_stream_duration_seconds.</summary>
     public DurationHistogram WatchSends { get; } = new(0.001, 14);
@@ -52,10 +52,10 @@ internal sealed class GrpcMetrics(bool isExtensive)
     internal IEnumerable<MethodMetrics> Methods => _methods.Values;
 
     /// <summary>etcd_server_client_requests_total.</summary>
-    internal IEnumerable<KeyValuePair<(bool IsUnary, string Version), Tally>> Clients => _clients;
+    internal IEnumerable<KeyValuePair<(bool IsUnary, string Version), StripedCounter>> Clients => _clients;
 
     /// <summary>etcd_network_server_stream_failures_total.</summary>
-    internal IEnumerable<KeyValuePair<(string Direction, string Api), Tally>> StreamFailures => _streamFailures;
+    internal IEnumerable<KeyValuePair<(string Direction, string Api), StripedCounter>> StreamFailures => _streamFailures;
 
     internal MethodMetrics Of(IMethod method) => _methods.GetOrAdd(
         method.FullName, static (_, made) => new MethodMetrics(made.method, made.isExtensive), (method, isExtensive));
@@ -68,24 +68,24 @@ internal sealed class GrpcMetrics(bool isExtensive)
     /// <param name="version">The client's version; null if it sent none.</param>
     internal void CountClient(bool isUnary, string? version)
     {
-        Tally tally = version is not null ? Client(isUnary, version)
-            : isUnary ? _unsaidUnary ??= Client(isUnary, UnknownVersion)
+        StripedCounter stripedCounter = version is not null ? Client(isUnary, version)
+            : isUnary ? _unversionedUnary ??= Client(isUnary, UnknownVersion)
             : _unsaidStreams ??= Client(isUnary, UnknownVersion);
-        tally.Add();
+        stripedCounter.Add();
     }
 
     /// <summary>Counts a stream that failed without the client ending it.</summary>
     /// <param name="direction">receive or send.</param>
     /// <param name="api">watch or lease-keepalive.</param>
-    internal void CountStreamFailure(string direction, string api) => _streamFailures.GetOrAdd((direction, api), static _ => new Tally()).Add();
+    internal void CountStreamFailure(string direction, string api) => _streamFailures.GetOrAdd((direction, api), static _ => new StripedCounter()).Add();
 
-    private Tally Client(bool isUnary, string version)
+    private StripedCounter Client(bool isUnary, string version)
     {
         (bool, string) key = (isUnary, version.Length <= VersionLengthMax ? version : UnknownVersion);
-        if (_clients.TryGetValue(key, out Tally? tally))
-            return tally;
+        if (_clients.TryGetValue(key, out StripedCounter? stripedCounter))
+            return stripedCounter;
 
         key = _clients.Count < VersionsMax ? key : (isUnary, UnknownVersion);
-        return _clients.GetOrAdd(key, static _ => new Tally());
+        return _clients.GetOrAdd(key, static _ => new StripedCounter());
     }
 }

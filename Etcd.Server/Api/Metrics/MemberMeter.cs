@@ -21,11 +21,11 @@ internal sealed class MemberMeter : IDisposable
     /// <param name="self">This member, a tag on every instrument.</param>
     /// <param name="figures">Its metrics; those without a name in OpenTelemetry are ignored.</param>
     /// <param name="grpc">The calls to measure.</param>
-    public MemberMeter(MemberId self, IEnumerable<Figure> figures, GrpcMetrics grpc)
+    public MemberMeter(MemberId self, IEnumerable<Metric> figures, GrpcMetrics grpc)
     {
         _meter = new Meter(new MeterOptions(MeterName) { Tags = [new("etcd.member.id", self.ToString())] });
-        foreach (Figure figure in figures.Where(static f => f.Instrument is not null))
-            Add(figure);
+        foreach (Metric metric in figures.Where(static f => f.Instrument is not null))
+            Add(metric);
 
         grpc.CallDurations = _meter.CreateHistogram(
             "rpc.server.call.duration", "s", "Duration of clients' calls, by method and result.", tags: null, Buckets);
@@ -34,37 +34,37 @@ internal sealed class MemberMeter : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _meter.Dispose();
 
-    private void Add(Figure figure)
+    private void Add(Metric metric)
     {
-        string name = figure.Instrument!;
-        bool isFraction = figure.Unit == "1";
-        switch (figure.Type)
+        string name = metric.Instrument!;
+        bool isFraction = metric.Unit == "1";
+        switch (metric.Type)
         {
-            case FigureType.Histogram:
-                Histogram<double> histogram = _meter.CreateHistogram(name, figure.Unit, figure.Help, tags: null, Buckets);
-                Connect(figure, histogram);
-                figure.WhenAdded?.Invoke(() => Connect(figure, histogram));
+            case MetricKind.Histogram:
+                Histogram<double> histogram = _meter.CreateHistogram(name, metric.Unit, metric.Help, tags: null, Buckets);
+                Connect(metric, histogram);
+                metric.WhenAdded?.Invoke(() => Connect(metric, histogram));
                 break;
-            case FigureType.Counter:
-                _meter.CreateObservableCounter(name, () => Whole(figure), figure.Unit, figure.Help);
+            case MetricKind.Counter:
+                _meter.CreateObservableCounter(name, () => Whole(metric), metric.Unit, metric.Help);
                 break;
-            case FigureType.Gauge when isFraction:
-                _meter.CreateObservableGauge(name, () => figure.Samples.Select(static s => new Measurement<double>(s.Value, Tags(s))), figure.Unit, figure.Help);
+            case MetricKind.Gauge when isFraction:
+                _meter.CreateObservableGauge(name, () => metric.Samples.Select(static s => new Measurement<double>(s.Value, Tags(s))), metric.Unit, metric.Help);
                 break;
             default:
-                _meter.CreateObservableGauge(name, () => Whole(figure), figure.Unit, figure.Help);
+                _meter.CreateObservableGauge(name, () => Whole(metric), metric.Unit, metric.Help);
                 break;
         }
     }
 
-    private static void Connect(Figure figure, Histogram<double> histogram)
+    private static void Connect(Metric metric, Histogram<double> histogram)
     {
-        foreach (Sample sample in figure.Samples)
+        foreach (Sample sample in metric.Samples)
             sample.Histogram!.CopyTo(histogram, Tags(sample));
     }
 
-    private static IEnumerable<Measurement<long>> Whole(Figure figure) =>
-        figure.Samples.Select(static s => new Measurement<long>((long)s.Value, Tags(s)));
+    private static IEnumerable<Measurement<long>> Whole(Metric metric) =>
+        metric.Samples.Select(static s => new Measurement<long>((long)s.Value, Tags(s)));
 
     private static KeyValuePair<string, object?>[] Tags(in Sample sample) =>
         [.. sample.Labels.Where(static l => l.Name != "version").Select(static l => KeyValuePair.Create(Tag(l.Name), (object?)l.Value))];

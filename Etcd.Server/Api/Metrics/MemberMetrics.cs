@@ -17,7 +17,7 @@ namespace Etcd.Server.Api.Metrics;
 /// <summary>The metrics of a member's components. Thread-safe.</summary>
 internal sealed record MemberMetrics
 {
-    private int _defragmentationsUnderWay;
+    private int _defragmentationsInFlight;
 
     /// <summary>A read is slow if it takes longer (--warning-apply-duration).</summary>
     public TimeSpan SlowRead { get; init; } = TimeSpan.FromMilliseconds(Limits.SlowApplyMilliseconds);
@@ -78,14 +78,14 @@ internal sealed record MemberMetrics
     public Func<(string Kind, long Second)?> Origin { get; set; } = static () => null;
 
     /// <summary>Returns how many peers run with another history.</summary>
-    public Func<int> Rivals { get; init; } = static () => 0;
+    public Func<int> ConflictingPeers { get; init; } = static () => 0;
 
     /// <summary>Corruption found in the store, and repairs.</summary>
     public IntegrityMetrics Integrity { get; } = new();
 
-    public Tally IssuerFailures { get; } = new();
+    public StripedCounter IssuerFailures { get; } = new();
 
-    public Tally SignInFailures { get; } = new();
+    public StripedCounter SignInFailures { get; } = new();
 
     public HealthMetrics Health { get; } = new();
 
@@ -108,7 +108,7 @@ internal sealed record MemberMetrics
     public DurationHistogram Defragmentations { get; } = new(0.1, 13);
 
     /// <summary>etcd_disk_defrag_inflight: the defragmentation requests in progress.</summary>
-    public int DefragmentationsUnderWay => Volatile.Read(ref _defragmentationsUnderWay);
+    public int DefragmentationsInFlight => Volatile.Read(ref _defragmentationsInFlight);
 
     /// <summary>etcd_server_feature_enabled: the feature gates, by name.</summary>
     public IReadOnlyList<FeatureMetric> Features { get; init; } = [];
@@ -117,7 +117,7 @@ internal sealed record MemberMetrics
     internal async Task MeasureDefragmentationAsync(Func<Task> defragment)
     {
         long began = Stopwatch.GetTimestamp();
-        Interlocked.Increment(ref _defragmentationsUnderWay);
+        Interlocked.Increment(ref _defragmentationsInFlight);
         try
         {
             await defragment();
@@ -125,7 +125,7 @@ internal sealed record MemberMetrics
         }
         finally
         {
-            Interlocked.Decrement(ref _defragmentationsUnderWay);
+            Interlocked.Decrement(ref _defragmentationsInFlight);
         }
     }
 

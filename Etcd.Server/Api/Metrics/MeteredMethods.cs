@@ -35,7 +35,7 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
     /// Binds all messages as <see cref="object"/>. gRPC instantiates dozens of generic types for each pair of request and response types,
     /// which would take a third of a Native AOT member's startup time.
     /// </summary>
-    private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics, AuditLog? audit, AdmissionControl admission)
+    private sealed class Binder(ServiceMethodProviderContext<Metered<TService>> context, GrpcMetrics metrics, AuditLogger? audit, AdmissionControl admission)
         : ServiceBinderBase
     {
         public override void AddMethod<TRequest, TResponse>(
@@ -75,13 +75,13 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
 
         private UnaryServerMethod<Metered<TService>, object, object> Unary(IMethod method, UnaryServerMethod<object, object> serve)
         {
-            UnaryServerMethod<object, object> fair = admission.InTurn(TurnPolicy.Of(method), serve);
+            UnaryServerMethod<object, object> fair = admission.WithFairShare(FairSharePolicy.Of(method), serve);
             return audit.Unary<Metered<TService>, object, object>((_, request, call) => fair(request, call));
         }
 
         private ServerStreamingServerMethod<Metered<TService>, object, object> ServerStream(IMethod method, ServerStreamingServerMethod<object, object> serve)
         {
-            ServerStreamingServerMethod<object, object> fair = admission.StreamInTurn(TurnPolicy.Of(method), serve);
+            ServerStreamingServerMethod<object, object> fair = admission.StreamWithFairShare(FairSharePolicy.Of(method), serve);
             return audit.ServerStream<Metered<TService>, object, object>((_, request, responses, call) => fair(request, responses, call));
         }
 

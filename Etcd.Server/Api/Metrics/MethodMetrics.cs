@@ -13,11 +13,11 @@ internal sealed class MethodMetrics
     // prometheus.DefBuckets.
     private static readonly double[] Bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-    private readonly Tally _ok = new();
+    private readonly StripedCounter _ok = new();
     private readonly long[] _failed = new long[(int)StatusCode.Unauthenticated + 1];
     private readonly KeyValuePair<string, object?>[]?[] _tags = new KeyValuePair<string, object?>[]?[(int)StatusCode.Unauthenticated + 1];
-    private readonly Tally _received = new();
-    private readonly Tally _sent = new();
+    private readonly StripedCounter _received = new();
+    private readonly StripedCounter _sent = new();
 
     /// <summary>Creates empty metrics.</summary>
     /// <param name="method">The method.</param>
@@ -48,7 +48,7 @@ internal sealed class MethodMetrics
     public bool IsUnary { get; }
 
     /// <summary>grpc_server_started_total.</summary>
-    public Tally Started { get; } = new();
+    public StripedCounter Started { get; } = new();
 
     /// <summary>grpc_server_handling_seconds; null if disabled.</summary>
     public DurationHistogram? Durations { get; }

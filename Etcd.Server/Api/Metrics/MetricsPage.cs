@@ -9,15 +9,15 @@ internal sealed class MetricsPage(ApiContext api)
 
     /// <summary>The page of a process whose member is not running.</summary>
     public static string WriteIdle(MemberState state, (long Revision, long LastWrite)? withdrawn = null) =>
-        Collect(MemberStateFigures.Idle(state, withdrawn)).ToString();
+        Collect(MemberStateMetrics.Idle(state, withdrawn)).ToString();
 
-    internal MetricText Collect() => Collect(new MemberFigures(api) { HidesCallers = api.Metrics.HidesCallers }.All);
+    internal PrometheusWriter Collect() => Collect(new MetricCatalog(api) { HidesCallers = api.Metrics.HidesCallers }.All);
 
-    private static MetricText Collect(IEnumerable<Figure> figures)
+    private static PrometheusWriter Collect(IEnumerable<Metric> figures)
     {
-        var text = new MetricText();
-        foreach (Figure figure in figures)
-            text.Write(figure);
+        var text = new PrometheusWriter();
+        foreach (Metric metric in figures)
+            text.Write(metric);
 
         ProcessMetrics.Write(text);
         return text;

@@ -12,7 +12,7 @@ internal static class ProcessMetrics
     private const string NetworkCounts = "/proc/self/net/netstat";
 
     /// <summary>Writes the metrics; those that need /proc only where it exists.</summary>
-    public static void Write(MetricText text)
+    public static void Write(PrometheusWriter text)
     {
         using var process = Process.GetCurrentProcess();
         text.Counter(
@@ -23,8 +23,8 @@ internal static class ProcessMetrics
             "process_start_time_seconds",
             "Start time of the process since unix epoch in seconds.",
             new DateTimeOffset(process.StartTime.ToUniversalTime(), TimeSpan.Zero).ToUnixTimeMilliseconds() / 1000.0);
-        text.Write(new Figure(
-            FigureType.Gauge,
+        text.Write(new Metric(
+            MetricKind.Gauge,
             "etcd_server_build_info",
             "1, with this server's own release and commit as labels.",
             static () => [new(1, ("release", Release.Version), ("commit", Release.Commit))]));
@@ -64,7 +64,7 @@ internal static class ProcessMetrics
     // These counters cover all processes in the same network namespace.
     // IpExt: InNoRoutes InTruncatedPkts InMcastPkts OutMcastPkts InBcastPkts OutBcastPkts InOctets OutOctets ...
     // IpExt: 0 0 0 0 0 0 84995176869 84135900225 ...
-    private static void WriteNetwork(MetricText text)
+    private static void WriteNetwork(PrometheusWriter text)
     {
         string[][] lines =
             [.. File.ReadLines(NetworkCounts).Where(static l => l.StartsWith("IpExt:", StringComparison.Ordinal)).Select(static l => l.Split(' '))];
@@ -82,7 +82,7 @@ internal static class ProcessMetrics
         }
     }
 
-    private static void WriteDescriptors(MetricText text)
+    private static void WriteDescriptors(PrometheusWriter text)
     {
         int used = Directory.EnumerateFileSystemEntries(Descriptors).Count();
         text.Gauge("os_fd_used", "The number of used file descriptors.", used);

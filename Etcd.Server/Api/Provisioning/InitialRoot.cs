@@ -20,14 +20,14 @@ internal sealed class InitialRoot(StartupProposals proposals, CallerAuth auth, I
         {
             AuthChange step = NextStep(state, hash);
             if (await proposals.TryAsync(step, user: null, stopping) && step.Kind == RaftCommandKind.AuthEnable)
-                AuthLog.EnabledAtStart(logger);
+                AuthLogMessages.EnabledAtStart(logger);
         }
 
         AuthSnapshot now = auth.Current;
         if (!now.IsEnabled)
-            AuthLog.StaysDisabled(logger);
+            AuthLogMessages.StaysDisabled(logger);
         else if (!now.Users.TryGetValue(AuthUser.Root, out AuthUser? root) || !PasswordHash.Matches(root.PasswordHash, password))
-            AuthLog.StoredPasswordKept(logger);
+            AuthLogMessages.StoredPasswordKept(logger);
     }
 
     private static AuthChange NextStep(AuthSnapshot state, Lazy<string> hash)

@@ -10,7 +10,7 @@ using Grpc.Core;
 namespace Etcd.Server.Api.Provisioning;
 
 /// <summary>Proposes the changes to users and roles that a member's own flags ask for.</summary>
-internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, TimeProvider clock)
+internal sealed class StartupProposals(IProposals proposals, AuditLogger? audit, TimeProvider clock)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
@@ -51,7 +51,7 @@ internal sealed class StartupProposals(IProposals proposals, AuditLog? audit, Ti
             string operation = change.Kind == RaftCommandKind.AuthRoleGrantPermission ? "UserAddPassword" : "UserRemovePassword";
             audit?.ChangedAtStartup(operation, new AuthUserChangePasswordRequest { Name = user }, error);
         }
-        else if (!ManagedRecord.IsIn(change.Request))
+        else if (!ManagedUserRecord.IsIn(change.Request))
         {
             string operation = change.Kind == RaftCommandKind.AuthEnable ? change.Kind.ToString() : change.Kind.ToString()["Auth".Length..];
             audit?.ChangedAtStartup(operation, change.Request, error);

@@ -39,7 +39,7 @@ internal sealed class UsageService(ApiContext api, SignIns signIns) : Protocol.U
     {
         await api.Auth.RequireAdminAsync(context);
         // It may have to run bcrypt.
-        return await FullReads.RunAsync(() => LongWork.RunAsync(Compare, context.CancellationToken), context.CancellationToken);
+        return await FullScanLimiter.RunAsync(() => LongRunningWork.RunAsync(Compare, context.CancellationToken), context.CancellationToken);
 
         ManagedUsersResponse Compare() => new()
         {

@@ -26,14 +26,14 @@ internal sealed class WatchCallMetrics(GrpcMetrics grpc)
     /// <summary>Records the duration of responses sent together.</summary>
     /// <param name="shares">The responses.</param>
     /// <param name="took">The duration for all of them.</param>
-    public void CountSends(List<WatchShare> shares, TimeSpan took)
+    public void CountSends(List<WatchQueueEntry> shares, TimeSpan took)
     {
         int messages = 0;
-        foreach (WatchShare share in shares)
+        foreach (WatchQueueEntry share in shares)
             messages += share.Count;
 
         TimeSpan each = took / messages;
-        foreach (WatchShare share in shares)
+        foreach (WatchQueueEntry share in shares)
         {
             if (share.EventsEach > 0)
             {

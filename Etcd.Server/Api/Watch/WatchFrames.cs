@@ -25,7 +25,7 @@ internal static class WatchFrames
 
     /// <summary>Writes responses with their prefixes.</summary>
     /// <returns>The size of the messages without their prefixes.</returns>
-    public static long Write(IBufferWriter<byte> output, in WatchShare share, in WatchHeader header)
+    public static long Write(IBufferWriter<byte> output, in WatchQueueEntry share, in WatchHeader header)
     {
         if (share.Single is { } single)
             return WriteSingle(output, single, header);
@@ -34,7 +34,7 @@ internal static class WatchFrames
             return WriteEach(output, share, header);
 
         Span<byte> head = stackalloc byte[HeadBytesMax];
-        var wire = new FieldWriter(head);
+        var wire = new BufferedProtoWriter(head);
         WatchBatch.WriteHeader(ref wire, header, share.Revision);
         return WriteShared(output, head[..wire.Written], share.Ids, events);
     }
@@ -47,7 +47,7 @@ internal static class WatchFrames
         return length;
     }
 
-    private static long WriteEach(IBufferWriter<byte> output, in WatchShare share, in WatchHeader header)
+    private static long WriteEach(IBufferWriter<byte> output, in WatchQueueEntry share, in WatchHeader header)
     {
         long messages = 0;
         for (int i = 0; i < share.Count; i++)
@@ -75,7 +75,7 @@ internal static class WatchFrames
                 at = 0;
             }
 
-            int length = head.Length + FieldWriter.VarintFieldSize((ulong)id) + events.Length;
+            int length = head.Length + BufferedProtoWriter.VarintFieldSize((ulong)id) + events.Length;
             at += WriteHead(span[at..], length, head, id);
             messages += length;
             if (eventsFit)
@@ -101,7 +101,7 @@ internal static class WatchFrames
         WritePrefix(target, length);
         head.CopyTo(target[PrefixBytes..]);
         int at = PrefixBytes + head.Length;
-        var wire = new FieldWriter(target[at..]);
+        var wire = new BufferedProtoWriter(target[at..]);
         wire.VarintUnlessZero(WatchTags.WatchIdTag, (ulong)id);
         return at + wire.Written;
     }

@@ -27,7 +27,7 @@ internal sealed class WatchPermission(ApiContext api, ServerCallContext call) : 
     private volatile StrongBox<AuthInfo> _user = new(api.Auth.StreamUser(AuthInfo.Anonymous, call));
 
     // The hub may report after the call has ended, when its context serves another one.
-    private readonly string _address = api.Audit is null ? "" : AuditLog.AddressOf(call.GetHttpContext().Connection);
+    private readonly string _address = api.Audit is null ? "" : AuditLogger.AddressOf(call.GetHttpContext().Connection);
 
     /// <inheritdoc/>
     public AuthInfo User => _user.Value;
@@ -41,7 +41,7 @@ internal sealed class WatchPermission(ApiContext api, ServerCallContext call) : 
     /// <inheritdoc/>
     public void OnSignedOut()
     {
-        RpcException reason = StreamEnds.SignedOut();
+        RpcException reason = StreamTermination.SignedOut();
         api.Audit?.WatchEnded(User, _address, reason.Status.Detail);
         _signedOut.TryFail(reason);
     }

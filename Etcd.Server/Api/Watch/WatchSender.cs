@@ -22,7 +22,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
 
     // The thread's reusable list of entries being sent.
     [ThreadStatic]
-    private static List<WatchShare>? _idle;
+    private static List<WatchQueueEntry>? _idle;
 
     // Continuations must not run on the thread that completes this: it may hold the hub's lock.
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -58,7 +58,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
     /// </summary>
     private void Send()
     {
-        List<WatchShare> taken = _idle ?? [];
+        List<WatchQueueEntry> taken = _idle ?? [];
         _idle = null;
         try
         {
@@ -92,7 +92,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
 
     /// <summary>Writes responses and flushes.</summary>
     /// <returns>False if the flush is pending; its continuation sends the rest.</returns>
-    private bool TryWrite(List<WatchShare> taken, int pieceBytes)
+    private bool TryWrite(List<WatchQueueEntry> taken, int pieceBytes)
     {
         long began = Stopwatch.GetTimestamp();
         // Long responses are written in chunks as the client reads them, so that the connection copies at most one chunk.
@@ -118,7 +118,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
         return true;
     }
 
-    private async Task SendLongAsync(List<WatchShare> taken, int pieceBytes)
+    private async Task SendLongAsync(List<WatchQueueEntry> taken, int pieceBytes)
     {
         WatchBatch last = taken[^1].ToBatch();
         _stream.Sending(last.Run);
@@ -151,7 +151,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
     // See TryWrite.
     private Task<FlushResult> FlushAsync() => body.FlushAsync(CancellationToken.None).AsTask().WaitAsync(_cancellation);
 
-    private async Task ContinueSendingAsync(Task flushing, List<WatchShare> taken, long began)
+    private async Task ContinueSendingAsync(Task flushing, List<WatchQueueEntry> taken, long began)
     {
         try
         {
@@ -169,7 +169,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
         Send();
     }
 
-    private void Count(List<WatchShare> sent, long began)
+    private void Count(List<WatchQueueEntry> sent, long began)
     {
         metrics.CountSends(sent, Stopwatch.GetElapsedTime(began));
         sent.Clear();
@@ -177,12 +177,12 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
 
     private WatchHeader Header() => new(api.Status.ClusterId, api.Status.MemberId.Value, api.Status.Term.Value);
 
-    private void Write(List<WatchShare> taken, int count)
+    private void Write(List<WatchQueueEntry> taken, int count)
     {
         WatchHeader header = Header();
         long bytes = 0;
         int messages = 0;
-        foreach (WatchShare share in CollectionsMarshal.AsSpan(taken)[..count])
+        foreach (WatchQueueEntry share in CollectionsMarshal.AsSpan(taken)[..count])
         {
             bytes += WatchFrames.Write(body, share, header);
             messages += share.Count;

@@ -40,7 +40,7 @@ internal sealed class WatchService(ApiContext api)
         {
             throw api.EndReason(EtcdErrors.WatchCanceled, leaderLost).ToException();
         }
-        catch (Exception e) when (!permission.SignedOut.IsCompleted && CountBreak(context, e))
+        catch (Exception e) when (!permission.SignedOut.IsCompleted && CountStreamFailure(context, e))
         {
             throw;
         }
@@ -56,7 +56,7 @@ internal sealed class WatchService(ApiContext api)
     }
 
     /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>
-    private bool CountBreak(ServerCallContext context, Exception e)
+    private bool CountStreamFailure(ServerCallContext context, Exception e)
     {
         if (!context.HasClientLeft(e))
             api.Metrics.Grpc.CountStreamFailure(e is RpcException ? "receive" : "send", "watch");
@@ -92,16 +92,16 @@ internal sealed class WatchService(ApiContext api)
                 Take(stream, requests.Current);
             }
 
-            if (stream.PendingAnswers > WatchStream.PendingAnswersMax)
+            if (stream.PendingResponses > WatchStream.PendingResponsesMax)
                 stream.Submit();
 
             // Stop reading from a client that does not read its responses. Its further requests fill the call's window, and gRPC
             // keeps the last one.
-            long held = stream.PendingAnswers > WatchStream.PendingAnswersMax ? context.Memory()[Use.Request] : 0;
-            while (stream.PendingAnswers > WatchStream.PendingAnswersMax)
+            long held = stream.PendingResponses > WatchStream.PendingResponsesMax ? context.Memory()[MemoryUse.Request] : 0;
+            while (stream.PendingResponses > WatchStream.PendingResponsesMax)
             {
                 if (context.Memory() is { AwaitsRead: true } memory)
-                    memory.Set(Use.Request, held + api.Admission.Budget.WindowBytes);
+                    memory.Set(MemoryUse.Request, held + api.Admission.Budget.WindowBytes);
 
                 await Task.Delay(TimeSpan.FromMilliseconds(10), cancellation);
             }

@@ -17,10 +17,10 @@ namespace Etcd.Server.Apply.Txn;
 internal sealed class TxnPlan(Reservation? memory = null)
 {
     // A compared range may be larger than the memory, and a committed transaction cannot be refused.
-    private const int PieceBytes = 256 * 1024;
+    private const int ChunkBytes = 256 * 1024;
 
     private readonly List<bool> _decisions = [];
-    private readonly RangeResult _found = new() { BytesMax = PieceBytes, Memory = memory };
+    private readonly RangeResult _found = new() { BytesMax = ChunkBytes, Memory = memory };
     private int _next;
 
     /// <summary>Evaluates the conditions and checks the operations.</summary>
@@ -65,17 +65,17 @@ internal sealed class TxnPlan(Reservation? memory = null)
         {
             ReadStatus status = reads.Range(new RangeQuery { Key = compare.Key.Span, RangeEnd = compare.RangeEnd.Span }, _found);
             Invariant.Check(status == ReadStatus.Ok, "the current revision can always be read");
-            if (!(_found.Pinned is { } records ? HoldsInPieces(compare, records) : compare.Holds(_found)))
+            if (!(_found.Pinned is { } records ? HoldsInChunks(compare, records) : compare.Holds(_found)))
                 return false;
         }
 
         return true;
     }
 
-    private bool HoldsInPieces(CompareCondition compare, PinnedRecords records)
+    private bool HoldsInChunks(CompareCondition compare, PinnedRecords records)
     {
-        _found.Reserve(Math.Max(PieceBytes, records.LargestBytes));
-        for (var piece = new RangeResult(); records.ReadNext(piece, PieceBytes); piece.Clear())
+        _found.Reserve(Math.Max(ChunkBytes, records.LargestBytes));
+        for (var piece = new RangeResult(); records.ReadNext(piece, ChunkBytes); piece.Clear())
         {
             if (!compare.Holds(piece))
                 return false;

@@ -7,17 +7,17 @@ namespace Etcd.Server.Archive.Reading;
 /// Lists and verifies an archive, and restores a snapshot of any revision or second in it (point-in-time recovery). Members may
 /// write to the archive meanwhile. One thread at a time.
 /// </summary>
-/// <param name="target">The archive; see <see cref="ArchivePlace.Open"/>.</param>
+/// <param name="target">The archive; see <see cref="ArchiveLocation.Open"/>.</param>
 /// <param name="files">The disk for snapshots.</param>
 /// <param name="clock">The clock.</param>
 /// <param name="run">Runs work in the background, to speed up reading.</param>
 internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, TimeProvider clock, Action<Action> run)
 {
     /// <summary>For polling the ends of timelines.</summary>
-    public TimelineTails Tails => field ??= new(target);
+    public IncrementalTimelineLister Tails => field ??= new(target);
 
     /// <summary>The latest plausible time. A later time in the archive is in the future, so it came from a wrong clock.</summary>
-    public long Horizon => clock.GetUtcNow().ToUnixTimeSeconds() + MarkName.SkewSecondsMax;
+    public long LatestPlausibleSecond => clock.GetUtcNow().ToUnixTimeSeconds() + ProgressMarkName.SkewSecondsMax;
 
     /// <summary>All timelines that have a state, newest first.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
@@ -25,11 +25,11 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
 
     /// <summary>All lineages that have or had a state, oldest first.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Lineage> Lineages() => [.. BegunLineages().Where(static l => l.WasRestorable)];
+    public IReadOnlyList<Lineage> Lineages() => [.. AllLineages().Where(static l => l.WasRestorable)];
 
     /// <summary>All lineages, including those whose first state is incomplete.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Lineage> BegunLineages() => Lineage.Of(All());
+    public IReadOnlyList<Lineage> AllLineages() => Lineage.Of(All());
 
     /// <summary>Saves the state at a point as a snapshot, which etcd and this server restore.</summary>
     /// <inheritdoc cref="Restore"/>
@@ -50,13 +50,13 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
     /// <exception cref="InvalidDataException">An object that is needed to reach the point is corrupt.</exception>
     public ArchivedState Restore(ArchivePoint point, string file, CancellationToken cancellation = default)
     {
-        if (point.Second > Horizon)
+        if (point.Second > LatestPlausibleSecond)
             throw new IOException($"{point} is in the future");
 
         var damage = new List<string>();
-        var parts = new ReadingParts(target, files, clock, run, damage.Add, cancellation);
-        ArchivedState state = new PointRestore(parts, point, Horizon, Path.GetFullPath(file)).Run(Lineages());
-        state.Point = state.Point with { Damage = [.. damage.Distinct()] };
+        var context = new ArchiveReadContext(target, files, clock, run, damage.Add, cancellation);
+        ArchivedState state = new PointInTimeRestore(context, point, LatestPlausibleSecond, Path.GetFullPath(file)).Run(Lineages());
+        state.Point = state.Point with { Corruption = [.. damage.Distinct()] };
         return state;
     }
 
@@ -70,7 +70,7 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
     public IReadOnlyList<string> Verify(string? name, string folder, Action<string> tell, CancellationToken cancellation = default)
     {
         var problems = new List<string>();
-        var parts = new ReadingParts(target, files, clock, run, Report, cancellation);
+        var context = new ArchiveReadContext(target, files, clock, run, Report, cancellation);
         bool isFound = false;
         foreach (Lineage lineage in Lineages())
         {
@@ -90,7 +90,7 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
                     tell($"  the archive has nothing between revisions {timelines[i - 1].LastRevision} and {first.Revision}");
 
                 string path = Path.Combine(Path.GetFullPath(folder), "verify-" + timeline.Name);
-                using var verification = new TimelineVerification(parts, timeline, path, line => tell("  " + line));
+                using var verification = new TimelineVerifier(context, timeline, path, line => tell("  " + line));
                 verification.Run(isLast: i == timelines.Length - 1);
             }
         }
@@ -108,14 +108,14 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
     /// Verifies the checksums of the objects that are needed to restore a timeline's end. Much faster than the restore.
     /// </summary>
     /// <returns>A description of the corrupt or missing object; null if some state and the log after it are intact.</returns>
-    public string? FindDamageAtEnd(Timeline timeline, CancellationToken cancellation)
+    public string? FindCorruptionAtEnd(Timeline timeline, CancellationToken cancellation)
     {
-        var parts = new ReadingParts(target, files, clock, run, static _ => { }, cancellation);
+        var context = new ArchiveReadContext(target, files, clock, run, static _ => { }, cancellation);
         string? damage = null;
-        foreach (StateName state in timeline.States.Reverse())
+        foreach (FullStateName state in timeline.States.Reverse())
         {
-            if (Fault(() => StateContent.CopyTo(Stream.Null, parts, timeline, state)) is not { } fault)
-                return Fault(() => _ = new TimelineLog(parts, timeline).After(state.Index).LongCount());
+            if (Fault(() => FullStateReader.CopyTo(Stream.Null, context, timeline, state)) is not { } fault)
+                return Fault(() => _ = new TimelineLogReader(context, timeline).After(state.Index).LongCount());
 
             damage ??= fault;
         }
@@ -149,5 +149,5 @@ internal sealed record RestoredPoint(TimelineName Timeline, long Revision, LogIn
     public string TimeReached => Second == 0 ? "unknown" : ArchivePoint.TimeText(Second);
 
     /// <summary>The corrupt objects that the restore encountered but did not need.</summary>
-    public IReadOnlyList<string> Damage { get; init; } = [];
+    public IReadOnlyList<string> Corruption { get; init; } = [];
 }

@@ -14,9 +14,9 @@ namespace Etcd.Server.Archive.Reading;
 /// <param name="start">The name of that state.</param>
 /// <param name="second">The second.</param>
 /// <param name="horizon">The latest plausible time. Later times came from a wrong clock.</param>
-internal sealed class TimeSearch(TimelineReplay replay, StateName start, long second, long horizon) : IDisposable
+internal sealed class TimeSearch(TimelineReplay replay, FullStateName start, long second, long horizon) : IDisposable
 {
-    private const long MarginSeconds = MarkName.SkewSecondsMax;
+    private const long MarginSeconds = ProgressMarkName.SkewSecondsMax;
 
     private StateExport? _kept;
 
@@ -49,7 +49,7 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
 
             bool isBefore = IsCredible(time) && time < second;
             if (time != 0 && !isBefore)
-                _kept ??= replay.Keep();
+                _kept ??= replay.Capture();
 
             bool isNext = Last == replay.Index;
             long before = replay.Store.WorkingRevision;
@@ -86,7 +86,7 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
         // A mark that is much later than the live restore that follows it came from a wrong clock.
         return !(replay.RestoredAt is { } restoredAt && IsCredible(restoredAt) && restoredAt < second - MarginSeconds)
             && (timeline.Marks.Any(m => m.Index < next && Covers(m.Second))
-                || (timeline.IsUnmarked && replay.Damage is null && timeline.Pieces.Any(p => p.Last < next && Covers(p.Second))));
+                || (timeline.IsUnmarked && replay.Corruption is null && timeline.Chunks.Any(p => p.Last < next && Covers(p.Second))));
 
         bool Covers(long time) => time >= second && time <= horizon;
     }
@@ -95,7 +95,7 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
     /// <param name="timeline">The timeline.</param>
     public bool IsDisputed(Timeline timeline)
     {
-        MarkName[] marks = [.. timeline.Marks.Where(m => IsCredible(m.Second))];
+        ProgressMarkName[] marks = [.. timeline.Marks.Where(m => IsCredible(m.Second))];
         long notBefore = marks.LastOrDefault(m => m.Index < _lastTimed).Second;
         if (notBefore >= second && notBefore > _clock + MarginSeconds)
             return true;
@@ -110,7 +110,7 @@ internal sealed class TimeSearch(TimelineReplay replay, StateName start, long se
     public StateExport? TakeState()
     {
         if (_kept?.Index != Last)
-            return replay.Index == Last ? replay.Keep() : null;
+            return replay.Index == Last ? replay.Capture() : null;
 
         (StateExport kept, _kept) = (_kept, null);
         return kept;

@@ -26,22 +26,22 @@ internal sealed class TimelineReplay : IDisposable
     private Entry? _next;
 
     /// <summary>Loads a state.</summary>
-    /// <param name="parts">The archive and the disk.</param>
+    /// <param name="context">The archive and the disk.</param>
     /// <param name="timeline">The timeline.</param>
     /// <param name="state">The state.</param>
     /// <param name="path">The full path of the snapshot, which need not exist.</param>
     /// <exception cref="IOException">The archive cannot be read, or the disk is full.</exception>
     /// <exception cref="InvalidDataException">The archive is corrupt.</exception>
-    public TimelineReplay(ReadingParts parts, Timeline timeline, StateName state, string path)
+    public TimelineReplay(ArchiveReadContext context, Timeline timeline, FullStateName state, string path)
     {
-        _files = parts.Files;
+        _files = context.Files;
         _path = path;
-        _scratch = new ScratchState(_files, path, replaces: true, parts.Clock);
-        _entries = new TimelineLog(parts, timeline).After(state.Index).GetEnumerator();
+        _scratch = new ScratchState(_files, path, replaces: true, context.Clock);
+        _entries = new TimelineLogReader(context, timeline).After(state.Index).GetEnumerator();
         _mark = new CheckpointMark(state.Index, default);
         try
         {
-            Load(parts, timeline, state);
+            Load(context, timeline, state);
         }
         catch
         {
@@ -55,7 +55,7 @@ internal sealed class TimelineReplay : IDisposable
     /// <summary>The last entry in the state.</summary>
     public LogIndex Index => _mark.Index;
 
-    /// <summary>The entry that is applied next; null at the end of the log, and at <see cref="Damage"/>.</summary>
+    /// <summary>The entry that is applied next; null at the end of the log, and at <see cref="Corruption"/>.</summary>
     public Entry? Next => _next ??= Read();
 
     /// <summary>
@@ -65,7 +65,7 @@ internal sealed class TimelineReplay : IDisposable
     public long? RestoredAt { get; private set; }
 
     /// <summary>Why the log cannot be read beyond <see cref="Index"/>; null unless <see cref="Next"/> has met corruption.</summary>
-    public string? Damage { get; private set; }
+    public string? Corruption { get; private set; }
 
     /// <summary>Applies the next entry.</summary>
     /// <returns>False if there is no next entry.</returns>
@@ -95,10 +95,10 @@ internal sealed class TimelineReplay : IDisposable
     }
 
     /// <summary>Captures the current state, so that it can be saved later.</summary>
-    public StateExport Keep()
+    public StateExport Capture()
     {
         _scratch.Publish(_mark.Index);
-        return _scratch.Keep(_mark);
+        return _scratch.Capture(_mark);
     }
 
     /// <summary>Saves a state as the snapshot.</summary>
@@ -125,19 +125,19 @@ internal sealed class TimelineReplay : IDisposable
         }
         catch (InvalidDataException e)
         {
-            Damage = e.Message;
+            Corruption = e.Message;
         }
 
         return null;
     }
 
-    private void Load(ReadingParts parts, Timeline timeline, StateName name)
+    private void Load(ArchiveReadContext context, Timeline timeline, FullStateName name)
     {
         string database = _path + DatabaseExtension;
         try
         {
             using var file = new DataFileStream(_files.Open(database, FileOpenMode.CreateOrTruncate));
-            StateContent.CopyTo(file, parts, timeline, name);
+            FullStateReader.CopyTo(file, context, timeline, name);
             _scratch.State.Install(file, name.Index, default);
             _scratch.Maintain();
         }

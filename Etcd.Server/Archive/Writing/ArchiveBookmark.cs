@@ -15,8 +15,8 @@ internal sealed partial class ArchiveBookmark
     // This prefix makes the lineage unparsable for older releases, so they ignore it.
     private const char OverruledMark = '!';
 
-    private readonly Func<FolderTarget> _openFolder;
-    private readonly string _place;
+    private readonly Func<DirectoryArchiveTarget> _openFolder;
+    private readonly string _location;
     private readonly CancellationToken _closed;
     private volatile string _lineage = "";
     private string _saved = "";
@@ -31,9 +31,9 @@ internal sealed partial class ArchiveBookmark
     public ArchiveBookmark(IFileSystem files, string folder, string place, bool isNewLog, CancellationToken closed)
     {
         _closed = closed;
-        _openFolder = () => new FolderTarget(files, folder, "new");
-        _place = Path.TrimEndingDirectorySeparator(place);
-        using FolderTarget member = _openFolder();
+        _openFolder = () => new DirectoryArchiveTarget(files, folder, "new");
+        _location = Path.TrimEndingDirectorySeparator(place);
+        using DirectoryArchiveTarget member = _openFolder();
         if (member.Read(FileName) is not { Length: > 0 } bytes)
             return;
 
@@ -47,7 +47,7 @@ internal sealed partial class ArchiveBookmark
         }
 
         (_lineage, IsOverruled) = isNewLog ? ("", false) : (lineage.TrimStart(OverruledMark), lineage.StartsWith(OverruledMark));
-        Root = seen == _place && Enum.TryParse(root, out ArchiveRoot kind) ? kind : ArchiveRoot.Missing;
+        Root = seen == _location && Enum.TryParse(root, out ArchiveRoot kind) ? kind : ArchiveRoot.Missing;
     }
 
     /// <summary>The lineage of this member's log; null until it has seen a state of it in the archive. Any thread.</summary>
@@ -86,18 +86,18 @@ internal sealed partial class ArchiveBookmark
     /// ignore white space, and they write none there.
     /// </summary>
     private static string Format(string lineage, string root, string place) =>
-        $"{lineage}\n{root}{BlankChecksum.Of($"{lineage}\n{root}\n{place}")}\n{place}";
+        $"{lineage}\n{root}{WhitespaceChecksum.Of($"{lineage}\n{root}\n{place}")}\n{place}";
 
     private void Save()
     {
         _closed.ThrowIfCancellationRequested();
-        string content = Format($"{(IsOverruled ? OverruledMark : null)}{_lineage}", $"{Root}", _place);
+        string content = Format($"{(IsOverruled ? OverruledMark : null)}{_lineage}", $"{Root}", _location);
         if (content == _saved)
             return;
 
         try
         {
-            using FolderTarget member = _openFolder();
+            using DirectoryArchiveTarget member = _openFolder();
             member.Write(FileName, Encoding.UTF8.GetBytes(content));
             _saved = content;
         }

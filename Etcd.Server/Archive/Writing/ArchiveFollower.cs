@@ -4,9 +4,9 @@ namespace Etcd.Server.Archive.Writing;
 /// A follower's archive work: it finds the timeline that its leader writes, records the lineage, and writes a tag that shows
 /// the leader that the archive is shared.
 /// </summary>
-internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
+internal sealed class ArchiveFollower(ArchiveDependencies dependencies, ArchiveView view)
 {
-    private (TimelineName Timeline, MarkName Mark)? _seen;
+    private (TimelineName Timeline, ProgressMarkName Mark)? _seen;
     private long _checkedAt;
     private TimeSpan _wait;
 
@@ -14,13 +14,13 @@ internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
     /// <returns>Whether a check ran.</returns>
     public bool RunOnce()
     {
-        if (_wait != TimeSpan.Zero && parts.Clock.GetElapsedTime(_checkedAt) < _wait)
+        if (_wait != TimeSpan.Zero && dependencies.Clock.GetElapsedTime(_checkedAt) < _wait)
             return false;
 
         // Check more often at first, because a new cluster's first timeline is about to appear.
-        TimeSpan sooner = _wait + parts.Options.Interval;
-        _wait = IsStillWritten() || Find() || sooner > parts.Options.AuditInterval ? parts.Options.AuditInterval : sooner;
-        _checkedAt = parts.Clock.GetTimestamp();
+        TimeSpan sooner = _wait + dependencies.Options.Interval;
+        _wait = IsStillWritten() || Find() || sooner > dependencies.Options.AuditInterval ? dependencies.Options.AuditInterval : sooner;
+        _checkedAt = dependencies.Clock.GetTimestamp();
         return true;
     }
 
@@ -30,8 +30,8 @@ internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
     /// </summary>
     private bool IsStillWritten()
     {
-        if (_seen is not var (timeline, mark) || parts.Switched.Oldest is not null
-            || Timeline.ReadMarks(parts.Target, timeline, mark.Index) is not [.., var newest]
+        if (_seen is not var (timeline, mark) || dependencies.PinnedRestores.Oldest is not null
+            || Timeline.ReadMarks(dependencies.Target, timeline, mark.Index) is not [.., var newest]
             || newest == mark || mark.IsFarFrom(newest))
         {
             return false;
@@ -44,18 +44,18 @@ internal sealed class ArchiveFollower(ArchiveParts parts, ArchiveView view)
     private bool Find()
     {
         _seen = null;
-        if (OwnLineage.Find(parts, view.Lineages(createsRoot: false)) is not { IsApart: false, IsOfEarlierEpoch: false } own)
+        if (OwnLineage.Find(dependencies, view.Lineages(createsRoot: false)) is not { HasDiverged: false, IsOfEarlierEpoch: false } own)
             return false;
 
-        parts.Bookmark.Save(own.Lineage.Id);
-        parts.Switched.ReleaseThrough(own.NewestState);
-        string tag = TagNames.Member(parts.Owner.Member);
+        dependencies.Bookmark.Save(own.Lineage.Id);
+        dependencies.PinnedRestores.ReleaseThrough(own.NewestState);
+        string tag = TagNames.Member(dependencies.Owner.Member);
         // An older version would not delete the tag with its timeline.
         if (own.Last.Marks is not [.., var mark])
             return false;
 
         if (!own.Last.Tags.Contains(tag))
-            parts.Target.Write($"{own.Last.Name}/{tag}", default);
+            dependencies.Target.Write($"{own.Last.Name}/{tag}", default);
 
         _seen = (own.Last.Name, mark);
         return true;

@@ -9,11 +9,11 @@ namespace Etcd.Server.Archive.Writing;
 /// The leader's archive work: it continues the cluster's timeline or begins a new one, and exports full states for it. An
 /// instance lasts for one term, or until the first error.
 /// </summary>
-internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, RetentionSweep sweep, Term term) : IDisposable
+internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveView view, RetentionSweep sweep, Term term) : IDisposable
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
-    private readonly WriterWatch _watch = new(parts);
+    private readonly ActiveWriterDetector _watch = new(dependencies);
     private IReadOnlyList<Lineage> _listed = [];
     private Task? _confirmed;
     private Lineage? _lineage;
@@ -39,10 +39,10 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         }
         catch (WalException e) when (LogComparison.IsPurged(e))
         {
-            ArchiveLog.Gap(parts.Logger, e.Message);
+            ArchiveLogMessages.Gap(dependencies.Logger, e.Message);
             _deadEnd = _timeline is { IsRestorable: true } ? _timeline.Name : _deadEnd;
             Dispose();
-            return parts.Options.Interval;
+            return dependencies.Options.Interval;
         }
     }
 
@@ -100,24 +100,24 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
             _listed = view.Lineages(createsRoot: true);
             // The listed entries were committed before this read. Once it completes, this member has applied them, if they belong to
             // this cluster's log.
-            _confirmed = parts.Node.LinearizeAsync(parts.Stopping).AsTask();
+            _confirmed = dependencies.Node.LinearizeAsync(dependencies.Stopping).AsTask();
         }
 
         if (!_confirmed.IsCompleted || _export is not null)
             return Poll;
 
         _confirmed.GetAwaiter().GetResult();
-        var own = OwnLineage.Find(parts, _listed);
+        var own = OwnLineage.Find(dependencies, _listed);
         if (own is not null && !MayWrite(own))
         {
             _confirmed = null;
-            return parts.Options.Interval;
+            return dependencies.Options.Interval;
         }
 
         bool continues = TryContinue(own);
         sweep.DeleteOwnAttempts(_listed, own, () => _timeline?.KeepUp());
         if (!continues && !TryBeginAtRestore())
-            _export = parts.Export();
+            _export = dependencies.Export();
 
         return TimeSpan.Zero;
     }
@@ -131,17 +131,17 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
     private bool MayWrite(OwnLineage own)
     {
         // Members that a recovery abandoned may have kept running, and may now form a quorum again.
-        ArchiveSurplus? later = ArchiveCheck.FindLaterEpoch(parts, own.Lineage, _listed);
-        if (later is not null && !parts.MayServeDespite(later))
+        UnknownArchiveEntries? later = ArchiveStartupCheck.FindLaterEpoch(dependencies, own.Lineage, _listed);
+        if (later is not null && !dependencies.MayServeDespite(later))
             return false;
 
         // After a copy's recovery or a conflict, the original must still be backed up.
-        bool watches = later is null && own.Last.Conflict is null && (own.IsApart || own.IsOfEarlierEpoch) && !own.IsRecovered;
-        bool? isWritten = watches ? _watch.IsWritten([own.Lineage]) : false;
-        if (isWritten == true || (isWritten == false && own is { IsApart: true, IsOfEarlierEpoch: false, HasMoved: false } && !parts.Bookmark.IsOverruled))
+        bool watches = later is null && own.Last.Conflict is null && (own.HasDiverged || own.IsOfEarlierEpoch) && !own.IsRecovered;
+        bool? isWritten = watches ? _watch.HasActiveWriter([own.Lineage]) : false;
+        if (isWritten == true || (isWritten == false && own is { HasDiverged: true, IsOfEarlierEpoch: false, HasMoved: false } && !dependencies.Bookmark.IsOverruled))
         {
-            ArchiveLog.OtherHistory(parts.Logger, own.Last.Describe(), parts.Store.CurrentRevision, parts.Store.Times.LastSecond);
-            parts.OnConflict();
+            ArchiveLogMessages.OtherHistory(dependencies.Logger, own.Last.Describe(), dependencies.Store.CurrentRevision, dependencies.Store.Times.LastSecond);
+            dependencies.OnConflict();
         }
 
         return isWritten == true
@@ -152,9 +152,9 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
     private bool OpenAtStop(Func<StateExport>? export)
     {
         _listed = view.Lineages(createsRoot: export is not null);
-        var own = OwnLineage.Find(parts, _listed);
+        var own = OwnLineage.Find(dependencies, _listed);
         // Without a confirmation, a longer log in the archive may be that of a newer leader.
-        if (own is { IsApart: true } or { IsOfEarlierEpoch: true, IsRecovered: false } || (export is null && own?.CanContinue(parts.Target, out _) != true))
+        if (own is { HasDiverged: true } or { IsOfEarlierEpoch: true, IsRecovered: false } || (export is null && own?.CanContinue(dependencies.Target, out _) != true))
             return false;
 
         if (!TryContinue(own) && export is not null && !TryBeginAtRestore())
@@ -169,44 +169,44 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
     /// <summary>Continues the member's timeline, or else chooses the lineage of a new one.</summary>
     private bool TryContinue(OwnLineage? own)
     {
-        _isFork = own is { IsApart: true };
+        _isFork = own is { HasDiverged: true };
         if (own is null)
         {
-            _lineage = parts.Bookmark.Lineage is { } id ? new Lineage(id, []) : null;
-            parts.Status.Lost();
+            _lineage = dependencies.Bookmark.Lineage is { } id ? new Lineage(id, []) : null;
+            dependencies.Status.MarkLost();
             if (_lineage is not null)
-                ArchiveLog.Lost(parts.Logger, $"{parts.Place.Name} has no timeline of this cluster");
+                ArchiveLogMessages.Lost(dependencies.Logger, $"{dependencies.Location.Name} has no timeline of this cluster");
 
             return false;
         }
 
-        _lineage = own.IsApart ? null : own.Lineage;
-        if (!own.IsApart)
+        _lineage = own.HasDiverged ? null : own.Lineage;
+        if (!own.HasDiverged)
         {
-            parts.Bookmark.Save(own.Lineage.Id);
-            parts.Switched.ReleaseThrough(own.NewestState);
+            dependencies.Bookmark.Save(own.Lineage.Id);
+            dependencies.PinnedRestores.ReleaseThrough(own.NewestState);
         }
 
         if (own.Last.Name == _deadEnd)
             return false;
 
-        if (!own.CanContinue(parts.Target, out string? obstacle))
+        if (!own.CanContinue(dependencies.Target, out string? obstacle))
         {
             if (obstacle is not null)
-                ArchiveLog.Gap(parts.Logger, obstacle);
+                ArchiveLogMessages.Gap(dependencies.Logger, obstacle);
 
             return false;
         }
 
-        var copy = new LogCopy(parts, own.Last);
-        _timeline = new TimelineWriter(parts, view, copy, own.Lineage, own.Last);
-        ArchiveLog.Continued(parts.Logger, own.Last.Name.ToString(), copy.Last.Next.Value);
+        var copy = new LogArchiver(dependencies, own.Last);
+        _timeline = new TimelineWriter(dependencies, view, copy, own.Lineage, own.Last);
+        ArchiveLogMessages.Continued(dependencies.Logger, own.Last.Name.ToString(), copy.Last.Next.Value);
         return true;
     }
 
     private bool TryBeginAtRestore()
     {
-        if (parts.Switched.Oldest is not { State: var state } restore || state.Index > parts.Node.Applied)
+        if (dependencies.PinnedRestores.Oldest is not { State: var state } restore || state.Index > dependencies.Node.Applied)
             return false;
 
         try
@@ -218,20 +218,20 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         }
         catch (WalException e) when (LogComparison.IsPurged(e))
         {
-            parts.Switched.ReleaseThrough(state.Index);
+            dependencies.PinnedRestores.ReleaseThrough(state.Index);
             throw;
         }
     }
 
-    private void Begin(StateName first, StateExport state)
+    private void Begin(FullStateName first, StateExport state)
     {
         var name = new TimelineName(
-            DateTimeOffset.FromUnixTimeMilliseconds(parts.Clock.GetUtcNow().ToUnixTimeMilliseconds()), parts.Owner.ClusterId, parts.Owner.Member);
-        while (parts.Target.List(name + "/").Count > 0)
+            DateTimeOffset.FromUnixTimeMilliseconds(dependencies.Clock.GetUtcNow().ToUnixTimeMilliseconds()), dependencies.Owner.ClusterId, dependencies.Owner.Member);
+        while (dependencies.Target.List(name + "/").Count > 0)
             name = name with { Began = name.Began.AddMilliseconds(1) };
 
         Lineage lineage = _lineage ?? new Lineage(name, []);
-        _timeline = new TimelineWriter(parts, view, new LogCopy(parts, name, first), lineage, existing: null);
+        _timeline = new TimelineWriter(dependencies, view, new LogArchiver(dependencies, name, first), lineage, existing: null);
         sweep.NoteAttempt(name);
         Tag(name, TagNames.Lineage(lineage.Id));
         if (lineage.WasRestorable)
@@ -239,13 +239,13 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         else if (_isFork)
             Tag(name, TagNames.Fork);
 
-        foreach (MemberId founder in parts.Founders())
+        foreach (MemberId founder in dependencies.Founders())
             Tag(name, TagNames.Founder(founder));
 
-        Timeline.Begin(parts.Target, name);
+        Timeline.Begin(dependencies.Target, name);
         // Copy the log before writing the state, to fail early if the log has been purged.
         _timeline.CopyLog();
-        ArchiveLog.Began(parts.Logger, name.ToString(), first.Index.Value, first.Revision);
+        ArchiveLogMessages.Began(dependencies.Logger, name.ToString(), first.Index.Value, first.Revision);
         _timeline.WriteState(first, state, Leads);
     }
 
@@ -265,7 +265,7 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
 
         IsUpToDate = timeline.IsRestorable;
         if (timeline.IsStateDue)
-            _export ??= parts.Export();
+            _export ??= dependencies.Export();
 
         if (_export is { IsCompleted: true })
         {
@@ -275,21 +275,21 @@ internal sealed class ArchiveLeader(ArchiveParts parts, ArchiveView view, Retent
         }
 
         if (_export is not null || !timeline.IsRestorable)
-            return parts.Options.Interval / 10;
+            return dependencies.Options.Interval / 10;
 
         sweep.RunOnce(timeline.LineageId, timeline.Name);
         // Run again at the start of the next second, so that a mark makes that second restorable immediately.
-        var toNextSecond = TimeSpan.FromMilliseconds(1001 - parts.Clock.GetUtcNow().Millisecond);
-        return toNextSecond < parts.Options.Interval ? toNextSecond : parts.Options.Interval;
+        var toNextSecond = TimeSpan.FromMilliseconds(1001 - dependencies.Clock.GetUtcNow().Millisecond);
+        return toNextSecond < dependencies.Options.Interval ? toNextSecond : dependencies.Options.Interval;
     }
 
-    private void Tag(TimelineName timeline, string tag) => parts.Target.Write($"{timeline}/{tag}", default);
+    private void Tag(TimelineName timeline, string tag) => dependencies.Target.Write($"{timeline}/{tag}", default);
 
-    private bool Leads() => parts.Node.LeadsIn == term;
+    private bool Leads() => dependencies.Node.LeadsIn == term;
 
     // The state's time must not precede any write in it, even if this member's clock is behind.
-    private StateName NameOf(StateExport state) =>
-        new(state.Index, state.Revision, Math.Max(parts.Now, parts.Store.Times.LastSecond), parts.Owner.Member);
+    private FullStateName NameOf(StateExport state) =>
+        new(state.Index, state.Revision, Math.Max(dependencies.Now, dependencies.Store.Times.LastSecond), dependencies.Owner.Member);
 
     private StateExport TakeExport()
     {

@@ -24,7 +24,7 @@ internal sealed record ArchiveOptions
     public long StateAfterBytes { get; init; } = 1L << 30;
 
     /// <summary>The maximum size of a log chunk or of a part of a state, before compression.</summary>
-    public int PieceBytes { get; init; } = 8 << 20;
+    public int ChunkBytes { get; init; } = 8 << 20;
 
     /// <summary>How far back the archive reaches; zero for no limit.</summary>
     public TimeSpan Retention { get; init; } = TimeSpan.FromDays(30);
@@ -33,7 +33,7 @@ internal sealed record ArchiveOptions
     public TimeSpan CleaningInterval { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>The number of small log chunks that are merged into one.</summary>
-    public int PiecesJoined { get; init; } = 60;
+    public int ChunksPerMerge { get; init; } = 60;
 
     /// <summary>The delay after the first error. It doubles with each further error.</summary>
     public TimeSpan RetryPause { get; init; } = TimeSpan.FromSeconds(5);

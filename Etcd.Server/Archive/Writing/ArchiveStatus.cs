@@ -20,18 +20,18 @@ internal sealed class ArchiveStatus(TimeProvider clock)
     /// <summary>Resets the status when this member becomes the leader or a follower.</summary>
     public void Reset(bool leads)
     {
-        Lost();
+        MarkLost();
         Volatile.Write(ref _archivedAt, leads ? clock.GetTimestamp() : Never);
     }
 
     /// <summary>Records that all entries committed by this timestamp have been archived.</summary>
-    public void Archived(long timestamp) => Volatile.Write(ref _archivedAt, timestamp);
+    public void MarkArchived(long timestamp) => Volatile.Write(ref _archivedAt, timestamp);
 
     /// <summary>Records that an audit found all objects that a restore needs.</summary>
-    public void Audited() => Volatile.Write(ref _restorableAt, _archivedAt);
+    public void MarkAudited() => Volatile.Write(ref _restorableAt, _archivedAt);
 
     /// <summary>Records that the archive has lost objects, so no point is known to be restorable.</summary>
-    public void Lost() => Volatile.Write(ref _restorableAt, Never);
+    public void MarkLost() => Volatile.Write(ref _restorableAt, Never);
 
     private TimeSpan? Since(ref long timestamp) => Volatile.Read(ref timestamp) is not Never and var at ? clock.GetElapsedTime(at) : null;
 }

@@ -4,41 +4,41 @@ namespace Etcd.Server.Archive.Writing;
 /// Lists the timelines of a member's cluster. It throws if the archive's root has vanished, so that no backup goes to the wrong
 /// disk.
 /// </summary>
-internal sealed class ArchiveView(ArchiveParts parts)
+internal sealed class ArchiveView(ArchiveDependencies dependencies)
 {
-    private readonly TimelineTails _tails = new(parts.Target);
+    private readonly IncrementalTimelineLister _tails = new(dependencies.Target);
 
     /// <summary>All lineages with this cluster's id.</summary>
     /// <param name="createsRoot">Whether to create a root that this member has never seen.</param>
     /// <exception cref="IOException">The root has vanished, or the archive cannot be read.</exception>
     public IReadOnlyList<Lineage> Lineages(bool createsRoot)
     {
-        ArchiveRoot root = parts.Target.FindRoot();
-        switch (parts.Bookmark.Root, root)
+        ArchiveRoot root = dependencies.Target.FindRoot();
+        switch (dependencies.Bookmark.Root, root)
         {
             case (ArchiveRoot.Missing, ArchiveRoot.Missing) when !createsRoot:
                 return [];
             case (ArchiveRoot.Missing, ArchiveRoot.Missing):
-                parts.Target.CreateRoot();
+                dependencies.Target.CreateRoot();
                 root = ArchiveRoot.Present;
                 break;
             case (_, ArchiveRoot.Missing):
                 throw Vanished("has vanished; mount it again, or create it");
-            case (ArchiveRoot.MountPoint, ArchiveRoot.Present) when parts.Target.List("").Count == 0:
+            case (ArchiveRoot.MountPoint, ArchiveRoot.Present) when dependencies.Target.List("").Count == 0:
                 throw Vanished("is no longer mounted; mount it again, or put any file into it");
             default:
                 break;
         }
 
-        parts.Bookmark.Save(root);
-        return _tails.Lineages(parts.Owner.ClusterId);
+        dependencies.Bookmark.Save(root);
+        return _tails.Lineages(dependencies.Owner.ClusterId);
     }
 
     public Timeline Read(TimelineName name) => _tails.Read(name);
 
     private DirectoryNotFoundException Vanished(string how)
     {
-        parts.Status.Lost();
-        return new DirectoryNotFoundException($"the archive directory {parts.Place.Name} {how} to start a full copy");
+        dependencies.Status.MarkLost();
+        return new DirectoryNotFoundException($"the archive directory {dependencies.Location.Name} {how} to start a full copy");
     }
 }

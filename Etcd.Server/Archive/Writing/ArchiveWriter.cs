@@ -13,38 +13,38 @@ internal sealed class ArchiveWriter
 {
     // Finish runs on another thread, so that a shutdown need not wait for a thread that is blocked on a dead mount.
     private readonly Lock _gate = new();
-    private readonly ArchiveParts _parts;
+    private readonly ArchiveDependencies _dependencies;
     private readonly ArchiveView _view;
     private readonly ArchiveFollower _follower;
     private readonly RetentionSweep _sweep;
     private readonly TaskCompletionSource _checked = TaskSource.New();
-    private ArchiveCheck? _check;
+    private ArchiveStartupCheck? _check;
     private Term _term;
     private ArchiveLeader? _leader;
-    private Trouble? _trouble;
+    private FailureStreak? _failureStreak;
 
-    public ArchiveWriter(ArchiveParts parts)
+    public ArchiveWriter(ArchiveDependencies dependencies)
     {
-        _parts = parts;
-        _view = new ArchiveView(parts);
-        _follower = new ArchiveFollower(parts, _view);
-        _check = new ArchiveCheck(parts, _view);
-        _sweep = new RetentionSweep(parts);
+        _dependencies = dependencies;
+        _view = new ArchiveView(dependencies);
+        _follower = new ArchiveFollower(dependencies, _view);
+        _check = new ArchiveStartupCheck(dependencies, _view);
+        _sweep = new RetentionSweep(dependencies);
     }
 
-    public ArchiveStatus Status => _parts.Status;
+    public ArchiveStatus Status => _dependencies.Status;
 
-    /// <summary>Completes when the <see cref="ArchiveCheck"/> has passed, or has found the archive unreadable.</summary>
+    /// <summary>Completes when the <see cref="ArchiveStartupCheck"/> has passed, or has found the archive unreadable.</summary>
     public Task Checked => _checked.Task;
 
-    /// <inheritdoc cref="ArchiveCheck.IsWatching"/>
+    /// <inheritdoc cref="ArchiveStartupCheck.IsWatching"/>
     public bool IsWatching => _check?.IsWatching == true;
 
-    /// <inheritdoc cref="ArchiveDeletes.IsFailing"/>
-    public bool IsDeleteFailing => _parts.Deletes.IsFailing;
+    /// <inheritdoc cref="ArchiveDeleter.IsFailing"/>
+    public bool IsDeleteFailing => _dependencies.Deletes.IsFailing;
 
     /// <inheritdoc cref="ArchiveBookmark.Lineage"/>
-    public TimelineName? Lineage => _parts.Bookmark.Lineage;
+    public TimelineName? Lineage => _dependencies.Bookmark.Lineage;
 
     /// <summary>Does the next step of work.</summary>
     /// <returns>When to call again: zero if there is more to do.</returns>
@@ -54,20 +54,20 @@ internal sealed class ArchiveWriter
         {
             // Read the term before the stop flag: a leader that has transferred leadership in order to stop must still finish its
             // timeline.
-            Term term = _parts.Node.LeadsIn;
-            if (_parts.Stopping.IsCancellationRequested)
-                return _parts.Options.Interval;
+            Term term = _dependencies.Node.LeadsIn;
+            if (_dependencies.Stopping.IsCancellationRequested)
+                return _dependencies.Options.Interval;
 
             if (term != _term)
             {
-                Rest();
-                (_term, _trouble) = (term, null);
+                StopLeaderWork();
+                (_term, _failureStreak) = (term, null);
                 Status.Reset(leads: term != default);
-                _parts.Deletes.Reset();
+                _dependencies.Deletes.Reset();
             }
 
-            _parts.Switched.ReleaseExpired();
-            return _trouble is { } trouble && _parts.Clock.GetElapsedTime(trouble.LastAt) < trouble.Pause ? _parts.Options.Interval : TryStep();
+            _dependencies.PinnedRestores.ReleaseExpired();
+            return _failureStreak is { } failureStreak && _dependencies.Clock.GetElapsedTime(failureStreak.LastAt) < failureStreak.Pause ? _dependencies.Options.Interval : TryStep();
         }
     }
 
@@ -83,13 +83,13 @@ internal sealed class ArchiveWriter
         {
             try
             {
-                _parts.Abandoned.ThrowIfCancellationRequested();
+                _dependencies.Abandoned.ThrowIfCancellationRequested();
                 // This member's history was rejected. The archive belongs to the history that has continued.
-                if (_parts.Node.Failed.Exception?.GetBaseException() is WrongHistoryException)
+                if (_dependencies.Node.Failed.Exception?.GetBaseException() is WrongHistoryException)
                     return null;
 
-                bool hasLed = _term != default || !_parts.Others().Any();
-                (_leader ??= new ArchiveLeader(_parts, _view, _sweep, _term)).Finish(hasLed ? export : null);
+                bool hasLed = _term != default || !_dependencies.Others().Any();
+                (_leader ??= new ArchiveLeader(_dependencies, _view, _sweep, _term)).Finish(hasLed ? export : null);
                 return null;
             }
             catch (Exception e)
@@ -98,9 +98,9 @@ internal sealed class ArchiveWriter
             }
             finally
             {
-                Rest();
-                _parts.Switched.ReleaseAll();
-                _parts.Target.Dispose();
+                StopLeaderWork();
+                _dependencies.PinnedRestores.ReleaseAll();
+                _dependencies.Target.Dispose();
             }
         }
     }
@@ -115,64 +115,64 @@ internal sealed class ArchiveWriter
         {
             // Whatever the error, the member keeps serving without its archive.
             _checked.TrySetResult();
-            Rest();
-            if (_parts.Node.LeadsIn == _term && !_parts.Stopping.IsCancellationRequested)
-                NoteTrouble(e);
+            StopLeaderWork();
+            if (_dependencies.Node.LeadsIn == _term && !_dependencies.Stopping.IsCancellationRequested)
+                RecordFailure(e);
 
-            return _parts.Options.Interval;
+            return _dependencies.Options.Interval;
         }
     }
 
     private TimeSpan Step()
     {
         if (_check?.TryPass() == false)
-            return _parts.Options.Interval / 20;
+            return _dependencies.Options.Interval / 20;
 
         _checked.TrySetResult();
         _check = null;
         if (_term == default)
         {
             if (_follower.RunOnce())
-                EndTrouble();
+                ClearFailures();
 
             // Poll often during an election, to notice quickly if this member becomes the leader.
-            MemberId leader = _parts.Node.Leader;
-            return leader.IsNone || leader == _parts.Owner.Member ? _parts.Options.Interval / 20 : _parts.Options.Interval;
+            MemberId leader = _dependencies.Node.Leader;
+            return leader.IsNone || leader == _dependencies.Owner.Member ? _dependencies.Options.Interval / 20 : _dependencies.Options.Interval;
         }
 
-        _leader ??= new ArchiveLeader(_parts, _view, _sweep, _term);
+        _leader ??= new ArchiveLeader(_dependencies, _view, _sweep, _term);
         TimeSpan next = _leader.RunOnce();
         if (_leader.IsUpToDate)
-            EndTrouble();
+            ClearFailures();
 
         return next;
     }
 
-    private void Rest()
+    private void StopLeaderWork()
     {
         _leader?.Dispose();
         _leader = null;
         _sweep.Interrupt();
     }
 
-    private void NoteTrouble(Exception error)
+    private void RecordFailure(Exception error)
     {
-        if (_trouble?.Kind != error.GetType())
-            ArchiveLog.Troubled(_parts.Logger, error.Message);
+        if (_failureStreak?.Kind != error.GetType())
+            ArchiveLogMessages.Troubled(_dependencies.Logger, error.Message);
 
-        long now = _parts.Clock.GetTimestamp();
-        TimeSpan pause = _trouble?.Pause * 2 ?? _parts.Options.RetryPause;
-        _trouble = new Trouble(_trouble?.Since ?? now, now, pause < _parts.Options.RetryPauseMax ? pause : _parts.Options.RetryPauseMax, error.GetType());
+        long now = _dependencies.Clock.GetTimestamp();
+        TimeSpan pause = _failureStreak?.Pause * 2 ?? _dependencies.Options.RetryPause;
+        _failureStreak = new FailureStreak(_failureStreak?.Since ?? now, now, pause < _dependencies.Options.RetryPauseMax ? pause : _dependencies.Options.RetryPauseMax, error.GetType());
     }
 
-    private void EndTrouble()
+    private void ClearFailures()
     {
-        if (_trouble is not null)
-            ArchiveLog.Recovered(_parts.Logger, _parts.Clock.GetElapsedTime(_trouble.Since).ToString());
+        if (_failureStreak is not null)
+            ArchiveLogMessages.Recovered(_dependencies.Logger, _dependencies.Clock.GetElapsedTime(_failureStreak.Since).ToString());
 
-        _trouble = null;
+        _failureStreak = null;
     }
 
     /// <summary>A streak of consecutive errors, with its backoff. Each new kind of error is logged once.</summary>
-    private sealed record Trouble(long Since, long LastAt, TimeSpan Pause, Type Kind);
+    private sealed record FailureStreak(long Since, long LastAt, TimeSpan Pause, Type Kind);
 }

@@ -22,30 +22,30 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
     public bool IsRecovered { get; init; }
 
     /// <summary>Whether the member's log has diverged from the lineage, or has not caught up with it yet.</summary>
-    public bool IsApart => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null || HasMoved;
+    public bool HasDiverged => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null || HasMoved;
 
     /// <summary>The log index of the newest full state in the archive.</summary>
     public LogIndex NewestState => Last.States is [.., var state] ? state.Index : default;
 
     /// <summary>Finds the lineage whose end is in the member's log, or else the one that the member remembers.</summary>
-    public static OwnLineage? Find(ArchiveParts parts, IReadOnlyList<Lineage> lineages)
+    public static OwnLineage? Find(ArchiveDependencies dependencies, IReadOnlyList<Lineage> lineages)
     {
         OwnLineage? remembered = null;
         foreach (Lineage lineage in lineages.Where(static l => l.WasRestorable).Reverse().OrderByDescending(static l => l.Current.LastIndex.Value))
         {
             Timeline last = lineage.Current;
-            var end = LogComparison.Of(parts, last.Name, last.Pieces);
-            bool isEarlier = end.LastRequest.IsRequest() && end.LastRequest.Term.Epoch < parts.Node.Term.Epoch;
+            var end = LogComparison.Of(dependencies, last.Name, last.Chunks);
+            bool isEarlier = end.LastRequest.IsRequest() && end.LastRequest.Term.Epoch < dependencies.Node.Term.Epoch;
             var found = new OwnLineage(lineage, end)
             {
                 IsOfEarlierEpoch = isEarlier,
-                HasMoved = (isEarlier || parts.ListsAllMembers) && last.IsElsewhere(parts.Here),
-                IsRecovered = isEarlier && last.Tags.Any(tag => TagNames.RecoveryIn(tag) is { } member && parts.Knows(member)),
+                HasMoved = (isEarlier || dependencies.ListsAllMembers) && last.IsFromOtherDeployment(dependencies.ConfiguredFounders),
+                IsRecovered = isEarlier && last.Tags.Any(tag => TagNames.RecoveryIn(tag) is { } member && dependencies.Knows(member)),
             };
-            if (found is { End.Relation: LogRelation.Same, IsApart: false })
+            if (found is { End.Relation: LogRelation.Same, HasDiverged: false })
                 return found;
 
-            if (lineage.Id == parts.Bookmark.Lineage)
+            if (lineage.Id == dependencies.Bookmark.Lineage)
                 remembered = found;
         }
 
@@ -57,10 +57,10 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
     /// <param name="obstacle">Why the timeline cannot be continued; null if a live restore has ended it, which is normal.</param>
     public bool CanContinue(IArchiveTarget target, out string? obstacle)
     {
-        obstacle = IsApart ? "it has entries of another cluster"
+        obstacle = HasDiverged ? "it has entries of another cluster"
             : IsOfEarlierEpoch ? "a recovery or a forced start has ended it"
             : Last.End is null ? "its full state or its log is missing"
-            : End.Damage ?? (End.Relation == LogRelation.Unknown ? "this member's log does not reach back to its end" : FormatFault(target));
+            : End.Corruption ?? (End.Relation == LogRelation.Unknown ? "this member's log does not reach back to its end" : FormatFault(target));
         // The first state already includes the restore that began the timeline.
         return obstacle is null && !(End.LastRequest.Index > Last.States[0].Index && End.LastRequest.IsSwitch());
     }
@@ -69,7 +69,7 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
     {
         try
         {
-            Timeline.RequireKnown(target, Last.Name);
+            Timeline.RequireSupportedFormat(target, Last.Name);
             return null;
         }
         catch (InvalidDataException e)

@@ -4,7 +4,7 @@ namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
 /// The retention policy: finds the archive objects that a cluster no longer needs. An object expires only if it is old both by
-/// the wall clock and by the lineage's <see cref="MarkName.Age"/>. So a wrong clock expires nothing, and a lineage that was
+/// the wall clock and by the lineage's <see cref="ProgressMarkName.Age"/>. So a wrong clock expires nothing, and a lineage that was
 /// replaced is kept for the whole period. Timelines with another cluster ID are never touched.
 /// </summary>
 internal static class Retention
@@ -27,8 +27,8 @@ internal static class Retention
         if (all.FirstOrDefault(l => l.Id == lineage) is not { } own)
             yield break;
 
-        MarkName horizon = period == TimeSpan.Zero ? default : MarkBefore(own, period, now);
-        MarkName stale = MarkBefore(own, UploadMax, now);
+        ProgressMarkName horizon = period == TimeSpan.Zero ? default : MarkBefore(own, period, now);
+        ProgressMarkName stale = MarkBefore(own, UploadMax, now);
         // Another lineage may belong to a running cluster, so it is only deleted as a whole.
         foreach (Lineage other in all.Where(l => l.Id != lineage))
         {
@@ -40,11 +40,11 @@ internal static class Retention
         }
 
         // The oldest point to keep needs the newest state before it, if that state is intact.
-        (Timeline? first, StateName start) = own.Timelines
+        (Timeline? first, FullStateName start) = own.Timelines
             .SelectMany(static t => t.States, static (timeline, state) => (timeline, state))
             .Where(s => s.state.Index <= horizon.Index && s.state.Second <= horizon.Second)
             .Reverse()
-            .FirstOrDefault(s => StateDescription.FindLoss(target, s.timeline.Name, s.state) is null);
+            .FirstOrDefault(s => FullStateManifest.FindMissingObject(target, s.timeline.Name, s.state) is null);
         bool isBefore = first is not null;
         foreach (Timeline timeline in own.Timelines)
         {
@@ -74,7 +74,7 @@ internal static class Retention
             : UnfinishedStates(target, timeline, state => state.Member == member);
 
     /// <summary>The newest mark that is at least a period old by both clocks; the default, which precedes everything, if there is none.</summary>
-    private static MarkName MarkBefore(Lineage lineage, TimeSpan period, long now)
+    private static ProgressMarkName MarkBefore(Lineage lineage, TimeSpan period, long now)
     {
         long seconds = (long)period.TotalSeconds;
         long age = lineage.Age - seconds;
@@ -82,10 +82,10 @@ internal static class Retention
     }
 
     /// <summary>The marks before the horizon, and those inside merged chunks that add little to their neighbors.</summary>
-    private static IEnumerable<string> SpareMarks(Timeline timeline, MarkName horizon)
+    private static IEnumerable<string> SpareMarks(Timeline timeline, ProgressMarkName horizon)
     {
-        HashSet<LogIndex> ends = [.. timeline.Pieces.Select(static p => p.Last), .. timeline.Pieces.Select(static p => new LogIndex(p.First.Value - 1))];
-        IReadOnlyList<MarkName> marks = timeline.Marks;
+        HashSet<LogIndex> ends = [.. timeline.Chunks.Select(static p => p.Last), .. timeline.Chunks.Select(static p => new LogIndex(p.First.Value - 1))];
+        IReadOnlyList<ProgressMarkName> marks = timeline.Marks;
         return marks.SkipLast(1)
             .Where((mark, i) => mark.Age < horizon.Age
                 || (i > 0 && !ends.Contains(mark.Index) && !marks[i - 1].IsFarFrom(mark) && !mark.IsFarFrom(marks[i + 1])))
@@ -107,21 +107,21 @@ internal static class Retention
         reason,
         [
             .. timeline.Marks.Where(m => m.Index < index).Select(m => timeline.Name.Marks + m),
-            .. timeline.States.Where(s => s.Index < index).Select(s => StateDescription.NameOf(timeline.Name, s)),
+            .. timeline.States.Where(s => s.Index < index).Select(s => FullStateManifest.NameOf(timeline.Name, s)),
             .. PartsOf(target, timeline.Name, s => s.Index < index),
-            .. timeline.Pieces.Where(p => p.Last < index).Select(p => timeline.Name.Log + p),
+            .. timeline.Chunks.Where(p => p.Last < index).Select(p => timeline.Name.Log + p),
         ]);
 
     // Keep the parts before the first complete state. They may be a state that has only lost its manifest, and can be restored
     // by hand.
-    private static Deletion UnfinishedStates(IArchiveTarget target, Timeline timeline, Func<StateName, bool> isLeft) => new(
+    private static Deletion UnfinishedStates(IArchiveTarget target, Timeline timeline, Func<FullStateName, bool> isLeft) => new(
         timeline.Name,
         Unfinished,
         [.. PartsOf(target, timeline.Name, s => timeline.States is [var first, ..] && s.Index >= first.Index && !timeline.States.Contains(s) && isLeft(s))]);
 
-    private static IEnumerable<string> PartsOf(IArchiveTarget target, TimelineName timeline, Func<StateName, bool> isWanted) =>
+    private static IEnumerable<string> PartsOf(IArchiveTarget target, TimelineName timeline, Func<FullStateName, bool> isWanted) =>
         target.List(timeline.States)
-            .Where(folder => folder.EndsWith('/') && StateName.TryParse(folder[..^1] + StateName.Extension, out StateName state) && isWanted(state))
+            .Where(folder => folder.EndsWith('/') && FullStateName.TryParse(folder[..^1] + FullStateName.Extension, out FullStateName state) && isWanted(state))
             .SelectMany(folder => target.List(timeline.States + folder).Reverse().Select(part => timeline.States + folder + part));
 }
 

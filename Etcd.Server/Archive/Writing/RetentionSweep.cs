@@ -3,7 +3,7 @@ namespace Etcd.Server.Archive.Writing;
 /// <summary>
 /// Deletes the objects that <see cref="Retention"/> selects, a few at a time, and logs each deletion before it begins.
 /// </summary>
-internal sealed class RetentionSweep(ArchiveParts parts)
+internal sealed class RetentionSweep(ArchiveDependencies dependencies)
 {
     private readonly HashSet<TimelineName> _attempts = [];
     private IEnumerator<string>? _expired;
@@ -14,21 +14,21 @@ internal sealed class RetentionSweep(ArchiveParts parts)
     /// <param name="current">The timeline being written. It is restorable.</param>
     public void RunOnce(TimelineName lineage, TimelineName current)
     {
-        long began = parts.Clock.GetTimestamp();
+        long began = dependencies.Clock.GetTimestamp();
         if (_expired is null)
         {
-            if (_beganAt is { } last && parts.Clock.GetElapsedTime(last) < parts.Options.CleaningInterval)
+            if (_beganAt is { } last && dependencies.Clock.GetElapsedTime(last) < dependencies.Options.CleaningInterval)
                 return;
 
             _beganAt = began;
             _attempts.Clear();
-            _expired = Logged(Retention.Expired(parts.Target, lineage, current, parts.Options.Retention, parts.Now)).GetEnumerator();
+            _expired = Logged(Retention.Expired(dependencies.Target, lineage, current, dependencies.Options.Retention, dependencies.Now)).GetEnumerator();
         }
 
         // A failure ends the sweep, because only its order keeps the archive readable.
-        while (_expired.MoveNext() && parts.Deletes.TryDelete(_expired.Current))
+        while (_expired.MoveNext() && dependencies.Deletes.TryDelete(_expired.Current))
         {
-            if (parts.Clock.GetElapsedTime(began) >= parts.Options.Interval / 2)
+            if (dependencies.Clock.GetElapsedTime(began) >= dependencies.Options.Interval / 2)
                 return;
         }
 
@@ -51,10 +51,10 @@ internal sealed class RetentionSweep(ArchiveParts parts)
     public void DeleteOwnAttempts(IReadOnlyList<Lineage> lineages, OwnLineage? own, Action meanwhile)
     {
         IEnumerable<Timeline> timelines = lineages.SelectMany(
-            l => l.Timelines.Where(t => (own is { IsApart: false } && l.Id == own.Lineage.Id) || _attempts.Contains(t.Name)));
-        foreach (string name in Logged(timelines.Select(t => Retention.LeftBy(parts.Target, t, parts.Owner.Member))))
+            l => l.Timelines.Where(t => (own is { HasDiverged: false } && l.Id == own.Lineage.Id) || _attempts.Contains(t.Name)));
+        foreach (string name in Logged(timelines.Select(t => Retention.LeftBy(dependencies.Target, t, dependencies.Owner.Member))))
         {
-            if (!parts.Deletes.TryDelete(name))
+            if (!dependencies.Deletes.TryDelete(name))
                 return;
 
             meanwhile();
@@ -65,7 +65,7 @@ internal sealed class RetentionSweep(ArchiveParts parts)
     {
         foreach ((TimelineName timeline, string reason, IReadOnlyList<string> objects) in deletions.Where(static d => d.Objects.Count > 0))
         {
-            ArchiveLog.Deleting(parts.Logger, timeline.ToString(), reason, objects.Count, objects[0], objects[^1]);
+            ArchiveLogMessages.Deleting(dependencies.Logger, timeline.ToString(), reason, objects.Count, objects[0], objects[^1]);
             foreach (string name in objects)
                 yield return name;
         }

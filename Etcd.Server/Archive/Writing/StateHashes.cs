@@ -28,10 +28,10 @@ internal static class StateHashes
                 return hashes;
 
             hashes.Add(members.Self, own.Hash.Hash);
-            foreach (PeerHashAnswer answer in await members.AskPeersAsync(revision, cancellation))
+            foreach (PeerHashResponse response in await members.AskPeersAsync(revision, cancellation))
             {
-                if (answer.Hash is { } hash)
-                    hashes.Add(answer.Member, hash.Hash);
+                if (response.Hash is { } hash)
+                    hashes.Add(response.Member, hash.Hash);
             }
 
             // After this read, this member has applied every compaction that a peer had applied when it responded.

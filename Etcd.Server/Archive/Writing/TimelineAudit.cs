@@ -6,23 +6,23 @@ namespace Etcd.Server.Archive.Writing;
 /// Checks that the timeline being written still has a full state and the log after it, that the other members can reach it, and
 /// that no other cluster writes to it. It lists objects; <c>etcdutl archive verify</c> checks their content.
 /// </summary>
-/// <param name="parts">The member.</param>
+/// <param name="dependencies">The member.</param>
 /// <param name="view">The archive.</param>
 /// <param name="copy">The archiver of the log.</param>
 /// <param name="lineage">The timeline's lineage.</param>
 /// <param name="inherited">The chunks that the timeline had when this member took it over.</param>
-internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCopy copy, TimelineName lineage, IEnumerable<PieceName> inherited)
+internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveView view, LogArchiver copy, TimelineName lineage, IEnumerable<LogChunkName> inherited)
 {
     // A follower needs up to two audit intervals to notice a new timeline.
     private const double GraceIntervals = 2.5;
 
     private readonly HashSet<MemberId> _reported = [];
-    private HashSet<PieceName> _known = [.. inherited];
-    private PieceName[] _foreign = [];
+    private HashSet<LogChunkName> _known = [.. inherited];
+    private LogChunkName[] _foreign = [];
     private long? _firstAt;
     private long _listedAt;
 
-    public bool IsDue => _firstAt is null || parts.Clock.GetElapsedTime(_listedAt) >= parts.Options.AuditInterval;
+    public bool IsDue => _firstAt is null || dependencies.Clock.GetElapsedTime(_listedAt) >= dependencies.Options.AuditInterval;
 
     /// <summary>Whether the timeline is beyond repair, so that a new one must begin.</summary>
     public bool IsBroken { get; private set; }
@@ -30,25 +30,25 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
     /// <summary>Looks for everything that a restore of the newest point needs.</summary>
     /// <param name="state">The newest state.</param>
     /// <returns>Whether all objects exist.</returns>
-    public bool Run(StateName state)
+    public bool Run(FullStateName state)
     {
         Timeline timeline = view.Read(copy.Timeline);
-        _listedAt = parts.Clock.GetTimestamp();
+        _listedAt = dependencies.Clock.GetTimestamp();
         _firstAt ??= _listedAt;
         IsBroken = !timeline.Tags.Contains(TimelineName.DescriptionFile) || timeline.Conflict is not null;
         if (IsBroken)
         {
-            parts.Status.Lost();
-            ArchiveLog.Lost(parts.Logger, $"timeline {timeline.Name} was {(timeline.Conflict is null ? "deleted" : "written by two clusters")}");
+            dependencies.Status.MarkLost();
+            ArchiveLogMessages.Lost(dependencies.Logger, $"timeline {timeline.Name} was {(timeline.Conflict is null ? "deleted" : "written by two clusters")}");
             return false;
         }
 
         // An older version began the timeline, or the tag was deleted.
         if (TagNames.LineageIn(timeline.Tags) is null)
-            parts.Target.Write($"{timeline.Name}/{TagNames.Lineage(lineage)}", default);
+            dependencies.Target.Write($"{timeline.Name}/{TagNames.Lineage(lineage)}", default);
 
-        foreach (string tag in parts.Founders().Select(TagNames.Founder).Except(timeline.Tags))
-            parts.Target.Write($"{timeline.Name}/{tag}", default);
+        foreach (string tag in dependencies.Founders().Select(TagNames.Founder).Except(timeline.Tags))
+            dependencies.Target.Write($"{timeline.Name}/{tag}", default);
 
         // A deposed leader may have completed a newer state.
         if (timeline.States is [.., var newest] && newest.Index > state.Index)
@@ -56,22 +56,22 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
 
         _known.UnionWith(copy.Written);
         copy.Written.Clear();
-        _foreign = [.. _foreign, .. timeline.Pieces.Where(p => p.Last > state.Index && !_known.Contains(p))];
-        _known = [.. timeline.Pieces];
+        _foreign = [.. _foreign, .. timeline.Chunks.Where(p => p.Last > state.Index && !_known.Contains(p))];
+        _known = [.. timeline.Chunks];
         ReportUnshared(timeline);
 
-        LogIndex reached = timeline.Reach(state.Index);
+        LogIndex reached = timeline.LastContiguousIndex(state.Index);
         string? loss = reached < copy.Last
             ? $"{timeline.Name.Log} lacks entry {reached.Next}"
-            : StateDescription.FindLoss(parts.Target, timeline.Name, state);
+            : FullStateManifest.FindMissingObject(dependencies.Target, timeline.Name, state);
         if (loss is null)
         {
-            parts.Status.Audited();
+            dependencies.Status.MarkAudited();
             return true;
         }
 
-        parts.Status.Lost();
-        ArchiveLog.Lost(parts.Logger, loss);
+        dependencies.Status.MarkLost();
+        ArchiveLogMessages.Lost(dependencies.Logger, loss);
         return false;
     }
 
@@ -80,17 +80,17 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
     /// was started on a copy of a data directory does not.
     /// </summary>
     /// <param name="confirmedAt">A timestamp at which this member had applied all committed entries.</param>
-    public void CheckForeignPieces(long confirmedAt)
+    public void CheckForeignChunks(long confirmedAt)
     {
         if (_foreign.Length == 0 || confirmedAt <= _listedAt)
             return;
 
-        if (LogComparison.Of(parts, copy.Timeline, _foreign).Relation is LogRelation.Different or LogRelation.Ahead)
+        if (LogComparison.Of(dependencies, copy.Timeline, _foreign).Relation is LogRelation.Different or LogRelation.Ahead)
         {
             var from = new LogIndex(_foreign.Min(static p => p.First.Value));
-            ArchiveLog.Conflict(parts.Logger, copy.Timeline.ToString(), from.Value);
-            parts.Target.Write($"{copy.Timeline}/{TagNames.Conflict(from)}", default);
-            parts.Status.Lost();
+            ArchiveLogMessages.Conflict(dependencies.Logger, copy.Timeline.ToString(), from.Value);
+            dependencies.Target.Write($"{copy.Timeline}/{TagNames.Conflict(from)}", default);
+            dependencies.Status.MarkLost();
             IsBroken = true;
         }
 
@@ -99,14 +99,14 @@ internal sealed class TimelineAudit(ArchiveParts parts, ArchiveView view, LogCop
 
     private void ReportUnshared(Timeline timeline)
     {
-        TimeSpan grace = parts.Options.AuditInterval * GraceIntervals;
-        if (parts.Clock.GetElapsedTime(_firstAt!.Value) < grace)
+        TimeSpan grace = dependencies.Options.AuditInterval * GraceIntervals;
+        if (dependencies.Clock.GetElapsedTime(_firstAt!.Value) < grace)
             return;
 
-        foreach ((MemberId member, TimeSpan? activeFor) in parts.Others())
+        foreach ((MemberId member, TimeSpan? activeFor) in dependencies.Others())
         {
             if (activeFor >= grace && !timeline.Tags.Contains(TagNames.Member(member)) && _reported.Add(member))
-                ArchiveLog.NotShared(parts.Logger, member.ToString(), parts.Place.Name);
+                ArchiveLogMessages.NotShared(dependencies.Logger, member.ToString(), dependencies.Location.Name);
         }
     }
 }

@@ -6,13 +6,13 @@ namespace Etcd.Server.Archive.Writing;
 /// <summary>Writes one timeline for a leader: the log and a mark every second, and the states that it is given.</summary>
 internal sealed class TimelineWriter : IDisposable
 {
-    private readonly ArchiveParts _parts;
-    private readonly LogCopy _copy;
+    private readonly ArchiveDependencies _dependencies;
+    private readonly LogArchiver _copy;
     private readonly MarkWriter _marks;
     private readonly TimelineAudit _audit;
 
     // The newest complete state; null while there is none from which the end of the log can be restored.
-    private StateName? _state;
+    private FullStateName? _state;
     private WrittenState? _written;
     private Confirmation? _confirmation;
     private long _bytesAtState;
@@ -20,17 +20,17 @@ internal sealed class TimelineWriter : IDisposable
     private long _copiedAt;
 
     /// <summary>Begins or continues a timeline.</summary>
-    /// <param name="parts">The member.</param>
+    /// <param name="dependencies">The member.</param>
     /// <param name="view">The archive.</param>
     /// <param name="copy">The archiver of the log. This object disposes it.</param>
     /// <param name="lineage">The timeline's lineage.</param>
     /// <param name="existing">The timeline's current contents; null if it is new.</param>
-    public TimelineWriter(ArchiveParts parts, ArchiveView view, LogCopy copy, Lineage lineage, Timeline? existing)
+    public TimelineWriter(ArchiveDependencies dependencies, ArchiveView view, LogArchiver copy, Lineage lineage, Timeline? existing)
     {
-        (_parts, _copy, LineageId, _state) = (parts, copy, lineage.Id, existing?.States[^1]);
-        _marks = new MarkWriter(parts, copy.Timeline, lineage.Age, existing?.Marks is [.., var mark] ? mark : null);
-        _audit = new TimelineAudit(parts, view, copy, lineage.Id, existing?.Pieces ?? []);
-        _copiedAt = parts.Clock.GetTimestamp();
+        (_dependencies, _copy, LineageId, _state) = (dependencies, copy, lineage.Id, existing?.States[^1]);
+        _marks = new MarkWriter(dependencies, copy.Timeline, lineage.Age, existing?.Marks is [.., var mark] ? mark : null);
+        _audit = new TimelineAudit(dependencies, view, copy, lineage.Id, existing?.Chunks ?? []);
+        _copiedAt = dependencies.Clock.GetTimestamp();
     }
 
     public TimelineName Name => _copy.Timeline;
@@ -38,7 +38,7 @@ internal sealed class TimelineWriter : IDisposable
     public TimelineName LineageId { get; }
 
     /// <summary>Whether a new timeline must begin.</summary>
-    public bool IsOver => _copy.IsOver || _audit.IsBroken;
+    public bool IsOver => _copy.HasEnded || _audit.IsBroken;
 
     public bool IsRestorable => _state is not null;
 
@@ -48,8 +48,8 @@ internal sealed class TimelineWriter : IDisposable
         {
             long bytes = _copy.Bytes - _bytesAtState;
             return _written is null && (_state is not { } state
-                || (bytes > 0 && AgeOf(state) >= _parts.Options.StateInterval)
-                || (bytes >= _parts.Options.StateAfterBytes && bytes >= _parts.Store.SizeInUseBytes));
+                || (bytes > 0 && AgeOf(state) >= _dependencies.Options.StateInterval)
+                || (bytes >= _dependencies.Options.StateAfterBytes && bytes >= _dependencies.Store.SizeInUseBytes));
         }
     }
 
@@ -61,11 +61,11 @@ internal sealed class TimelineWriter : IDisposable
     {
         if (_confirmation is null && IsRestorable && _marks.IsDue)
         {
-            _confirmation = new Confirmation(_parts.Now, _parts.Clock.GetTimestamp(), _parts.Node.LinearizeAsync(_parts.Stopping).AsTask());
+            _confirmation = new Confirmation(_dependencies.Now, _dependencies.Clock.GetTimestamp(), _dependencies.Node.LinearizeAsync(_dependencies.Stopping).AsTask());
             _confirmation.Applied.MayFailLate();
         }
 
-        return _confirmation is { Applied.IsCompleted: false } asked && _parts.Clock.GetElapsedTime(asked.At) < _parts.Options.Interval / 4;
+        return _confirmation is { Applied.IsCompleted: false } asked && _dependencies.Clock.GetElapsedTime(asked.At) < _dependencies.Options.Interval / 4;
     }
 
     /// <summary>
@@ -74,12 +74,12 @@ internal sealed class TimelineWriter : IDisposable
     /// <returns>Whether there is more to copy.</returns>
     public bool CopyLog()
     {
-        _copiedAt = _parts.Clock.GetTimestamp();
+        _copiedAt = _dependencies.Clock.GetTimestamp();
         Confirmation? answered = _confirmation is { Applied.IsCompleted: true } ? _confirmation : null;
         if (_copy.RunOnce())
             return true;
 
-        if (_copy.IsOver)
+        if (_copy.HasEnded)
         {
             Close();
             return false;
@@ -92,13 +92,13 @@ internal sealed class TimelineWriter : IDisposable
         if (_state is not { } state)
             return false;
 
-        _parts.Status.Archived(_copiedAt);
+        _dependencies.Status.MarkArchived(_copiedAt);
         // After a long catch-up, the mark would make the newest entries' times look wrong.
         if (answered is { Applied.IsCompletedSuccessfully: true }
-            && _parts.Clock.GetElapsedTime(answered.At).TotalSeconds < MarkName.SkewSecondsMax / 2)
+            && _dependencies.Clock.GetElapsedTime(answered.At).TotalSeconds < ProgressMarkName.SkewSecondsMax / 2)
         {
             _marks.Write(_copy.Last, answered.Second);
-            _audit.CheckForeignPieces(answered.At);
+            _audit.CheckForeignChunks(answered.At);
         }
         else
         {
@@ -115,19 +115,19 @@ internal sealed class TimelineWriter : IDisposable
     /// <param name="name">Its name.</param>
     /// <param name="state">The state.</param>
     /// <param name="leads">Whether this member still leads.</param>
-    public void WriteState(StateName name, StateExport state, Func<bool> leads)
+    public void WriteState(FullStateName name, StateExport state, Func<bool> leads)
     {
-        long began = _parts.Clock.GetTimestamp();
+        long began = _dependencies.Clock.GetTimestamp();
         (_bytesAtState, _stateAt) = (_copy.Bytes, began);
-        StateDescription description = StateCopy.Write(_parts.Target, Name, name, state, _parts.Options.PieceBytes, Meanwhile);
+        FullStateManifest description = FullStateUploader.Write(_dependencies.Target, Name, name, state, _dependencies.Options.ChunkBytes, Meanwhile);
         _written = new WrittenState(
-            name, description, began, StateHashes.AskAsync(_parts.Store, _parts.Hashes, state.Revision, state.CompactRevision, _parts.Stopping));
+            name, description, began, StateHashes.AskAsync(_dependencies.Store, _dependencies.Hashes, state.Revision, state.CompactRevision, _dependencies.Stopping));
 
         void Meanwhile()
         {
-            _parts.Abandoned.ThrowIfCancellationRequested();
+            _dependencies.Abandoned.ThrowIfCancellationRequested();
             // A stopping member finishes a state only if nothing can be restored without it.
-            if (_parts.Stopping.IsCancellationRequested ? IsRestorable : !leads())
+            if (_dependencies.Stopping.IsCancellationRequested ? IsRestorable : !leads())
                 throw new OperationCanceledException("this member no longer leads");
 
             KeepUp();
@@ -137,7 +137,7 @@ internal sealed class TimelineWriter : IDisposable
     /// <summary>Copies the log if that is due. Long-running work calls this periodically.</summary>
     public void KeepUp()
     {
-        if (_parts.Clock.GetElapsedTime(_copiedAt) < _parts.Options.Interval || AwaitsConfirmation())
+        if (_dependencies.Clock.GetElapsedTime(_copiedAt) < _dependencies.Options.Interval || AwaitsConfirmation())
             return;
 
         while (CopyLog())
@@ -145,7 +145,7 @@ internal sealed class TimelineWriter : IDisposable
         }
 
         // Counted from the end of the pass, or the log would starve the other work on a slow archive.
-        _copiedAt = _parts.Clock.GetTimestamp();
+        _copiedAt = _dependencies.Clock.GetTimestamp();
     }
 
     /// <summary>Archives the remaining entries without waiting for other members.</summary>
@@ -161,30 +161,30 @@ internal sealed class TimelineWriter : IDisposable
     public void Dispose() => _copy.Dispose();
 
     // Only the age of an inherited state is taken from its name, whose time may be wrong in either direction.
-    private TimeSpan AgeOf(StateName state) =>
-        _stateAt is { } at ? _parts.Clock.GetElapsedTime(at) : TimeSpan.FromSeconds(Math.Abs(_parts.Now - state.Second));
+    private TimeSpan AgeOf(FullStateName state) =>
+        _stateAt is { } at ? _dependencies.Clock.GetElapsedTime(at) : TimeSpan.FromSeconds(Math.Abs(_dependencies.Now - state.Second));
 
     private bool CompleteState()
     {
         // A state is complete only once the archived log reaches it. This also excludes a state that was exported after the live
         // restore that ends this timeline.
-        if (_written is not { } state || _copy.Last < state.Name.Index || (_copy.IsOver && _copy.Last == state.Name.Index))
+        if (_written is not { } state || _copy.Last < state.Name.Index || (_copy.HasEnded && _copy.Last == state.Name.Index))
             return false;
 
-        StateDescription description = state.Hashes.IsCompletedSuccessfully
+        FullStateManifest description = state.Hashes.IsCompletedSuccessfully
             ? state.Description with { Hashes = state.Hashes.GetAwaiter().GetResult() }
             : state.Description;
-        _parts.Target.Write(StateDescription.NameOf(Name, state.Name), description.Encode());
+        _dependencies.Target.Write(FullStateManifest.NameOf(Name, state.Name), description.Encode());
         (_state, _written) = (state.Name, null);
-        _parts.Bookmark.Save(LineageId);
-        _parts.Switched.ReleaseThrough(state.Name.Index);
-        ArchiveLog.ArchivedState(
-            _parts.Logger, Name.ToString(), state.Name.Index.Value, state.Name.Revision, _parts.Clock.GetElapsedTime(state.Began).ToString());
+        _dependencies.Bookmark.Save(LineageId);
+        _dependencies.PinnedRestores.ReleaseThrough(state.Name.Index);
+        ArchiveLogMessages.ArchivedState(
+            _dependencies.Logger, Name.ToString(), state.Name.Index.Value, state.Name.Revision, _dependencies.Clock.GetElapsedTime(state.Began).ToString());
         return true;
     }
 
     /// <summary>A full state whose parts are uploaded, but not yet its manifest.</summary>
-    private sealed record WrittenState(StateName Name, StateDescription Description, long Began, Task<IReadOnlyDictionary<MemberId, uint>> Hashes);
+    private sealed record WrittenState(FullStateName Name, FullStateManifest Description, long Began, Task<IReadOnlyDictionary<MemberId, uint>> Hashes);
 
     /// <summary>A linearizable read, with the wall-clock time and the monotonic timestamp from before it began.</summary>
     private sealed record Confirmation(long Second, long At, Task Applied);

@@ -8,7 +8,7 @@ namespace Etcd.Server.Auth.Issuers;
 /// Accepts the tokens of --auth-issuers, and follows changes of that list and of the issuers' keys. A call waits for an issuer only if no known
 /// key verifies its token. Thread-safe.
 /// </summary>
-internal sealed class ExternalTokens(string flag, IssuerList initial, long cacheBytes, IssuerParts parts)
+internal sealed class ExternalTokens(string flag, IssuerList initial, long cacheBytes, IssuerDependencies dependencies)
 {
     private const int RefusalsRememberedMax = 256;
 
@@ -22,7 +22,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     private static readonly TimeSpan ExpiryCheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<KeySource, SigningKeys> _keys = new();
-    private readonly ConcurrentDictionary<(string Subject, string Cause), LogThrottle> _refusals = new();
+    private readonly ConcurrentDictionary<(string Subject, string Cause), LoggerThrottle> _refusals = new();
     private volatile IssuerList _list = initial;
     private VerifiedTokens _verified = new(cacheBytes);
     private volatile string? _reloadError;
@@ -34,14 +34,14 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     /// <param name="changed">Gets each list that replaces the one in effect.</param>
     public async Task RunAsync(Action<IssuerList>? changed = null)
     {
-        IssuerLog.Loaded(parts.Logger, _list.Issuers.Length);
-        while (!parts.Stopping.IsCancellationRequested)
+        IssuerLogMessages.Loaded(dependencies.Logger, _list.Issuers.Length);
+        while (!dependencies.Stopping.IsCancellationRequested)
         {
             Reload(changed);
             foreach (IssuerEntry entry in _list.Issuers)
                 KeysOf(entry.Source).RefreshIfDue();
 
-            await Task.Delay(ReloadInterval, parts.Clock, parts.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(ReloadInterval, dependencies.Clock, dependencies.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         // Wait for the running fetches, because they write to the data directory.
@@ -50,7 +50,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
 
     /// <summary>Finds a token that has been verified and has not expired. Quick enough for any thread.</summary>
     public ExternalIdentity? Find(string token) =>
-        Volatile.Read(ref _verified).Find(token) is { } known && parts.Clock.GetUtcNow() < known.Expires ? known : null;
+        Volatile.Read(ref _verified).Find(token) is { } known && dependencies.Clock.GetUtcNow() < known.Expires ? known : null;
 
     /// <returns>Fails with InvalidAuthToken or IssuerUnavailable.</returns>
     public async Task<ExternalIdentity> VerifyAsync(string token, CancellationToken cancellation)
@@ -62,7 +62,7 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
             SigningKeys keys = KeysOf(source);
             Task fetch = keys.RefreshAsync();
             if (!keys.IsFailing)
-                await fetch.WaitAsync(KeyWaitMax, parts.Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await fetch.WaitAsync(KeyWaitMax, dependencies.Clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
             bool isCurrent = fetch.IsCompleted && !keys.IsFailing;
             verdict = await ValidateAsync(token);
@@ -77,14 +77,14 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
     /// <summary>Counts a refusal, and logs it unless it repeats a recent one. The caller learns only the error.</summary>
     public EtcdErrorException Refuse(string? subject, string cause, EtcdError error)
     {
-        parts.Refusals.Add();
+        dependencies.Refusals.Add();
         // Callers control the subject and parts of the cause, so the table must be bounded.
         if (_refusals.Count >= RefusalsRememberedMax)
             _refusals.Clear();
 
         string quoted = TokenRules.Quote(subject);
-        if (_refusals.GetOrAdd((quoted, cause), _ => new LogThrottle(parts.Clock, RefusalLogInterval)).IsDue())
-            IssuerLog.Refused(parts.Logger, quoted, cause);
+        if (_refusals.GetOrAdd((quoted, cause), _ => new LoggerThrottle(dependencies.Clock, RefusalLogInterval)).IsDue())
+            IssuerLogMessages.Refused(dependencies.Logger, quoted, cause);
 
         return error.ToException();
     }
@@ -119,8 +119,8 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
                 return;
             }
 
-            var wait = TimeSpan.FromTicks(Math.Clamp((identity.Expires - parts.Clock.GetUtcNow()).Ticks, TimeSpan.TicksPerMillisecond, ExpiryCheckInterval.Ticks));
-            await outdated.WaitAsync(wait, parts.Clock, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var wait = TimeSpan.FromTicks(Math.Clamp((identity.Expires - dependencies.Clock.GetUtcNow()).Ticks, TimeSpan.TicksPerMillisecond, ExpiryCheckInterval.Ticks));
+            await outdated.WaitAsync(wait, dependencies.Clock, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -131,14 +131,14 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
 
         // Take the cache before the rules and keys. If they change meanwhile, the result goes into a cache that is no longer used.
         VerifiedTokens cache = Volatile.Read(ref _verified);
-        TokenRules.Verdict verdict = await TokenRules.ValidateAsync(token, _list, source => KeysOf(source).Keys, parts.Clock.GetUtcNow());
+        TokenRules.Verdict verdict = await TokenRules.ValidateAsync(token, _list, source => KeysOf(source).Keys, dependencies.Clock.GetUtcNow());
         if (verdict.Identity is { } identity)
             cache.Add(identity);
 
         return verdict;
     }
 
-    private SigningKeys KeysOf(KeySource source) => _keys.GetOrAdd(source, added => new SigningKeys(added, parts, Invalidate));
+    private SigningKeys KeysOf(KeySource source) => _keys.GetOrAdd(source, added => new SigningKeys(added, dependencies, Invalidate));
 
     private void Invalidate() => Interlocked.Exchange(ref _verified, new VerifiedTokens(cacheBytes)).Outdated.SetResult();
 
@@ -156,13 +156,13 @@ internal sealed class ExternalTokens(string flag, IssuerList initial, long cache
 
             (_list, _reloadError) = (list, null);
             Invalidate();
-            IssuerLog.Loaded(parts.Logger, list.Issuers.Length);
+            IssuerLogMessages.Loaded(dependencies.Logger, list.Issuers.Length);
         }
         catch (FormatException e)
         {
-            parts.Failures.Add();
+            dependencies.Failures.Add();
             if (e.Message != _reloadError)
-                IssuerLog.NotReloaded(parts.Logger, e.Message);
+                IssuerLogMessages.NotReloaded(dependencies.Logger, e.Message);
 
             _reloadError = e.Message;
         }

@@ -23,7 +23,7 @@ internal sealed class SigningKeys
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMinutes(5);
 
     private readonly KeySource _source;
-    private readonly IssuerParts _parts;
+    private readonly IssuerDependencies _dependencies;
     private readonly Action _changed;
     private readonly string _fileName;
     private readonly Lock _gate = new();
@@ -34,15 +34,15 @@ internal sealed class SigningKeys
     private long? _begunAt;
     private bool _isQueued;
 
-    public SigningKeys(KeySource source, IssuerParts parts, Action changed)
+    public SigningKeys(KeySource source, IssuerDependencies dependencies, Action changed)
     {
-        (_source, _parts, _changed) = (source, parts, changed);
+        (_source, _dependencies, _changed) = (source, dependencies, changed);
         byte[] hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{source.Issuer}\n{source.KeysUrl}\n{source.KeysFile}"));
         _fileName = $"issuer-{Convert.ToHexStringLower(hash, 0, 16)}.jwks";
         try
         {
-            string text = Encoding.UTF8.GetString(parts.Folder.Read(_fileName));
-            if (BlankChecksum.IsWrongAtEndOf(text))
+            string text = Encoding.UTF8.GetString(dependencies.Folder.Read(_fileName));
+            if (WhitespaceChecksum.IsWrongAtEndOf(text))
                 throw new FormatException("its checksum does not match");
 
             if (text.Length > 0)
@@ -50,8 +50,8 @@ internal sealed class SigningKeys
         }
         catch (Exception e) when (e is IOException or FormatException)
         {
-            IssuerLog.KeyFileFailed(
-                parts.Logger, source.Issuer, e is IOException ? e.Message : $"{parts.Folder.PathOf(_fileName)} is corrupt: {e.Message}");
+            IssuerLogMessages.KeyFileFailed(
+                dependencies.Logger, source.Issuer, e is IOException ? e.Message : $"{dependencies.Folder.PathOf(_fileName)} is corrupt: {e.Message}");
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed class SigningKeys
     private TimeSpan TimeUntil(TimeSpan interval)
     {
         lock (_gate)
-            return _begunAt is { } begun ? interval - _parts.Clock.GetElapsedTime(begun) : TimeSpan.Zero;
+            return _begunAt is { } begun ? interval - _dependencies.Clock.GetElapsedTime(begun) : TimeSpan.Zero;
     }
 
     private async Task FetchAfterAsync(Task previous)
@@ -97,19 +97,19 @@ internal sealed class SigningKeys
         try
         {
             if (TimeUntil(IntervalMin) is { Ticks: > 0 } wait)
-                await Task.Delay(wait, _parts.Clock, _parts.Stopping);
+                await Task.Delay(wait, _dependencies.Clock, _dependencies.Stopping);
 
             lock (_gate)
-                (_isQueued, _begunAt) = (false, _parts.Clock.GetTimestamp());
+                (_isQueued, _begunAt) = (false, _dependencies.Clock.GetTimestamp());
 
-            Take(await _source.ReadAsync(_parts.Stopping));
+            Take(await _source.ReadAsync(_dependencies.Stopping));
         }
         catch (Exception e)
         {
             string error = e.InnerException is AuthenticationException handshake ? handshake.Message : e.Message;
-            _parts.Failures.Add();
-            if (error != _error && !_parts.Stopping.IsCancellationRequested)
-                IssuerLog.KeysNotFetched(_parts.Logger, _source.Issuer, _keys.Length, error);
+            _dependencies.Failures.Add();
+            if (error != _error && !_dependencies.Stopping.IsCancellationRequested)
+                IssuerLogMessages.KeysNotFetched(_dependencies.Logger, _source.Issuer, _keys.Length, error);
 
             _error = error;
         }
@@ -117,7 +117,7 @@ internal sealed class SigningKeys
 
     private void Take(string text)
     {
-        text += BlankChecksum.Of(text);
+        text += WhitespaceChecksum.Of(text);
         bool isNew = text != _text;
         if (isNew)
         {
@@ -126,19 +126,19 @@ internal sealed class SigningKeys
         }
 
         if (isNew || IsFailing)
-            IssuerLog.KeysFetched(_parts.Logger, _source.Issuer, _keys.Length);
+            IssuerLogMessages.KeysFetched(_dependencies.Logger, _source.Issuer, _keys.Length);
 
         _error = null;
         try
         {
             if (text != _saved)
-                _parts.Folder.Replace(_fileName, _fileName + ".tmp", Encoding.UTF8.GetBytes(text));
+                _dependencies.Folder.Replace(_fileName, _fileName + ".tmp", Encoding.UTF8.GetBytes(text));
 
             _saved = text;
         }
         catch (IOException e)
         {
-            IssuerLog.KeyFileFailed(_parts.Logger, _source.Issuer, e.Message);
+            IssuerLogMessages.KeyFileFailed(_dependencies.Logger, _source.Issuer, e.Message);
         }
     }
 
@@ -165,4 +165,4 @@ internal sealed class SigningKeys
 /// <param name="Clock">The clock.</param>
 /// <param name="Logger">The logger.</param>
 /// <param name="Stopping">Canceled when the member stops.</param>
-internal sealed record IssuerParts(FolderFiles Folder, Tally Failures, Tally Refusals, TimeProvider Clock, ILogger Logger, CancellationToken Stopping);
+internal sealed record IssuerDependencies(DirectoryFiles Folder, StripedCounter Failures, StripedCounter Refusals, TimeProvider Clock, ILogger Logger, CancellationToken Stopping);

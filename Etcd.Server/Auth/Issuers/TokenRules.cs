@@ -38,7 +38,7 @@ internal static class TokenRules
 
     public static async Task<Verdict> ValidateAsync(string token, IssuerList list, Func<KeySource, IReadOnlyList<SecurityKey>> keysOf, DateTimeOffset now)
     {
-        if (Parse(TokenChoice.Without(token)) is not { } jwt)
+        if (Parse(TokenUserChoice.Without(token)) is not { } jwt)
             return new("it is not a well-formed JWT");
 
         return await ValidateAsync(token, jwt, list, keysOf, now) with { Subject = jwt.Subject };
@@ -84,7 +84,7 @@ internal static class TokenRules
     private static ExternalIdentity? Choose(string token, List<ExternalIdentity> matches)
     {
         string[] users = [.. matches.SelectMany(static match => match.Users).Distinct()];
-        return users.FirstOrDefault(user => TokenChoice.Allows(token, user)) is { } chosen
+        return users.FirstOrDefault(user => TokenUserChoice.Allows(token, user)) is { } chosen
             ? matches.First(match => match.Users.Contains(chosen)) with { Token = new Secret(token), User = chosen, Users = users }
             : null;
     }

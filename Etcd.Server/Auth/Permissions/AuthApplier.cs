@@ -117,7 +117,7 @@ internal sealed class AuthApplier(AuthStore auth, Func<long> currentRevision)
         if (!now.Users.TryGetValue(request.Name, out AuthUser? user) || user.NoPassword == true)
             return Done(EtcdErrors.AuthFailed);
 
-        string? token = auth.Tokens.Assign(request.Name, request.SimpleToken, index);
+        string? token = auth.TokenProvider.Assign(request.Name, request.SimpleToken, index);
         return Answer(new AuthenticateResponse { Token = token ?? "" });
     }
 

@@ -17,7 +17,7 @@ namespace Etcd.Server.Auth.Tokens;
 /// <param name="key">The key.</param>
 /// <param name="lifetime">The lifetime of a token.</param>
 /// <param name="clock">The clock.</param>
-internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider clock) : ITokens, IDisposable
+internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider clock) : ITokenProvider, IDisposable
 {
     // Cache verified tokens: a verification takes tens of microseconds, and clients send the same token with each request.
     private const int CheckedMax = 4096;
@@ -120,7 +120,7 @@ internal sealed class JwtTokens(JwtKey key, TimeSpan lifetime, TimeProvider cloc
     }
 
     /// <inheritdoc cref="InvalidateUser"/>
-    public void RunOnce()
+    public void RemoveExpired()
     {
     }
 

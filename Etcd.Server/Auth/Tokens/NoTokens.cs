@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Auth.Tokens;
 
 /// <summary>No tokens: sign-in by password is impossible (an empty --auth-token).</summary>
-internal sealed class NoTokens : ITokens
+internal sealed class NoTokens : ITokenProvider
 {
     private NoTokens()
     {
@@ -42,7 +42,7 @@ internal sealed class NoTokens : ITokens
     }
 
     /// <inheritdoc/>
-    public void RunOnce()
+    public void RemoveExpired()
     {
     }
 }

@@ -10,7 +10,7 @@ namespace Etcd.Server.Auth.Tokens;
 /// must produce the same token.) Every member that applies the entry knows the token, until it has not been used there for its
 /// lifetime or the member restarts. Thread-safe.
 /// </summary>
-internal sealed class SimpleTokens : ITokens
+internal sealed class SimpleTokens : ITokenProvider
 {
     private const int PrefixLength = 16;
     private const int TokenBytes = 256;
@@ -108,7 +108,7 @@ internal sealed class SimpleTokens : ITokens
     public void Clear() => _holders.Clear();
 
     /// <inheritdoc/>
-    public void RunOnce()
+    public void RemoveExpired()
     {
         long now = _clock.GetTimestamp();
         if (_clock.GetElapsedTime(_checkedAt, now) < Sweep)

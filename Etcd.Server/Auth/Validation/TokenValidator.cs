@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Auth.Validation;
 
 /// <summary>
-/// Validates a caller's token and finds its user. The token may be one of this cluster (<see cref="ITokens"/>) or of an external issuer
+/// Validates a caller's token and finds its user. The token may be one of this cluster (<see cref="ITokenProvider"/>) or of an external issuer
 /// (<see cref="ExternalTokens"/>). Thread-safe.
 /// </summary>
 /// <param name="store">Users and this cluster's tokens.</param>
@@ -41,7 +41,7 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
         if (IsExternal(token))
             return FindExternalAsync(token, cancellation);
 
-        LogIndex origin = store.Tokens.OriginOf(token);
+        LogIndex origin = store.TokenProvider.OriginOf(token);
         // A token whose index is further ahead than any member can be is forged, so it is refused without a wait.
         return origin > applied && origin <= status.Committed + Limits.CommittedApplyGapMax
             ? FindLaterAsync(token, cancellation)
@@ -50,7 +50,7 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
 
     /// <summary>Whether a token, or a password, must be validated by <see cref="Issuers"/>.</summary>
     public bool IsExternal(string token) =>
-        Issuers is not null && TokenRules.LooksLikeJwt(token) && !(store.Tokens is JwtTokens own && own.IsOwnKind(token));
+        Issuers is not null && TokenRules.LooksLikeJwt(token) && !(store.TokenProvider is JwtTokens own && own.IsOwnKind(token));
 
     public static string WithoutScheme(string token) =>
         token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
@@ -111,7 +111,7 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
         if (Issuers?.Find(token) is { } identity)
             return TryMap(identity, now, out who);
 
-        bool isKnown = !IsExternal(token) && store.Tokens.TryFind(token, now.Revision, out who);
+        bool isKnown = !IsExternal(token) && store.TokenProvider.TryFind(token, now.Revision, out who);
         isAhead = who.Revision > now.Revision;
         return isKnown && (who.Revision >= now.Revision || now.HasSamePassword(who));
     }
@@ -119,7 +119,7 @@ internal sealed class TokenValidator(AuthStore store, ExternalTokens? issuers, I
     private EtcdErrorException Refuse(string token)
     {
         // Log a short hash, which tells tokens apart but cannot be used as one.
-        TokenLog.InvalidToken(log, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)))[..12]);
+        TokenLogMessages.InvalidToken(log, Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(token)))[..12]);
         return EtcdErrors.InvalidAuthToken.ToException();
     }
 }

@@ -40,7 +40,7 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
     public string FilePath { get; } = Path.Combine(folder, "db");
 
     /// <summary>Whether the file exists and is etcd's database, rather than this server's guard file.</summary>
-    public bool IsEtcds => files.FileExists(FilePath) && !IsOurs();
+    public bool IsEtcdDatabase => files.FileExists(FilePath) && !IsOurs();
 
     /// <summary>Whether a restore wrote the database, and it no longer matches its SHA-256. An empty commit of bbolt leaves that in place.</summary>
     public bool IsCorruptSinceRestore()
@@ -67,7 +67,7 @@ internal sealed class EtcdDatabaseFile(IFileSystem files, string folder, bool sy
     /// disk, there may be no file or still etcd's; the next start tries again. Until then the log has all that etcd would lack.
     /// </summary>
     /// <returns>The new path of etcd's database; null if there was none.</returns>
-    public string? TakePlace()
+    public string? ReplaceWithGuardFile()
     {
         string? kept = null;
         if (files.FileExists(FilePath))

@@ -88,7 +88,7 @@ internal sealed record EtcdLogState(Term TermAtIndex, ClusterState.Snapshot Memb
             return new ClusterState.Snapshot([], null, []);
 
         Snapshot? file = snapshots.Find(mark.Index, mark.Term);
-        ClusterState.Snapshot found = (file is null ? null : MembershipStore.Decode(file.Data, out hasClientsKeys))
+        ClusterState.Snapshot found = (file is null ? null : V2MembershipStore.Decode(file.Data, out hasClientsKeys))
             ?? new ClusterState.Snapshot(known, null, []);
         return (mark.ConfState ?? file?.Configuration) is not { } votes ? found : found with
         {
@@ -125,7 +125,7 @@ internal sealed record EtcdLogState(Term TermAtIndex, ClusterState.Snapshot Memb
         {
             return entry.Type == EntryType.Normal
                 && CommandReader.PeekField(entry.Data.Span) == LegacyRequest.MethodField
-                && LegacyRequest.IsClients(entry.Data.Span);
+                && LegacyRequest.IsClientRequest(entry.Data.Span);
         }
         catch (ProtoFormatException)
         {

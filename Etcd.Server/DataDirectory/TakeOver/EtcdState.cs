@@ -115,7 +115,7 @@ internal sealed class EtcdState
     /// <param name="files">The file system.</param>
     /// <param name="store">The store's folder. It must be locked, so that leftovers of an interrupted start are already deleted.</param>
     /// <exception cref="TakeOverException">There is too little room.</exception>
-    public void RequireRoom(IFileSystem files, string store)
+    public void RequireDiskSpace(IFileSystem files, string store)
     {
         long free = files.FreeBytes(store);
         if (free < Bytes)

@@ -27,7 +27,7 @@ internal static class AuthSettings
     /// <param name="log">Receives warnings for the operator.</param>
     /// <exception cref="FormatException">The flag is invalid. The message is etcd's where etcd has one.</exception>
     /// <exception cref="IOException">A key file cannot be read.</exception>
-    public static ITokens Tokens(ServerOptions options, TimeProvider clock, LogIndex replayed, MemoryBudget memory, ILogger log)
+    public static ITokenProvider Tokens(ServerOptions options, TimeProvider clock, LogIndex replayed, MemoryBudget memory, ILogger log)
     {
         (string kind, Dictionary<string, string> given) = Read(options.AuthToken);
         switch (kind)
@@ -35,7 +35,7 @@ internal static class AuthSettings
             case "":
                 return NoTokens.Instance;
             case "simple":
-                HostingLog.SimpleTokens(log);
+                HostingLogMessages.SimpleTokens(log);
                 return new SimpleTokens(clock, options.AuthTokenLifetime, RandomNumberGenerator.GetInt32, replayed) { BytesMax = memory.QueueBytes };
             case "jwt":
                 return MakeJwt(given, clock, log);
@@ -52,7 +52,7 @@ internal static class AuthSettings
         int cost = options.BcryptCost;
         if (cost is < PasswordHash.CostMin or > PasswordHash.CostMax)
         {
-            HostingLog.BcryptCostInvalid(log, PasswordHash.CostMin, PasswordHash.CostMax, PasswordHash.CostDefault, cost);
+            HostingLogMessages.BcryptCostInvalid(log, PasswordHash.CostMin, PasswordHash.CostMax, PasswordHash.CostDefault, cost);
             cost = PasswordHash.CostDefault;
         }
 
@@ -77,7 +77,7 @@ internal static class AuthSettings
     {
         string[] unknown = [.. given.Keys.Except([SignMethod, PublicKey, PrivateKey, Lifetime])];
         if (unknown.Length > 0)
-            HostingLog.UnknownTokenOptions(log, unknown);
+            HostingLogMessages.UnknownTokenOptions(log, unknown);
 
         TimeSpan lifetime = given.GetValueOrDefault(Lifetime, "") is { Length: > 0 } text ? GoDuration.Parse(text) : Limits.WebTokenLifetime;
         JwtKey key = JwtKeys.Make(given.GetValueOrDefault(SignMethod, ""), ReadFile(given, PublicKey), ReadFile(given, PrivateKey));

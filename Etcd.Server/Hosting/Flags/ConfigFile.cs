@@ -31,7 +31,7 @@ internal static class ConfigFile
     };
 
     /// <summary>Keys of etcd's file that have no flag. They have no effect here.</summary>
-    public static IReadOnlySet<string> Idle { get; } = new HashSet<string>(StringComparer.Ordinal)
+    public static IReadOnlySet<string> IgnoredKeys { get; } = new HashSet<string>(StringComparer.Ordinal)
     {
         "skip-client-san-verification", "grpc-additional-server-options",
         "discovery-auth-token", "discovery-server-name", "discovery-max-request-bytes", "discovery-max-recv-bytes",

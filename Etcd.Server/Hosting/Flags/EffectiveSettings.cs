@@ -18,7 +18,7 @@ internal static class EffectiveSettings
         .. Place(o),
         .. Cluster(o),
         .. Limits(o),
-        .. Upkeep(o),
+        .. Maintenance(o),
         .. Security(o),
         .. Observability(o),
     ];
@@ -88,7 +88,7 @@ internal static class EffectiveSettings
         new("unsafe-no-fsync", o.UnsafeNoFsync),
     ];
 
-    private static IEnumerable<KeyValuePair<string, object?>> Upkeep(ServerOptions o) =>
+    private static IEnumerable<KeyValuePair<string, object?>> Maintenance(ServerOptions o) =>
     [
         new("auto-compaction-mode", o.AutoCompactionMode),
         new("auto-compaction-retention", o.AutoCompactionRetention),

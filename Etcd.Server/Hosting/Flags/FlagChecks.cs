@@ -31,7 +31,7 @@ internal static class FlagChecks
             "--advertise-client-urls is required when --listen-client-urls is set explicitly");
         Require(
             options.CompactHashCheckTime > TimeSpan.Zero, $"--compact-hash-check-time must be >0 (set to {options.CompactHashCheckTime.TotalSeconds}s)");
-        Require(!options.SocketReusePort || SharedPorts.AreSupported, "--socket-reuse-port: this system cannot share ports");
+        Require(!options.SocketReusePort || ReusePortSocket.AreSupported, "--socket-reuse-port: this system cannot share ports");
         CheckCompaction(options);
         CheckCluster(options);
         CheckTls(options);
@@ -202,7 +202,7 @@ internal static class FlagChecks
     {
         try
         {
-            Require(path.Length == 0 || Existence.IsFile(path), $"--{flag}: no such file: {path}");
+            Require(path.Length == 0 || PathExistence.IsFile(path), $"--{flag}: no such file: {path}");
         }
         catch (FileSystemException e)
         {

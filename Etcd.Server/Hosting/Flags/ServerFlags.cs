@@ -98,7 +98,7 @@ internal static class ServerFlags
         string path, IReadOnlySet<string> given, IReadOnlyDictionary<string, string> environment)
     {
         (string Name, string Value)[] settings = [.. ConfigFile.Read(path)];
-        string[] idle = [.. settings.Select(s => s.Name).Where(ConfigFile.Idle.Contains)];
+        string[] idle = [.. settings.Select(s => s.Name).Where(ConfigFile.IgnoredKeys.Contains)];
         settings = [.. settings.Where(s => !idle.Contains(s.Name))];
         string[] unknown = [.. settings.Select(s => s.Name).Where(n => n == "config-file" || !All.Any(f => f.Name == n && !f.IsArgumentOnly))];
         if (unknown.Length > 0)

@@ -264,7 +264,7 @@ internal sealed record ServerOptions
     public IReadOnlyList<Auth.ManagedUser>? ManagedUsers { get; init; }
 
     /// <summary>The location of the archive (--archive, --archive-s3-endpoint).</summary>
-    public ArchivePlace Archive { get; init; } = new("", "");
+    public ArchiveLocation Archive { get; init; } = new("", "");
 
     /// <summary>How often the archive is written, and how long it is kept (--archive-retention-days).</summary>
     public ArchiveOptions ArchivePace { get; init; } = new();

@@ -16,10 +16,10 @@ namespace Etcd.Server.Hosting.Listeners;
 internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposable?> admit, Action? refused, TimeProvider time, ILogger logger)
 {
     // Read once, because reading the limit opens a file.
-    private readonly int? _files = FileLimit.Current;
+    private readonly int? _files = FileDescriptorLimit.Current;
 
     // Throttled, because refused clients retry constantly.
-    private readonly LogThrottle _line = new(time, TimeSpan.FromMinutes(10));
+    private readonly LoggerThrottle _line = new(time, TimeSpan.FromMinutes(10));
 
     private int _open;
 
@@ -31,7 +31,7 @@ internal sealed class ConnectionLimit(int max, Func<ConnectionContext, IDisposab
     {
         int open = Interlocked.Increment(ref _open);
         if (open > max && _line.IsDue())
-            ListenerLog.LimitReached(logger, max, _files);
+            ListenerLogMessages.LimitReached(logger, max, _files);
         if (open - Headroom <= max)
             return true;
 

@@ -121,7 +121,7 @@ internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnect
         {
             // Other errors mean that this machine has no IPv6.
             if (failure.SocketErrorCode is SocketError.AddressAlreadyInUse or SocketError.AccessDenied)
-                ListenerLog.IPv6LoopbackTaken(_logger, address.ToString(), failure.Message);
+                ListenerLogMessages.IPv6LoopbackTaken(_logger, address.ToString(), failure.Message);
 
             return null;
         }

@@ -45,7 +45,7 @@ internal sealed class EtcdListenerOptions
     /// Number of file descriptors to keep free: connections are refused if no more than this are left. This keeps the member running and
     /// reachable for its peers, whatever uses up the descriptors.
     /// </summary>
-    public int FilesSpared { get; set; } = 32;
+    public int ReservedFileDescriptors { get; set; } = 32;
 
     /// <summary>Changes how the connections of a socket are created, before it listens; null for no change.</summary>
     public Action<SocketConnectionContextFactory>? PrepareConnections { get; set; }

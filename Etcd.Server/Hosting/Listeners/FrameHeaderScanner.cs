@@ -84,6 +84,6 @@ internal struct FrameHeaderScanner
 
     /// <summary>The contents of a frame header.</summary>
     /// <param name="Type">The frame's type.</param>
-    /// <param name="IsAnswer">The first flag, which is ACK for PING and SETTINGS frames.</param>
-    public readonly record struct Frame(byte Type, bool IsAnswer);
+    /// <param name="IsAck">The first flag, which is ACK for PING and SETTINGS frames.</param>
+    public readonly record struct Frame(byte Type, bool IsAck);
 }

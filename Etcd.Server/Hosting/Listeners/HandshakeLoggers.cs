@@ -27,8 +27,8 @@ internal sealed class HandshakeLoggers(ILoggerFactory inner) : ILoggerFactory
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (Handshake.Current is { } handshake)
-                handshake.Failure = exception ?? (eventId.Name == TimedOut ? new TimeoutException() : handshake.Failure);
+            if (TlsHandshakeResult.Current is { } tlsHandshakeResult)
+                tlsHandshakeResult.Failure = exception ?? (eventId.Name == TimedOut ? new TimeoutException() : tlsHandshakeResult.Failure);
 
             if (inner.IsEnabled(logLevel))
                 inner.Log(logLevel, eventId, state, exception, formatter);

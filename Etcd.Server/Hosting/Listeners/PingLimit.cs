@@ -109,7 +109,7 @@ internal sealed class PingLimit(TimeSpan interval, TimeProvider clock)
                 ReadOnlySpan<byte> bytes = part.Span;
                 while (_heads.Next(ref bytes, out FrameHeaderScanner.Frame frame))
                 {
-                    if (frame is { Type: FrameHeaderScanner.Ping, IsAnswer: false })
+                    if (frame is { Type: FrameHeaderScanner.Ping, IsAck: false })
                         strikes.OnPing();
                 }
             }

@@ -113,7 +113,7 @@ internal sealed class SharedListener : IAsyncDisposable
         }
         catch (Exception failure)
         {
-            ListenerLog.ConnectionFailed(_logger, _plan.ToString(), failure);
+            ListenerLogMessages.ConnectionFailed(_logger, _plan.ToString(), failure);
         }
 
         await CloseAsync(connection);

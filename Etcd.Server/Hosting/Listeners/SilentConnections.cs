@@ -64,7 +64,7 @@ internal sealed class SilentConnections(EtcdListenerOptions options, TimeProvide
         while (true)
         {
             ReadResult result = await input.ReadAsync(stopped);
-            WireProtocol? protocol = result.Buffer.IsEmpty ? null : FirstBytes.Classify(result.Buffer);
+            WireProtocol? protocol = result.Buffer.IsEmpty ? null : ProtocolDetector.Classify(result.Buffer);
             if (protocol is not null || result.IsCompleted)
             {
                 // Neither consume nor examine anything: the next reader must get these bytes immediately.

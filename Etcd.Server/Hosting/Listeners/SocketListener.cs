@@ -25,7 +25,7 @@ internal sealed class SocketListener : IConnectionListener
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _unbound = new();
-    private readonly LogThrottle _line;
+    private readonly LoggerThrottle _line;
 
     /// <summary>Starts to listen.</summary>
     /// <param name="socket">A bound socket, which is closed with the listener.</param>
@@ -41,9 +41,9 @@ internal sealed class SocketListener : IConnectionListener
         _socket = socket;
         _noDelay = transport.NoDelay && socket.LocalEndPoint is IPEndPoint;
         _limit = limit;
-        _fileMax = OperatingSystem.IsWindows() || FileLimit.Current is not { } files ? int.MaxValue : files - options.FilesSpared;
+        _fileMax = OperatingSystem.IsWindows() || FileDescriptorLimit.Current is not { } files ? int.MaxValue : files - options.ReservedFileDescriptors;
         _time = time;
-        _line = new LogThrottle(time, TimeSpan.FromMinutes(10));
+        _line = new LoggerThrottle(time, TimeSpan.FromMinutes(10));
         _logger = loggers.CreateLogger("Etcd.Server.Listeners");
         _connections = new SocketConnectionContextFactory(Settings(transport), loggers.CreateLogger("Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets"));
         options.PrepareConnections?.Invoke(_connections);
@@ -144,7 +144,7 @@ internal sealed class SocketListener : IConnectionListener
             return;
 
         if (_line.IsDue())
-            ListenerLog.AcceptFailed(_logger, EndPoint.ToString()!, failure.Message);
+            ListenerLogMessages.AcceptFailed(_logger, EndPoint.ToString()!, failure.Message);
 
         await Task.Delay(RetryPause, _time, _unbound.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

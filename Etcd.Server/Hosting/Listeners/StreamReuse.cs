@@ -35,7 +35,7 @@ internal static class StreamReuse
                 catch (Exception e) when (e is MissingMemberException or TypeLoadException or InvalidCastException)
                 {
                     isKnown = false;
-                    ListenerLog.KestrelUnknown(logger, e.Message);
+                    ListenerLogMessages.KestrelUnknown(logger, e.Message);
                 }
             }
 

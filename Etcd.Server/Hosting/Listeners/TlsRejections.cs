@@ -22,12 +22,12 @@ internal static class TlsRejections
         Action<ConnectionContext, string> log = Log(services);
         return next => async connection =>
         {
-            var handshake = new Handshake();
-            connection.Features.Set(handshake);
-            Handshake.Current = handshake;
+            var tlsHandshakeResult = new TlsHandshakeResult();
+            connection.Features.Set(tlsHandshakeResult);
+            TlsHandshakeResult.Current = tlsHandshakeResult;
             await next(connection);
-            if (!handshake.IsPassed)
-                log(connection, handshake.Reason);
+            if (!tlsHandshakeResult.IsPassed)
+                log(connection, tlsHandshakeResult.Reason);
         };
     }
 
@@ -35,19 +35,19 @@ internal static class TlsRejections
     /// <param name="tls">Decides which clients to admit.</param>
     public static Func<ConnectionDelegate, ConnectionDelegate> Admitted(TlsPort tls) => next => async connection =>
     {
-        Handshake handshake = connection.Features.GetRequiredFeature<Handshake>();
+        TlsHandshakeResult tlsHandshakeResult = connection.Features.GetRequiredFeature<TlsHandshakeResult>();
         if (tls.Admit is { } admit
             && connection.Features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } certificate
             && await admit(certificate, connection.RemoteEndPoint, connection.ConnectionClosed) is { } reason)
         {
-            handshake.Refusal = reason;
+            tlsHandshakeResult.Refusal = reason;
             connection.Abort();
             return;
         }
 
-        handshake.IsPassed = true;
+        tlsHandshakeResult.IsPassed = true;
         // Requests must not inherit the handshake through the async context.
-        Handshake.Current = null;
+        TlsHandshakeResult.Current = null;
         await next(connection);
     };
 
@@ -62,7 +62,7 @@ internal static class TlsRejections
             // The bytes are available: the listener has already read them to detect the protocol.
             if (connection.Transport.Input.TryRead(out ReadResult first))
             {
-                bool isTls = !first.Buffer.IsEmpty && FirstBytes.Classify(first.Buffer) == WireProtocol.Tls;
+                bool isTls = !first.Buffer.IsEmpty && ProtocolDetector.Classify(first.Buffer) == WireProtocol.Tls;
                 connection.Transport.Input.AdvanceTo(first.Buffer.Start);
                 if (isTls)
                     log(connection, NoTls);
@@ -76,7 +76,7 @@ internal static class TlsRejections
     {
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(TlsRejections).FullName!);
         Action<ILogger, string, string, string> log =
-            services.GetRequiredService<IOptions<EtcdListenerOptions>>().Value.IsForPeers ? ListenerLog.PeerRejected : ListenerLog.Rejected;
+            services.GetRequiredService<IOptions<EtcdListenerOptions>>().Value.IsForPeers ? ListenerLogMessages.PeerRejected : ListenerLogMessages.Rejected;
         return (connection, reason) => log(
             logger, connection.RemoteEndPoint?.ToString() ?? "", connection.Features.Get<ITlsHandshakeFeature>()?.HostName ?? "", reason);
     }

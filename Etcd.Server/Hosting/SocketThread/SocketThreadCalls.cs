@@ -62,7 +62,7 @@ internal sealed class SocketThreadCalls(
         if (runtime.Major == KestrelInternals.TestedMajorVersion)
             return true;
 
-        ListenerLog.CallsStayOnPool(logger, $"running on .NET {runtime}, but tested with .NET {KestrelInternals.TestedMajorVersion}");
+        ListenerLogMessages.CallsStayOnPool(logger, $"running on .NET {runtime}, but tested with .NET {KestrelInternals.TestedMajorVersion}");
         return false;
     }
 
@@ -110,7 +110,7 @@ internal sealed class SocketThreadCalls(
         catch (Exception e) when (KestrelInternals.IsMissing(e))
         {
             _isOff = true;
-            ListenerLog.CallsStayOnPool(logger, e.Message);
+            ListenerLogMessages.CallsStayOnPool(logger, e.Message);
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     public static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(5);
 
     /// <summary>The longest backoff.</summary>
-    public static readonly TimeSpan RestMax = TimeSpan.FromMilliseconds(320);
+    public static readonly TimeSpan BackoffMax = TimeSpan.FromMilliseconds(320);
 
     /// <summary>
     /// A thread that is busy for more than this fraction of an interval keeps calls waiting. So does a thread that never sleeps, because
@@ -39,20 +39,20 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
     private long? _slept;
     private int _calls;
     private volatile bool _hasReturns;
-    private TimeSpan _rest;
-    private long _restsUntil;
+    private TimeSpan _backoff;
+    private long _backoffUntil;
 
     /// <summary>
     /// The shared instance: .NET polls the sockets of all servers in a process with one thread. From 45 CPUs on, or 12 on Arm, it uses
     /// several threads. Their work and calls then add up, and their sleep counts are meaningless.
     /// </summary>
-    public static SocketThreadLoad OfProcess { get; } = new(TimeProvider.System, ThreadSwitches.Sleeps);
+    public static SocketThreadLoad OfProcess { get; } = new(TimeProvider.System, ContextSwitchCounters.Sleeps);
 
     /// <summary>The clock's timestamp.</summary>
     public long Now => clock.GetTimestamp();
 
     /// <summary>Whether the socket thread is to serve calls at a timestamp.</summary>
-    public bool IsLightAt(long now) => now >= Volatile.Read(ref _restsUntil);
+    public bool IsLightAt(long now) => now >= Volatile.Read(ref _backoffUntil);
 
     /// <summary>Counts a call that begins on the socket thread.</summary>
     public void CountCall(bool hasPeers) => Interlocked.Add(ref _calls, hasPeers ? WeightWithPeers : 1);
@@ -81,13 +81,13 @@ internal sealed class SocketThreadLoad(TimeProvider clock, Func<long?> sleeps)
             int calls = Interlocked.Exchange(ref _calls, 0);
             if (calls > CallsMax * (length / Interval) || share > ShareMax || (share > 0.5 && _slept is not null && _slept == sleeps()))
             {
-                _rest = TimeSpan.FromTicks(Math.Clamp(2 * _rest.Ticks, Interval.Ticks, RestMax.Ticks));
-                Volatile.Write(ref _restsUntil, now + (long)(_rest.TotalSeconds * clock.TimestampFrequency));
+                _backoff = TimeSpan.FromTicks(Math.Clamp(2 * _backoff.Ticks, Interval.Ticks, BackoffMax.Ticks));
+                Volatile.Write(ref _backoffUntil, now + (long)(_backoff.TotalSeconds * clock.TimestampFrequency));
             }
             else if (!_hasReturns)
             {
                 // Halve the backoff instead of resetting it: one light interval may only be a pause of the clients.
-                _rest /= 2;
+                _backoff /= 2;
             }
 
             (_began, _hasReturns) = (null, false);

@@ -16,10 +16,10 @@ internal sealed class OsFileSystem(LockKind locks) : IFileSystem
     public IDataFile? TryOpenLocked(string path, FileOpenMode mode) => OsDataFile.TryOpenLocked(path, mode, locks);
 
     /// <inheritdoc/>
-    public bool FileExists(string path) => Existence.IsFile(path);
+    public bool FileExists(string path) => PathExistence.IsFile(path);
 
     /// <inheritdoc/>
-    public bool DirectoryExists(string path) => Existence.IsDirectory(path);
+    public bool DirectoryExists(string path) => PathExistence.IsDirectory(path);
 
     /// <inheritdoc/>
     public void CreateDirectory(string path)

@@ -10,7 +10,7 @@ namespace Etcd.Server.Lease.Renewals;
 /// Routes lease renewals and TTL queries. The leader serves them from its lease manager, after a ReadIndex confirms its leadership
 /// (etcd issue 15247). Other members forward them to the leader. Thread-safe.
 /// </summary>
-internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCalls calls, LeaderCalls leader) : ILeaseTime
+internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCalls calls, LeaderForwarder leader) : ILeaseRenewals
 {
     private static readonly LeaseTimeToLive Unknown = new(LeaseStatus.NotFound, -1, 0, []);
 
@@ -27,7 +27,7 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
                 if (renewal is { Status: LeaseStatus.Ok or LeaseStatus.NotFound, HasCheckpoint: false })
                     return renewal.TtlSeconds;
             }
-            catch (EtcdErrorException e) when (LeaderCalls.IsOfNoLeader(e.Error))
+            catch (EtcdErrorException e) when (LeaderForwarder.IsNoLeaderError(e.Error))
             {
                 // Continue as if this member had not led.
             }
@@ -91,7 +91,7 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
         {
             case LeaseStatus.Ok when renewal.HasCheckpoint:
                 // Otherwise the next leader would start with the remaining time from before this renewal.
-                bool isForgotten = await ForgetCheckpointAsync(lease, renewal, term);
+                bool isForgotten = await ResetCheckpointAsync(lease, renewal, term);
                 return isForgotten ? (LeaseStatus.Ok, renewal.TtlSeconds) : (LeaseStatus.NotPrimary, 0);
             case LeaseStatus.Ok:
                 return (LeaseStatus.Ok, renewal.TtlSeconds);
@@ -109,7 +109,7 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
         await node.LinearizeAsync(cancellation);
         LeaseTimeToLive known = leases.TimeToLive(lease, withKeys);
         // A member that has just lost leadership still knows the leases, but its answer may be outdated.
-        return node.KeepsLeasesIn != default ? known : known with { Status = LeaseStatus.NotPrimary };
+        return node.LeasePrimaryTerm != default ? known : known with { Status = LeaseStatus.NotPrimary };
     }
 
     /// <summary>Passes on the renewal of a member that cannot reach the leader. One attempt: that member retries.</summary>
@@ -141,26 +141,26 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
 
         Task confirmed = node.ConfirmLeaderAsync(cancellation);
         // On a lossy link the quorum may take seconds, and a renewal that has arrived in time must not expire meanwhile.
-        if (!confirmed.IsCompleted && node.KeepsLeasesIn != default)
+        if (!confirmed.IsCompleted && node.LeasePrimaryTerm != default)
             leases.Extend(lease);
 
         await confirmed;
         // The order matters: once an entry is no longer pending, its effect is visible in the leases.
-        if (node.KeepsLeasesIn == default || node.MayEndLease(lease) || !leases.Exists(lease))
+        if (node.LeasePrimaryTerm == default || node.MayRevokeLease(lease) || !leases.Exists(lease))
         {
             await node.LinearizeAsync(cancellation);
             if (check is not null)
                 await check();
         }
 
-        Term term = node.KeepsLeasesIn;
+        Term term = node.LeasePrimaryTerm;
         return (term == default ? new LeaseRenewal(LeaseStatus.NotPrimary, 0) : leases.Renew(lease), term);
     }
 
     /// <summary>
     /// Proposed in the term of the renewal or not at all: a later leader has already started with the checkpoint and must be asked itself.
     /// </summary>
-    private async Task<bool> ForgetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term)
+    private async Task<bool> ResetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term)
     {
         try
         {

@@ -15,11 +15,11 @@ internal sealed class AutoBootstrap
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(15);
 
-    private readonly LifecycleParts _parts;
+    private readonly LifecycleDependencies _dependencies;
     private readonly ServerOptions _options;
     private readonly MemberId _self;
     private readonly ProcessStatus _status;
-    private readonly ArchiveSurvey _archive;
+    private readonly BootstrapArchiveProbe _archive;
 
     // Null if this member never founds a cluster.
     private readonly ClusterBootstrap? _planned;
@@ -30,16 +30,16 @@ internal sealed class AutoBootstrap
 
     /// <summary>Derives the member's planned identity from the flags, without contacting any peer.</summary>
     /// <exception cref="ClusterStartException">The flags contradict each other.</exception>
-    public AutoBootstrap(LifecycleParts parts, ProcessStatus status)
+    public AutoBootstrap(LifecycleDependencies dependencies, ProcessStatus status)
     {
-        (_parts, _status, _archive) = (parts, status, new ArchiveSurvey(parts));
-        ServerOptions options = _options = parts.Options;
+        (_dependencies, _status, _archive) = (dependencies, status, new BootstrapArchiveProbe(dependencies));
+        ServerOptions options = _options = dependencies.Options;
         bool isListed = InitialCluster.Of(options).Members.ContainsKey(options.Name);
         _planned = isListed && options.InitialClusterState == InitialClusterState.New ? ClusterBootstrap.New(options) : null;
         _self = _planned?.Self.Id ?? ClusterIds.ForMember(InitialCluster.Advertised(options), options.InitialClusterToken);
     }
 
-    private bool IsWilling => _planned is not null && _hasListened && _status.Unlisted.Length == 0;
+    private bool IsReadyToFound => _planned is not null && _hasListened && _status.Unlisted.Length == 0;
 
     /// <summary>
     /// How long to listen for unlisted members. A member with data dials its peers continuously, and one attempt at a dead address
@@ -53,58 +53,58 @@ internal sealed class AutoBootstrap
     /// </summary>
     public async Task<ClusterBootstrap> RunAsync(Func<Task> listen, CancellationToken cancellation)
     {
-        _status.Show(MemberState.Waiting, Answer);
+        _status.Publish(MemberState.Waiting, Answer);
         await listen();
-        long began = _parts.Clock.GetTimestamp();
+        long began = _dependencies.Clock.GetTimestamp();
         string[] logged = [];
         while (true)
         {
-            _hasListened = _parts.Clock.GetElapsedTime(began) >= ListeningTime(_options);
-            string? start = _parts.Starts.Pending(_self);
-            EmptyFacts facts = await SurveyAsync(start, cancellation);
-            Decision decision = _parts.Decide(facts);
-            List<string> obstacles = [.. decision.Obstacles];
-            switch (decision.Step)
+            _hasListened = _dependencies.Clock.GetElapsedTime(began) >= ListeningTime(_options);
+            string? start = _dependencies.Starts.Pending(_self);
+            EmptyMemberFacts facts = await SurveyAsync(start, cancellation);
+            LifecycleDecision lifecycleDecision = _dependencies.Decide(facts);
+            List<string> obstacles = [.. lifecycleDecision.Obstacles];
+            switch (lifecycleDecision.Step)
             {
-                case NextStep.Found when start is null:
+                case LifecycleStep.Found when start is null:
                     // In the next round, all others record this start.
-                    _parts.Starts.Begin(_self, _parts.NewName());
+                    _dependencies.Starts.Begin(_self, _dependencies.NewName());
                     continue;
-                case NextStep.Found:
-                    return Found(decision.Reason);
-                case NextStep.Join when await TryJoinAsync(facts.Replies, obstacles, cancellation) is { } joined:
+                case LifecycleStep.Found:
+                    return Found(lifecycleDecision.Reason);
+                case LifecycleStep.Join when await TryJoinAsync(facts.Replies, obstacles, cancellation) is { } joined:
                     return joined;
-                case NextStep.Restore when facts.Archive.Restorable is { } end:
-                    await _status.OrderAsync(end.AsSource(new(RecoveryOrder.NewMember(_parts), end.Timeline.Name.ClusterId) { IsAutomatic = true }), cancellation);
+                case LifecycleStep.Restore when facts.Archive.Restorable is { } end:
+                    await _status.OrderAsync(end.AsSource(new(RecoveryOrder.NewMember(_dependencies), end.Timeline.Name.ClusterId) { IsAutomatic = true }), cancellation);
                     break;
-                case var _ when _hasListened && !obstacles.Append(decision.Reason).SequenceEqual(logged):
-                    logged = [.. obstacles, decision.Reason];
-                    MembershipLog.WaitsToFoundOrJoin(_parts.Log, obstacles, decision.Reason);
+                case var _ when _hasListened && !obstacles.Append(lifecycleDecision.Reason).SequenceEqual(logged):
+                    logged = [.. obstacles, lifecycleDecision.Reason];
+                    MembershipLogMessages.WaitsToFoundOrJoin(_dependencies.Log, obstacles, lifecycleDecision.Reason);
                     break;
                 default:
                     break;
             }
 
-            await Task.Delay(Pause, _parts.Clock, cancellation);
+            await Task.Delay(Pause, _dependencies.Clock, cancellation);
         }
     }
 
-    private FirstStartAnswer Answer(FirstStartQuestion question)
+    private FirstStartResponse Answer(FirstStartRequest question)
     {
-        ulong cluster = IsWilling ? _planned!.Self.ClusterId : 0;
-        FirstStartAnswer answer = _parts.Starts.Answer(question, isEmpty: true, isKnown: false) with { Member = _self };
-        return _archive.Last.AllowsFounding ? answer with { ClusterId = cluster } : answer with { HeldClusterId = cluster };
+        ulong cluster = IsReadyToFound ? _planned!.Self.ClusterId : 0;
+        FirstStartResponse response = _dependencies.Starts.Answer(question, isEmpty: true, isKnown: false) with { Member = _self };
+        return _archive.Last.AllowsFounding ? response with { ClusterId = cluster } : response with { HeldClusterId = cluster };
     }
 
-    private async Task<EmptyFacts> SurveyAsync(string? start, CancellationToken cancellation)
+    private async Task<EmptyMemberFacts> SurveyAsync(string? start, CancellationToken cancellation)
     {
-        var question = new FirstStartQuestion(_self, start ?? "");
+        var question = new FirstStartRequest(_self, start ?? "");
         FirstStartReply[] replies = await Task.WhenAll(
-            _status.Listed.Concat(_status.Unlisted).Select(other => FirstStartReply.GetAsync(_parts, other, question, cancellation)));
-        _status.Forget(replies.Where(static r => r.Given is { IsEmpty: true }).Select(static r => r.From));
-        MemberId[] announced = [.. _parts.Starts.Announced().Keys];
-        bool needsArchive = _planned is not null && replies.All(r => r.Given is { } given && (given.IsEmpty || announced.Contains(r.From.Id)));
-        return new EmptyFacts(_planned?.Self.ClusterId, IsWilling, replies, announced, needsArchive ? _archive.Poll(cancellation) : _archive.Last)
+            _status.Listed.Concat(_status.Unlisted).Select(other => FirstStartReply.GetAsync(_dependencies, other, question, cancellation)));
+        _status.Forget(replies.Where(static r => r.Response is { IsEmpty: true }).Select(static r => r.From));
+        MemberId[] announced = [.. _dependencies.Starts.Announced().Keys];
+        bool needsArchive = _planned is not null && replies.All(r => r.Response is { } given && (given.IsEmpty || announced.Contains(r.From.Id)));
+        return new EmptyMemberFacts(_planned?.Self.ClusterId, IsReadyToFound, replies, announced, needsArchive ? _archive.Poll(cancellation) : _archive.Last)
         {
             Failure = _status.Failure,
             IsBackingOff = _status.IsBackingOff,
@@ -115,25 +115,25 @@ internal sealed class AutoBootstrap
     {
         if (warning.Length > 0)
         {
-            LifecycleLog.ForeignArchive(_parts.Log, warning);
-            _parts.Starts.NoteOrigin("empty_beside_archive", _parts.Clock);
+            LifecycleLogMessages.ForeignArchive(_dependencies.Log, warning);
+            _dependencies.Starts.NoteOrigin("empty_beside_archive", _dependencies.Clock);
         }
 
         // Only warn, because a first start looks the same.
         if (_options.AutoRestore && _archive.Last.IsMissing)
-            LifecycleLog.MissingArchive(_parts.Log, Advice.ForMissingArchive(_options));
+            LifecycleLogMessages.MissingArchive(_dependencies.Log, OperatorAdvice.ForMissingArchive(_options));
 
-        MembershipLog.Founding(_parts.Log, _self.ToString());
+        MembershipLogMessages.Founding(_dependencies.Log, _self.ToString());
         return _planned!;
     }
 
     private async Task<ClusterBootstrap?> TryJoinAsync(IReadOnlyList<FirstStartReply> replies, List<string> obstacles, CancellationToken cancellation)
     {
-        foreach (Member other in replies.Where(static r => r.Given is { IsEmpty: false }).Select(static r => r.From))
+        foreach (Member other in replies.Where(static r => r.Response is { IsEmpty: false }).Select(static r => r.From))
         {
             try
             {
-                return await _parts.WithinAsync(JoinTimeout, limit => JoinAsync(other, limit), cancellation);
+                return await _dependencies.WithTimeoutAsync(JoinTimeout, limit => JoinAsync(other, limit), cancellation);
             }
             catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException)
             {
@@ -148,18 +148,18 @@ internal sealed class AutoBootstrap
     /// <summary>Asks the cluster for an unused ID at this member's URLs. Returns null if the offered ID turns out to be used.</summary>
     private async Task<ClusterBootstrap?> JoinAsync(Member other, CancellationToken cancellation)
     {
-        MemberId pending = _parts.Starts.PendingMember == _used ? MemberId.None : _parts.Starts.PendingMember;
+        MemberId pending = _dependencies.Starts.PendingMember == _used ? MemberId.None : _dependencies.Starts.PendingMember;
         var request = new ReplacementRequest(_used, InitialCluster.Advertised(_options), HasBegun: true, pending);
-        Replacement place = await _parts.Calls.ReplaceAsync(other.PeerUrls, request, cancellation);
-        if (await ClusterBootstrap.TryTakeAsync(_parts, place, cancellation) is not { } joined)
+        ReplacementResponse place = await _dependencies.Calls.ReplaceAsync(other.PeerUrls, request, cancellation);
+        if (await ClusterBootstrap.TryJoinAsReplacementAsync(_dependencies, place, cancellation) is not { } joined)
         {
             _used = place.Member.Id;
             return null;
         }
 
         // This makes the member ask for its promotion, also after a restart.
-        _parts.Starts.BeginReplacement(wasVoter: true);
-        MembershipLog.Joining(_parts.Log, place.Member.Id.ToString());
+        _dependencies.Starts.BeginReplacement(wasVoter: true);
+        MembershipLogMessages.Joining(_dependencies.Log, place.Member.Id.ToString());
         return joined;
     }
 }

@@ -41,31 +41,31 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// Determines how a member without data starts. It asks the other members, and waits until they can tell whether it ever had
     /// data.
     /// </summary>
-    /// <param name="parts">The lifecycle's dependencies.</param>
+    /// <param name="dependencies">The lifecycle's dependencies.</param>
     /// <param name="status">Responds to the other members meanwhile, because they may be waiting for this one.</param>
     /// <param name="listen">Opens the peer port for them.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
-    public static async Task<ClusterBootstrap> FindAsync(LifecycleParts parts, ProcessStatus status, Func<Task> listen, CancellationToken cancellation)
+    public static async Task<ClusterBootstrap> FindAsync(LifecycleDependencies dependencies, ProcessStatus status, Func<Task> listen, CancellationToken cancellation)
     {
-        ILogger log = parts.Log;
-        ServerOptions options = await FirstMembers.FindAsync(parts.Options, log, cancellation);
+        ILogger log = dependencies.Log;
+        ServerOptions options = await InitialMemberDiscovery.FindAsync(dependencies.Options, log, cancellation);
         if (options.AutoBootstrap)
         {
             if (InitialCluster.Of(options).Members.ContainsKey(options.Name))
                 await RequireListedAsync(options, UrlComparison.OfSystem(log), cancellation);
 
             // Fail early. Otherwise the others would remove this member's old ID, and then wait for a learner that cannot start.
-            parts.Files.RequireWritable(options.EffectiveDataDir);
+            dependencies.Files.RequireWritable(options.EffectiveDataDir);
             if (options.ForceNewCluster)
-                parts.Starts.SpendForce();
+                dependencies.Starts.MarkForceUsed();
 
-            return await new AutoBootstrap(parts, status).RunAsync(listen, cancellation);
+            return await new AutoBootstrap(dependencies, status).RunAsync(listen, cancellation);
         }
 
         ClusterBootstrap planned;
         IReadOnlyList<Member> members;
-        bool isNew = options.InitialClusterState == InitialClusterState.New || parts.Starts.IsReplaced;
+        bool isNew = options.InitialClusterState == InitialClusterState.New || dependencies.Starts.IsReplaced;
         if (isNew)
         {
             planned = New(options);
@@ -74,43 +74,43 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         }
         else
         {
-            (planned, members) = await ExistingCluster.JoinAsync(parts with { Options = options }, cancellation);
+            (planned, members) = await ExistingCluster.JoinAsync(dependencies with { Options = options }, cancellation);
         }
 
         if (members.Count > 1)
         {
-            status.Show(MemberState.Waiting, question => parts.Starts.Answer(question, isEmpty: true, isKnown: false));
+            status.Publish(MemberState.Waiting, question => dependencies.Starts.Answer(question, isEmpty: true, isKnown: false));
             await listen();
         }
 
-        return await AdmitAsync(parts, planned, members, isNew, cancellation);
+        return await AdmitAsync(dependencies, planned, members, isNew, cancellation);
     }
 
     /// <summary>Waits until a member without data may participate: as planned or, if it has lost its data, under a new ID.</summary>
-    /// <param name="parts">The lifecycle's dependencies.</param>
+    /// <param name="dependencies">The lifecycle's dependencies.</param>
     /// <param name="planned">How the member starts if it never had any data.</param>
     /// <param name="members">All members, including this one.</param>
     /// <param name="isNew">Whether the flags describe a new cluster.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="ClusterStartException">The member has lost its data, and an operator must replace it.</exception>
     internal static async Task<ClusterBootstrap> AdmitAsync(
-        LifecycleParts parts, ClusterBootstrap planned, IReadOnlyList<Member> members, bool isNew, CancellationToken cancellation)
+        LifecycleDependencies dependencies, ClusterBootstrap planned, IReadOnlyList<Member> members, bool isNew, CancellationToken cancellation)
     {
         Member self = members.Single(m => m.Id == planned.Self.Id);
         Member[] others = [.. members.Where(m => m.Id != self.Id)];
-        var check = new FirstStartCheck(parts, self.Id, [.. others.Where(static m => !m.IsLearner)], isNew);
-        ClusterBootstrap admitted = !parts.Starts.IsReplaced && await check.MayTakePartAsync(cancellation)
+        var check = new FirstStartCheck(dependencies, self.Id, [.. others.Where(static m => !m.IsLearner)], isNew);
+        ClusterBootstrap admitted = !dependencies.Starts.IsReplaced && await check.MayParticipateAsync(cancellation)
             ? planned
-            : await new LostMember(parts, self, others).ReplaceAsync(cancellation);
-        return admitted with { Starts = parts.Starts };
+            : await new LostMemberReplacement(dependencies, self, others).ReplaceAsync(cancellation);
+        return admitted with { Starts = dependencies.Starts };
     }
 
     /// <summary>Joins under the ID that a running cluster offers; null if a member has already participated under that ID.</summary>
-    internal static async Task<ClusterBootstrap?> TryTakeAsync(LifecycleParts parts, Replacement place, CancellationToken cancellation)
+    internal static async Task<ClusterBootstrap?> TryJoinAsReplacementAsync(LifecycleDependencies dependencies, ReplacementResponse place, CancellationToken cancellation)
     {
         Member[] rest = [.. place.Members.Where(m => m.Id != place.Member.Id)];
-        var check = new FirstStartCheck(parts, place.Member.Id, [.. rest.Where(static m => !m.IsLearner)], isNewCluster: false);
-        return await check.MayTakePartAsync(cancellation)
+        var check = new FirstStartCheck(dependencies, place.Member.Id, [.. rest.Where(static m => !m.IsLearner)], isNewCluster: false);
+        return await check.MayParticipateAsync(cancellation)
             ? new(new MemberBootstrap(place.Member.Id, place.ClusterId, []), [.. rest.Select(static m => new PeerAddress(m.Id, m.PeerUrls))])
             : null;
     }
@@ -127,7 +127,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     internal static async Task RequireListedAsync(ServerOptions options, UrlComparison urls, CancellationToken cancellation)
     {
         var cluster = InitialCluster.Of(options);
-        using CancellationTokenSource limit = Limit(UrlComparison.Patience, cancellation);
+        using CancellationTokenSource limit = Limit(UrlComparison.ResolveTimeout, cancellation);
         string? difference = await urls.DifferenceAsync(
             InitialCluster.Advertised(options), cluster.Members[options.Name], limit.Token);
         cancellation.ThrowIfCancellationRequested();
@@ -148,7 +148,7 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
         if (named.Members.Count != existing.Members.Count)
             throw new ClusterStartException($"error validating peerURLs {text}: member count is unequal");
 
-        using CancellationTokenSource limit = Limit(UrlComparison.Patience, cancellation);
+        using CancellationTokenSource limit = Limit(UrlComparison.ResolveTimeout, cancellation);
         var found = new List<Member>();
         foreach (Member member in existing.Members)
         {

@@ -17,15 +17,15 @@ internal static class ExistingCluster
     /// <summary>Asks the other members that the flags name.</summary>
     /// <returns>How the member starts, and all members.</returns>
     /// <exception cref="ClusterStartException">The member cannot join this way.</exception>
-    public static async Task<(ClusterBootstrap Planned, IReadOnlyList<Member> Members)> JoinAsync(LifecycleParts parts, CancellationToken cancellation)
+    public static async Task<(ClusterBootstrap Planned, IReadOnlyList<Member> Members)> JoinAsync(LifecycleDependencies dependencies, CancellationToken cancellation)
     {
-        ServerOptions options = parts.Options;
+        ServerOptions options = dependencies.Options;
         var named = InitialCluster.Of(options);
         ClusterBootstrap.Require(named.Check(options));
-        (PeerMembers existing, IReadOnlyList<Member> members) = await AskAsync(parts, named, cancellation);
+        (PeerMembers existing, IReadOnlyList<Member> members) = await AskAsync(dependencies, named, cancellation);
         MemberId self = members.FirstOrDefault(m => m.Name == options.Name)?.Id
             ?? throw new ClusterStartException($"couldn't find local name \"{options.Name}\" in the initial cluster configuration");
-        await RefuseIfIncompatibleAsync(parts, [.. members.Where(m => m.Id != self)], cancellation);
+        await RefuseIfIncompatibleAsync(dependencies, [.. members.Where(m => m.Id != self)], cancellation);
         if (existing.Members.Count(m => m.IsLearner) > options.MaxLearners)
             throw new ClusterStartException("membership: too many learner members in cluster");
 
@@ -38,20 +38,20 @@ internal static class ExistingCluster
     /// changes yet, such as the addition of this member, returns an outdated list.
     /// </summary>
     private static async Task<(PeerMembers Existing, IReadOnlyList<Member> Named)> AskAsync(
-        LifecycleParts parts, InitialCluster named, CancellationToken cancellation)
+        LifecycleDependencies dependencies, InitialCluster named, CancellationToken cancellation)
     {
-        var comparison = UrlComparison.OfSystem(parts.Log);
+        var comparison = UrlComparison.OfSystem(dependencies.Log);
         ClusterStartException? disagreement = null;
-        foreach (string url in OtherUrls(named, parts.Options.Name))
+        foreach (string url in OtherUrls(named, dependencies.Options.Name))
         {
             PeerMembers existing;
             try
             {
-                existing = await parts.WithinAsync(JoinTimeout, limit => parts.Calls.MembersAsync([url], limit), cancellation);
+                existing = await dependencies.WithTimeoutAsync(JoinTimeout, limit => dependencies.Calls.MembersAsync([url], limit), cancellation);
             }
             catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
             {
-                MembershipLog.NoClusterAnswer(parts.Log, url + PeerPaths.Members, e.Message);
+                MembershipLogMessages.NoClusterAnswer(dependencies.Log, url + PeerPaths.Members, e.Message);
                 continue;
             }
 
@@ -70,20 +70,20 @@ internal static class ExistingCluster
     }
 
     private static async Task RefuseIfIncompatibleAsync(
-        LifecycleParts parts, IReadOnlyList<Member> others, CancellationToken cancellation)
+        LifecycleDependencies dependencies, IReadOnlyList<Member> others, CancellationToken cancellation)
     {
-        long began = parts.Clock.GetTimestamp();
+        long began = dependencies.Clock.GetTimestamp();
         while (true)
         {
-            (bool any, bool undecided) = await AskVersionsAsync(parts, others, cancellation);
+            (bool any, bool undecided) = await AskVersionsAsync(dependencies, others, cancellation);
             if (any)
                 return;
 
             // A cluster that is just starting soon agrees on a version.
-            if (!undecided || parts.Clock.GetElapsedTime(began) >= JoinTimeout)
+            if (!undecided || dependencies.Clock.GetElapsedTime(began) >= JoinTimeout)
                 throw new ClusterStartException("incompatible with current running cluster");
 
-            await Task.Delay(VersionPause, parts.Clock, cancellation);
+            await Task.Delay(VersionPause, dependencies.Clock, cancellation);
         }
     }
 
@@ -91,7 +91,7 @@ internal static class ExistingCluster
     /// Whether any member reported an agreed version that is compatible with this member, and whether any reported that there is none yet.
     /// </summary>
     private static async Task<(bool Any, bool Undecided)> AskVersionsAsync(
-        LifecycleParts parts, IReadOnlyList<Member> others, CancellationToken cancellation)
+        LifecycleDependencies dependencies, IReadOnlyList<Member> others, CancellationToken cancellation)
     {
         bool any = false;
         bool undecided = false;
@@ -99,18 +99,18 @@ internal static class ExistingCluster
         {
             try
             {
-                PeerVersions versions = await parts.WithinAsync(JoinTimeout, limit => parts.Calls.VersionAsync(other.PeerUrls, limit), cancellation);
+                PeerVersions versions = await dependencies.WithTimeoutAsync(JoinTimeout, limit => dependencies.Calls.VersionAsync(other.PeerUrls, limit), cancellation);
                 if (ClaimedVersion.Number(versions.Cluster) is not { } cluster)
                 {
                     undecided = true;
                     continue;
                 }
 
-                if (cluster < ClaimedVersion.Number(ClaimedVersion.MinCluster) || cluster > ClaimedVersion.Number(parts.Options.ClaimedVersion.Cluster))
+                if (cluster < ClaimedVersion.Number(ClaimedVersion.MinCluster) || cluster > ClaimedVersion.Number(dependencies.Options.ClaimedVersion.Cluster))
                     throw new ClusterStartException("incompatible with current running cluster");
 
-                if (cluster < ClaimedVersion.Number(parts.Options.ClaimedVersion.Cluster)
-                    && await IsDowngradingAsync(parts, other, cancellation))
+                if (cluster < ClaimedVersion.Number(dependencies.Options.ClaimedVersion.Cluster)
+                    && await IsDowngradingAsync(dependencies, other, cancellation))
                 {
                     // The cluster is replacing its members of this version.
                     throw new ClusterStartException("incompatible with current running cluster");
@@ -127,11 +127,11 @@ internal static class ExistingCluster
         return (any, undecided);
     }
 
-    private static async Task<bool> IsDowngradingAsync(LifecycleParts parts, Member member, CancellationToken cancellation)
+    private static async Task<bool> IsDowngradingAsync(LifecycleDependencies dependencies, Member member, CancellationToken cancellation)
     {
         try
         {
-            return await parts.WithinAsync(JoinTimeout, limit => parts.Calls.IsDowngradeEnabledAsync(member.PeerUrls, limit), cancellation);
+            return await dependencies.WithTimeoutAsync(JoinTimeout, limit => dependencies.Calls.IsDowngradeEnabledAsync(member.PeerUrls, limit), cancellation);
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {

@@ -8,17 +8,17 @@ namespace Etcd.Server.Lifecycle.Bootstrap;
 /// Asks the peers whether a member without data has participated before, which would mean that it has lost its data. The member
 /// waits until enough peers have responded, and until enough have recorded this start (docs/internals/raft.md, A lost disk).
 /// </summary>
-/// <param name="parts">The lifecycle's dependencies.</param>
+/// <param name="dependencies">The lifecycle's dependencies.</param>
 /// <param name="self">The id under which this member would take part.</param>
 /// <param name="others">The other voters.</param>
 /// <param name="isNewCluster">Whether the flags describe a new cluster, so that the others may have no data either.</param>
-internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IReadOnlyList<Member> others, bool isNewCluster)
+internal sealed class FirstStartCheck(LifecycleDependencies dependencies, MemberId self, IReadOnlyList<Member> others, bool isNewCluster)
 {
     /// <summary>
     /// How long empty members wait for silent peers before they start a new cluster without them. All members of a restarted
     /// cluster are usually up by then, so a member that has data can still report it.
     /// </summary>
-    public static readonly TimeSpan PatienceWithAbsent = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan AbsentPeerTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(20);
@@ -33,20 +33,20 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
     /// <summary>Waits for the decision.</summary>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>Whether the member may take part under its id; if not, it has lost its data.</returns>
-    public async Task<bool> MayTakePartAsync(CancellationToken cancellation)
+    public async Task<bool> MayParticipateAsync(CancellationToken cancellation)
     {
         if (others.Count == 0)
             return true;
 
-        string? start = parts.Starts.Pending(self);
+        string? start = dependencies.Starts.Pending(self);
         if (start is null)
         {
             if (!await AskAsync(cancellation))
                 return false;
 
             // From here on, a crash does not make this member ask again. The others that were empty may have data by then.
-            start = parts.NewName();
-            parts.Starts.Begin(self, start);
+            start = dependencies.NewName();
+            dependencies.Starts.Begin(self, start);
         }
 
         return await AnnounceAsync(start, cancellation);
@@ -54,24 +54,24 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
 
     private async Task<bool> AskAsync(CancellationToken cancellation)
     {
-        var answers = new Dictionary<MemberId, FirstStartAnswer>();
+        var answers = new Dictionary<MemberId, FirstStartResponse>();
         var seenEmpty = new HashSet<MemberId>();
-        var waiting = new Waiting(parts, self, "a member without data votes only if the others say that it never had any");
+        var waiting = new Waiting(dependencies, self, "a member without data votes only if the others say that it never had any");
         while (true)
         {
             // Ask empty peers again, because they may have started since.
             List<Task<FirstStartReply>> asked = [.. others
-                .Where(o => !answers.TryGetValue(o.Id, out FirstStartAnswer? last) || last.IsEmpty)
+                .Where(o => !answers.TryGetValue(o.Id, out FirstStartResponse? last) || last.IsEmpty)
                 .Select(o => AskAsync(o, "", cancellation))];
             List<FirstStartReply> missing = [];
             while (true)
             {
                 // A peer that announced its first start to this member was empty at that time, and so was this member.
-                int begun = answers.Count(a => !a.Value.IsEmpty && (seenEmpty.Contains(a.Key) || parts.Starts.Knows(a.Key)));
-                bool mayBeNew = isNewCluster && (answers.Count == others.Count || waiting.Time >= PatienceWithAbsent);
-                NextStep step = parts.Decide(new UnusedIdFacts(others.Count, answers.Values, begun, mayBeNew)).Step;
-                if (step != NextStep.Wait)
-                    return step != NextStep.Replace;
+                int begun = answers.Count(a => !a.Value.IsEmpty && (seenEmpty.Contains(a.Key) || dependencies.Starts.Knows(a.Key)));
+                bool mayBeNew = isNewCluster && (answers.Count == others.Count || waiting.Time >= AbsentPeerTimeout);
+                LifecycleStep step = dependencies.Decide(new UnusedIdFacts(others.Count, answers.Values, begun, mayBeNew)).Step;
+                if (step != LifecycleStep.Wait)
+                    return step != LifecycleStep.Replace;
 
                 if (asked.Count == 0)
                     break;
@@ -79,13 +79,13 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
                 Task<FirstStartReply> next = await Task.WhenAny(asked);
                 asked.Remove(next);
                 FirstStartReply answer = await next;
-                if (answer.Given is { } given)
+                if (answer.Response is { } given)
                     answers[answer.From.Id] = given;
 
-                if (answer.Given is { IsEmpty: true })
+                if (answer.Response is { IsEmpty: true })
                     seenEmpty.Add(answer.From.Id);
 
-                if (answer.Given is not { IsEmpty: false })
+                if (answer.Response is not { IsEmpty: false })
                     missing.Add(answer);
             }
 
@@ -96,14 +96,14 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
     /// <summary>Announces this start, and waits until enough peers have recorded it.</summary>
     private async Task<bool> AnnounceAsync(string start, CancellationToken cancellation)
     {
-        var waiting = new Waiting(parts, self, "others must remember the first start of this member before it votes");
+        var waiting = new Waiting(dependencies, self, "others must remember the first start of this member before it votes");
         while (true)
         {
             FirstStartReply[] answers = await Task.WhenAll(others.Select(o => AskAsync(o, start, cancellation)));
-            if (answers.Any(static a => a.Given is { HasTakenPart: true }))
+            if (answers.Any(static a => a.Response is { HasTakenPart: true }))
                 return false;
 
-            FirstStartReply[] silent = [.. answers.Where(static a => a.Given is null)];
+            FirstStartReply[] silent = [.. answers.Where(static a => a.Response is null)];
             if (answers.Length - silent.Length >= Witnesses(others.Count))
                 return true;
 
@@ -112,15 +112,15 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
     }
 
     private Task<FirstStartReply> AskAsync(Member other, string start, CancellationToken cancellation) =>
-        FirstStartReply.GetAsync(parts, other, new FirstStartQuestion(self, start), cancellation);
+        FirstStartReply.GetAsync(dependencies, other, new FirstStartRequest(self, start), cancellation);
 
     /// <summary>Paces the requests, and logs the peers that are still awaited if the wait is long.</summary>
-    private sealed class Waiting(LifecycleParts parts, MemberId self, string why)
+    private sealed class Waiting(LifecycleDependencies dependencies, MemberId self, string why)
     {
-        private readonly long _began = parts.Clock.GetTimestamp();
+        private readonly long _began = dependencies.Clock.GetTimestamp();
         private string _logged = "";
 
-        public TimeSpan Time => parts.Clock.GetElapsedTime(_began);
+        public TimeSpan Time => dependencies.Clock.GetElapsedTime(_began);
 
         private static string NameOf(Member member) => member.Name.Length > 0 ? member.Name : member.Id.ToString();
 
@@ -131,10 +131,10 @@ internal sealed class FirstStartCheck(LifecycleParts parts, MemberId self, IRead
             if (Time >= QuietTime && names != _logged)
             {
                 _logged = names;
-                MembershipLog.WaitsForFirstStart(parts.Log, self.ToString(), missing.Select(static m => $"{m.Name}: {m.Error}"), why);
+                MembershipLogMessages.WaitsForFirstStart(dependencies.Log, self.ToString(), missing.Select(static m => $"{m.Name}: {m.Error}"), why);
             }
 
-            return Task.Delay(Time < PatienceWithAbsent ? ShortPause : LongPause, parts.Clock, cancellation);
+            return Task.Delay(Time < AbsentPeerTimeout ? ShortPause : LongPause, dependencies.Clock, cancellation);
         }
     }
 }

@@ -3,21 +3,21 @@ using Etcd.Server.Peers;
 
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
-/// <summary>The outcome of a <see cref="FirstStartQuestion"/> to one member.</summary>
+/// <summary>The outcome of a <see cref="FirstStartRequest"/> to one member.</summary>
 /// <param name="From">The member that was asked.</param>
-/// <param name="Given">The member's response; null if it did not respond.</param>
+/// <param name="Response">The member's response; null if it did not respond.</param>
 /// <param name="Error">Why the reply is inconclusive, for the log.</param>
-internal sealed record FirstStartReply(Member From, FirstStartAnswer? Given, string Error)
+internal sealed record FirstStartReply(Member From, FirstStartResponse? Response, string Error)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Asks a member. Throws only if cancelled.</summary>
     public static async Task<FirstStartReply> GetAsync(
-        LifecycleParts parts, Member other, FirstStartQuestion question, CancellationToken cancellation)
+        LifecycleDependencies dependencies, Member other, FirstStartRequest question, CancellationToken cancellation)
     {
         try
         {
-            FirstStartAnswer given = await parts.WithinAsync(Timeout, limit => parts.Calls.AskFirstStartAsync(other.PeerUrls, question, limit), cancellation);
+            FirstStartResponse given = await dependencies.WithTimeoutAsync(Timeout, limit => dependencies.Calls.AskFirstStartAsync(other.PeerUrls, question, limit), cancellation);
             return new FirstStartReply(other, given, given.IsEmpty ? "it has no data either" : "");
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException)

@@ -1,5 +1,5 @@
 using System.Net;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
@@ -17,7 +17,7 @@ namespace Etcd.Server.Lifecycle.Bootstrap;
 internal sealed class UrlComparison(Func<string, CancellationToken, Task<IPAddress[]>> lookUp, TimeProvider clock, ILogger log)
 {
     /// <summary>How long etcd tries to resolve names.</summary>
-    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
@@ -96,15 +96,15 @@ internal sealed class UrlComparison(Func<string, CancellationToken, Task<IPAddre
             try
             {
                 _found[place.Host] = (await lookUp(place.Host, cancellation))[0];
-                MembershipLog.HostResolved(log, place.ToString(), place.Host, _found[place.Host].ToString());
+                MembershipLogMessages.HostResolved(log, place.ToString(), place.Host, _found[place.Host].ToString());
                 break;
             }
             catch (Exception e) when (e is System.Net.Sockets.SocketException or OperationCanceledException or ArgumentException or IndexOutOfRangeException)
             {
-                failure = Cause.OfLookUp(e is IndexOutOfRangeException ? null : e, place.Host);
+                failure = ConnectionErrorText.OfLookUp(e is IndexOutOfRangeException ? null : e, place.Host);
             }
 
-            MembershipLog.HostNotResolved(log, place.ToString(), place.Host, failure);
+            MembershipLogMessages.HostNotResolved(log, place.ToString(), place.Host, failure);
             await Task.Delay(RetryInterval, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (cancellation.IsCancellationRequested)
                 throw new LookUpException($"failed to resolve \"{place}\" ({failure})");

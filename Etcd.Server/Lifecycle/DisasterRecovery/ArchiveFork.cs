@@ -26,14 +26,14 @@ internal sealed record ArchiveFork(long Revision = 0, long Second = 0)
         if (!timeline.Contradicts(terms, new LogIndex(differs), target))
             return member.IsBehindArchive && terms.Count == 0 ? new() : null;
 
-        ulong shared = timeline.Pieces[0].First.Value - 1;
+        ulong shared = timeline.Chunks[0].First.Value - 1;
         while (differs - shared > 1)
         {
             ulong middle = shared + ((differs - shared) / 2);
             (shared, differs) = timeline.Contradicts(terms, new LogIndex(middle), target) ? (shared, middle) : (middle, differs);
         }
 
-        return shared < timeline.Pieces[0].First.Value ? new() : After(new LogIndex(shared), timeline, target);
+        return shared < timeline.Chunks[0].First.Value ? new() : After(new LogIndex(shared), timeline, target);
     }
 
     /// <summary>Whether the member may have writes that the archive lacks.</summary>
@@ -41,8 +41,8 @@ internal sealed record ArchiveFork(long Revision = 0, long Second = 0)
 
     private static ArchiveFork After(LogIndex shared, Timeline timeline, IArchiveTarget target)
     {
-        PieceName before = timeline.Pieces.Where(p => p.Last <= shared).DefaultIfEmpty().MaxBy(static p => p.Last.Value);
-        PieceName piece = timeline.Pieces.First(p => p.Last > shared);
+        LogChunkName before = timeline.Chunks.Where(p => p.Last <= shared).DefaultIfEmpty().MaxBy(static p => p.Last.Value);
+        LogChunkName piece = timeline.Chunks.First(p => p.Last > shared);
         List<Entry> entries = timeline.EntriesOf(piece, target);
         bool isWhole = entries is [.., var last] && last.Index == piece.Last && piece.First <= shared.Next;
         return new(

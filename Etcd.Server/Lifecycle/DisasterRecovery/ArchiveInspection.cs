@@ -4,7 +4,7 @@ using Etcd.Server.Lifecycle.History;
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
 /// <summary>The part of <see cref="RecoverCommand"/> that reads the archive. It writes nothing there.</summary>
-internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts, TextWriter output)
+internal sealed class ArchiveInspection(RecoverOptions own, LifecycleDependencies dependencies, TextWriter output)
 {
     /// <summary>
     /// Finds the cluster's lineage, waits to confirm that no cluster is writing it, and compares the members with it. Null if the
@@ -12,12 +12,12 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
     /// </summary>
     /// <exception cref="RecoveryException">Another cluster is writing it, or the operator must choose one.</exception>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public async Task<ArchiveEnd?> FindEndAsync(Sighting[] survivors)
+    public async Task<ArchiveEnd?> FindEndAsync(ProbeResult[] survivors)
     {
-        using var archive = new ClusterArchive(parts, CancellationToken.None);
+        using var archive = new ClusterArchive(dependencies, CancellationToken.None);
         MemberReport[] reports = [.. survivors.OrderBy(s => s.Name != own.Keep).Select(static s => s.Report!)];
         string? known = reports.Select(static r => r.Lineage).FirstOrDefault(static lineage => lineage is not null);
-        IReadOnlyList<Lineage> begun = archive.BegunLineages();
+        IReadOnlyList<Lineage> begun = archive.AllLineages();
         Lineage[] all = [.. begun.Where(static l => l.WasRestorable)];
         (Lineage Lineage, Timeline Timeline)? named = Named(all);
         Lineage[] ours = Ours(all);
@@ -28,7 +28,7 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
         }
 
         string activity = archive.ActivityOf(Ours(begun));
-        TimeSpan quiet = ClusterArchive.QuietTime(parts.Options);
+        TimeSpan quiet = ClusterArchive.QuietTime(dependencies.Options);
         await output.WriteLineAsync($"The archive has {timeline.Describe()}, log index {timeline.LastIndex}.");
         if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
             await output.WriteLineAsync($"Warning: {unrestorable}.");
@@ -40,8 +40,8 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
             await output.WriteLineAsync("Until the other histories expire or you delete them, --auto-restore waits for a choice.");
 
         await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
-        await Task.Delay(quiet, parts.Clock);
-        if (archive.ActivityOf(Ours(archive.BegunLineages())) != activity)
+        await Task.Delay(quiet, dependencies.Clock);
+        if (archive.ActivityOf(Ours(archive.AllLineages())) != activity)
         {
             throw new RecoveryException(
                 "a cluster is still writing to the archive. If these members are a copy of it, restart them with their own --archive. "
@@ -50,9 +50,9 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
 
         ArchiveEnd end = archive.EndOf(lineage, timeline);
         Dictionary<string, ArchiveFork> forks = [];
-        foreach (Sighting member in survivors)
+        foreach (ProbeResult member in survivors)
         {
-            bool isOfLineage = reports.Any(r => r.Lineage == lineage.Id.ToString() && (r == member.Report || Histories.AreSame(r, member.Report!)));
+            bool isOfLineage = reports.Any(r => r.Lineage == lineage.Id.ToString() && (r == member.Report || HistoryComparison.AreSame(r, member.Report!)));
             if (ArchiveFork.Find(member.Report!, isOfLineage, end, archive.Target) is { } fork)
                 forks[member.Name] = fork;
         }
@@ -75,7 +75,7 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleParts parts
             return (theirs ?? ours.LastOrDefault()) is { } shown ? (shown, shown.Current) : null;
 
         if (known is not null && theirs is null)
-            throw new IOException($"{parts.Options.Archive.Name} lacks the lineage {known}, which the members have written");
+            throw new IOException($"{dependencies.Options.Archive.Name} lacks the lineage {known}, which the members have written");
 
         // A history that ended before the survivors' history began was abandoned long ago.
         Lineage[] choices = [.. ours.Where(l => theirs is null || l.Id == theirs.Id || l.Current.LastSecond >= theirs.Id.Began.ToUnixTimeSeconds())];

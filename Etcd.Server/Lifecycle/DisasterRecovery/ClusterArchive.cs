@@ -39,11 +39,11 @@ internal sealed class ClusterArchive : IDisposable
     private readonly TimeProvider _clock;
     private readonly CancellationToken _cancellation;
 
-    public ClusterArchive(LifecycleParts parts, CancellationToken cancellation)
+    public ClusterArchive(LifecycleDependencies dependencies, CancellationToken cancellation)
     {
-        (_options, _files, _clock, _cancellation) = (parts.Options, parts.Files, parts.Clock, cancellation);
-        Target = parts.OpenArchive(cancellation);
-        Reader = new ArchiveReader(Target, _files, _clock, parts.RunBeside);
+        (_options, _files, _clock, _cancellation) = (dependencies.Options, dependencies.Files, dependencies.Clock, cancellation);
+        Target = dependencies.OpenArchive(cancellation);
+        Reader = new ArchiveReader(Target, _files, _clock, dependencies.RunInBackground);
     }
 
     public IArchiveTarget Target { get; }
@@ -62,10 +62,10 @@ internal sealed class ClusterArchive : IDisposable
 
     /// <summary>
     /// A fingerprint that changes whenever a cluster writes to one of the lineages, which must come from
-    /// <see cref="BegunLineages"/>.
+    /// <see cref="AllLineages"/>.
     /// </summary>
     public string ActivityOf(IEnumerable<Lineage> lineages) =>
-        string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(t => $"{t.Activity}/{FirstCopyParts(t)}"));
+        string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(t => $"{t.ActivityFingerprint}/{FirstCopyParts(t)}"));
 
     /// <summary>Raises a recovery order's index and revision to the highest ones in these lineages.</summary>
     public static RecoveryOrder Above(IReadOnlyList<Lineage> lineages, RecoveryOrder order) => order with
@@ -86,7 +86,7 @@ internal sealed class ClusterArchive : IDisposable
 
     /// <summary>Lists the archive. A directory that does not exist yet is an empty one.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Lineage> BegunLineages()
+    public IReadOnlyList<Lineage> AllLineages()
     {
         string? path = _options.Archive.IsS3 ? null : Path.GetFullPath(_options.Archive.Name);
         for (; path is not null && !_files.DirectoryExists(path); path = Path.GetDirectoryName(path))
@@ -95,12 +95,12 @@ internal sealed class ClusterArchive : IDisposable
                 throw new IOException($"{path} is a file, or a link to something that is missing");
         }
 
-        return Reader.BegunLineages();
+        return Reader.AllLineages();
     }
 
     /// <summary>Lists the lineages that have, or once had, a complete state.</summary>
     /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Lineage> Lineages() => [.. BegunLineages().Where(static l => l.WasRestorable)];
+    public IReadOnlyList<Lineage> Lineages() => [.. AllLineages().Where(static l => l.WasRestorable)];
 
     /// <summary>
     /// The lineages that this deployment may have written. A copy keeps the original's IDs, so the founder tags, which reflect
@@ -111,7 +111,7 @@ internal sealed class ClusterArchive : IDisposable
     {
         ulong planned = Membership.ClusterIds.ForCluster(Founders);
         HashSet<string> tags = [.. Founders.Select(TagNames.Founder), .. Founders.Select(TagNames.Member)];
-        return [.. all.Where(l => l.Id.ToString() == known || (!l.Timelines.All(t => t.IsElsewhere(Founders))
+        return [.. all.Where(l => l.Id.ToString() == known || (!l.Timelines.All(t => t.IsFromOtherDeployment(Founders))
             && (l.Id.ClusterId == planned || l.Id.ClusterId == clusterId || Founders.Contains(l.Id.Member)
                 || l.Timelines.Any(t => Founders.Contains(t.Name.Member) || t.Tags.Any(tags.Contains)))))];
     }
@@ -120,11 +120,11 @@ internal sealed class ClusterArchive : IDisposable
     /// <exception cref="IOException">The archive cannot be read.</exception>
     public ArchiveEnd EndOf(Lineage lineage, Timeline timeline)
     {
-        var parts = new ReadingParts(Target, _files, _clock, static work => work(), static _ => { }, _cancellation);
+        var context = new ArchiveReadContext(Target, _files, _clock, static work => work(), static _ => { }, _cancellation);
         try
         {
             var before = new LogIndex(Math.Max(1, timeline.LastIndex.Value) - 1);
-            return new ArchiveEnd(lineage, timeline, new TimelineLog(parts, timeline).After(before).LastOrDefault().Term);
+            return new ArchiveEnd(lineage, timeline, new TimelineLogReader(context, timeline).After(before).LastOrDefault().Term);
         }
         catch (InvalidDataException)
         {

@@ -9,12 +9,12 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 /// <c>recover</c>: compares the members and the archive, and orders one member to continue from the newest data (docs/recover.md). That order
 /// is its only change, so it may be interrupted at any time.
 /// </summary>
-internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, TextWriter output)
+internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies dependencies, TextWriter output)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(1);
 
-    private readonly TimeProvider _clock = parts.Clock;
+    private readonly TimeProvider _clock = dependencies.Clock;
 
     /// <summary>Returns the exit code.</summary>
     public static async Task<int> RunAsync(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment)
@@ -29,7 +29,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         {
             (RecoverOptions own, ServerOptions member) = RecoverOptions.Parse(arguments, environment);
             using var calls = new ReportCalls(member);
-            return await new RecoverCommand(own, calls.PartsWith(NullLogger.Instance), Console.Out).RunAsync() ? 0 : 1;
+            return await new RecoverCommand(own, calls.DependenciesWith(NullLogger.Instance), Console.Out).RunAsync() ? 0 : 1;
         }
         catch (Exception e) when (e is FlagException or IOException or UnauthorizedAccessException or System.Security.Cryptography.CryptographicException)
         {
@@ -42,11 +42,11 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
     /// <exception cref="RecoveryException">The recovery was refused or has failed.</exception>
     public async Task<bool> RunAsync()
     {
-        Sighting[] members = await SurveyAsync();
+        ProbeResult[] members = await SurveyAsync();
         await output.WriteAsync(RecoveryText.Members(members));
         RecoveryPlan.RequireLost(members, own.Gone);
         (ArchiveEnd? archive, bool isRead) = await ReadArchiveAsync(RecoveryPlan.Survivors(members));
-        var plan = RecoveryPlan.Of(members, archive, own, RecoveryOrder.NewMember(parts));
+        var plan = RecoveryPlan.Of(members, archive, own, RecoveryOrder.NewMember(dependencies));
 
         // Another cluster may be writing the lineage, or have continued it through a recovery that these members know nothing of.
         if (!isRead)
@@ -62,7 +62,7 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
 
         try
         {
-            if (await parts.WithinAsync(Sighting.RecoveryTimeout, limit => parts.Reports.OrderAsync(plan.First.Urls[0], plan.Order, limit), CancellationToken.None) is { } refusal)
+            if (await dependencies.WithTimeoutAsync(ProbeResult.RecoveryTimeout, limit => dependencies.Reports.OrderAsync(plan.First.Urls[0], plan.Order, limit), CancellationToken.None) is { } refusal)
                 throw new RecoveryException($"{plan.First.Name} has refused: {refusal}");
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException)
@@ -77,24 +77,24 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         return true;
     }
 
-    private async Task<Sighting[]> SurveyAsync()
+    private async Task<ProbeResult[]> SurveyAsync()
     {
         long began = _clock.GetTimestamp();
         while (true)
         {
-            Sighting[] members = await Sighting.OfAllAsync(parts, CancellationToken.None);
-            if (members.All(static s => s.Report?.Condition != MemberState.Starting) || _clock.GetElapsedTime(began) > Patience)
+            ProbeResult[] members = await ProbeResult.ProbeAllAsync(dependencies, CancellationToken.None);
+            if (members.All(static s => s.Report?.Condition != MemberState.Starting) || _clock.GetElapsedTime(began) > WaitTimeout)
                 return members;
 
             await Task.Delay(Pause, _clock);
         }
     }
 
-    private async Task<(ArchiveEnd? End, bool IsRead)> ReadArchiveAsync(Sighting[] survivors)
+    private async Task<(ArchiveEnd? End, bool IsRead)> ReadArchiveAsync(ProbeResult[] survivors)
     {
         try
         {
-            return (parts.Options.Archive.Name.Length == 0 ? null : await new ArchiveInspection(own, parts, output).FindEndAsync(survivors), true);
+            return (dependencies.Options.Archive.Name.Length == 0 ? null : await new ArchiveInspection(own, dependencies, output).FindEndAsync(survivors), true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && e is not RecoveryException)
         {
@@ -114,9 +114,9 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
     /// </summary>
     private async Task<MemberReport> WaitForFirstAsync(RecoveryPlan plan)
     {
-        for (long seen = _clock.GetTimestamp(); _clock.GetElapsedTime(seen) < Patience; await Task.Delay(Pause, _clock))
+        for (long seen = _clock.GetTimestamp(); _clock.GetElapsedTime(seen) < WaitTimeout; await Task.Delay(Pause, _clock))
         {
-            switch ((await plan.First.AskAsync(parts, forRecovery: true, CancellationToken.None)).Report)
+            switch ((await plan.First.ProbeAsync(dependencies, forRecovery: true, CancellationToken.None)).Report)
             {
                 case null:
                     continue;
@@ -137,14 +137,14 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleParts parts, T
         throw new RecoveryException($"{plan.First.Name} no longer responds. See its log, and run this command again when it is back");
     }
 
-    private async Task WaitForOthersAsync(RecoveryPlan plan, Sighting[] members)
+    private async Task WaitForOthersAsync(RecoveryPlan plan, ProbeResult[] members)
     {
         string[] missing = [.. members
             .Where(s => s != plan.First && s.Report is not null)
             .Select(static s => s.Name)];
-        for (long began = _clock.GetTimestamp(); missing.Length > 0 && _clock.GetElapsedTime(began) < Patience; await Task.Delay(Pause, _clock))
+        for (long began = _clock.GetTimestamp(); missing.Length > 0 && _clock.GetElapsedTime(began) < WaitTimeout; await Task.Delay(Pause, _clock))
         {
-            IReadOnlyList<ReportedMember> now = (await plan.First.AskAsync(parts, forRecovery: true, CancellationToken.None)).Report?.Members ?? [];
+            IReadOnlyList<ReportedMember> now = (await plan.First.ProbeAsync(dependencies, forRecovery: true, CancellationToken.None)).Report?.Members ?? [];
             string[] joined = [.. missing.Where(name => now.Any(m => m.Name == name && !m.IsLearner))];
             foreach (string name in joined)
                 await output.WriteLineAsync($"{name} has joined.");

@@ -55,7 +55,7 @@ internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
     public bool IsAutomatic { get; init; }
 
     /// <summary>Generates an ID that no earlier member has, even if a clock is wrong.</summary>
-    public static ulong NewMember(LifecycleParts parts) => Membership.ClusterIds.ForMember([], parts.NewName()).Value;
+    public static ulong NewMember(LifecycleDependencies dependencies) => Membership.ClusterIds.ForMember([], dependencies.NewName()).Value;
 
     /// <summary>The source, for logs.</summary>
     public string DescribeSource() => Timeline is null ? "this member's data" : $"timeline {Timeline} of the archive";

@@ -5,7 +5,7 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 /// <summary>The plan of <see cref="RecoverCommand"/>. It depends only on the members' reports and the archive.</summary>
 /// <param name="First">The member that gets the order.</param>
 /// <param name="Order">The order.</param>
-internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
+internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
 {
     /// <summary>Descriptions of the writes that members or the archive have, but the chosen source lacks.</summary>
     public IReadOnlyList<string> Losses { get; init; } = [];
@@ -13,24 +13,24 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     /// <summary>
     /// The members that have intact data, even if they have stored a verdict against it. Sorted with the newest log first.
     /// </summary>
-    public static Sighting[] Survivors(IReadOnlyList<Sighting> members) =>
+    public static ProbeResult[] Survivors(IReadOnlyList<ProbeResult> members) =>
         [.. members.Where(static s => s.Report is { Condition: not MemberState.Damaged, Index: > 0 }).OrderByDescending(static s => (s.Report!.Term, s.Report.Index))];
 
     /// <summary>Refuses unless the cluster has lost its quorum, and each member is accounted for.</summary>
     /// <param name="members">The members.</param>
     /// <param name="gone">The names of the members that the operator declares to be gone for good.</param>
     /// <exception cref="RecoveryException">The cluster may still have a quorum, or a member is not accounted for.</exception>
-    public static void RequireLost(IReadOnlyList<Sighting> members, IReadOnlyList<string> gone)
+    public static void RequireLost(IReadOnlyList<ProbeResult> members, IReadOnlyList<string> gone)
     {
         Refuse(members.Where(static s => s.Report?.HasQuorum == true), "the cluster has a quorum, and needs no recovery. It serves at {0}");
         Refuse(members.Where(static s => s.Report?.Condition == MemberState.Recovering), "a recovery is running at {0}");
         Refuse(members.Where(static s => s.Report?.Condition == MemberState.Starting), "{0}: still starting. Try again later");
-        Refuse(members.Where(static s => s.IsUnable), "{0}: cannot report its data. It needs this release and --auto-bootstrap; or stop it, and name it in --gone");
-        Sighting[] running = [.. members.Where(static s => s.Report?.Condition == MemberState.Running)];
+        Refuse(members.Where(static s => s.IsUnsupported), "{0}: cannot report its data. It needs this release and --auto-bootstrap; or stop it, and name it in --gone");
+        ProbeResult[] running = [.. members.Where(static s => s.Report?.Condition == MemberState.Running)];
         // Only the newest log can win an election, and an older one may have an outdated list of voters.
         if (running.MaxBy(static s => (s.Report!.Term, s.Report.Index))?.Report is { } newest)
         {
-            Sighting[] present = [.. running.Where(s => newest.Voters().Any(m => m.Id == s.Report!.Member) && !Histories.Contradict(newest, s.Report!))];
+            ProbeResult[] present = [.. running.Where(s => newest.Voters().Any(m => m.Id == s.Report!.Member) && !HistoryComparison.Contradict(newest, s.Report!))];
             if (present.Length > newest.Voters().Length / 2)
                 Refuse(present, "a quorum responds: {0}. If it elects no leader, see these members' logs. To recover anyway, stop all but one, and name them in --gone");
         }
@@ -48,7 +48,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
 
     /// <summary>Refuses while a silent member is not named as gone.</summary>
     /// <exception cref="RecoveryException">A silent member is not named.</exception>
-    public static void RequireNamed(IReadOnlyList<Sighting> members, IReadOnlyList<string> gone)
+    public static void RequireNamed(IReadOnlyList<ProbeResult> members, IReadOnlyList<string> gone)
     {
         string[] silent = [.. members.Where(static s => s.Report is null).Select(static s => s.Name)];
         if (silent.Except(gone).ToArray() is [_, ..] unnamed)
@@ -67,11 +67,11 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
     /// <param name="choice">The command's options.</param>
     /// <param name="newMember">The ID of the recovered cluster's first member.</param>
     /// <exception cref="RecoveryException">There is no such source.</exception>
-    public static RecoveryPlan Of(IReadOnlyList<Sighting> members, ArchiveEnd? archive, RecoverOptions choice, ulong newMember)
+    public static RecoveryPlan Of(IReadOnlyList<ProbeResult> members, ArchiveEnd? archive, RecoverOptions choice, ulong newMember)
     {
-        Sighting[] survivors = Survivors(members);
-        var sides = new RecoverySides(survivors, archive);
-        Sighting? source = Choose(survivors, choice.ExcludesArchive ? null : archive, sides, choice);
+        ProbeResult[] survivors = Survivors(members);
+        var sides = new RecoveryLossAnalysis(survivors, archive);
+        ProbeResult? source = Choose(survivors, choice.ExcludesArchive ? null : archive, sides, choice);
         MemberReport[] reports = [.. members.Select(static s => s.Report).OfType<MemberReport>().Where(static r => r.Member != 0)];
         var order = new RecoveryOrder(newMember, source?.Report!.Cluster ?? archive!.Timeline.Name.ClusterId)
         {
@@ -93,12 +93,12 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
         }
 
         // Prefer an empty member, whose volume has the most free space.
-        Sighting first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberState.Waiting)!;
+        ProbeResult first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberState.Waiting)!;
         return new RecoveryPlan(first, archive!.AsSource(order, choice.To)) { Losses = [.. sides.MembersBeyondArchive()] };
     }
 
     /// <returns>The member whose data to use; null to use the archive.</returns>
-    private static Sighting? Choose(Sighting[] survivors, ArchiveEnd? archive, RecoverySides sides, RecoverOptions choice)
+    private static ProbeResult? Choose(ProbeResult[] survivors, ArchiveEnd? archive, RecoveryLossAnalysis sides, RecoverOptions choice)
     {
         if (choice.Keep.Length > 0)
         {
@@ -125,7 +125,7 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
                 + "Recover without --to, or with --without-archive; then go back with \"etcdctl restore\"");
         }
 
-        bool LosesNothing(Sighting s) => !sides.MembersBeyond(s).Any() && (archive is null || sides.ArchiveBeyond(s) is null);
+        bool LosesNothing(ProbeResult s) => !sides.MembersBeyond(s).Any() && (archive is null || sides.ArchiveBeyond(s) is null);
         if (choice.To == 0 && survivors.FirstOrDefault(LosesNothing) is { } complete)
             return complete;
 
@@ -141,10 +141,10 @@ internal sealed record RecoveryPlan(Sighting First, RecoveryOrder Order)
             $"the histories differ, and each has writes that another lacks. Choose one:{string.Concat(choices.Select(static c => $"\n  {c}"))}");
     }
 
-    private static string[] LossesOf(Sighting source, RecoverySides sides) =>
+    private static string[] LossesOf(ProbeResult source, RecoveryLossAnalysis sides) =>
         [.. sides.MembersBeyond(source).Append(sides.ArchiveBeyond(source)).OfType<string>()];
 
-    private static void Refuse(IEnumerable<Sighting> members, string message)
+    private static void Refuse(IEnumerable<ProbeResult> members, string message)
     {
         if (string.Join(", ", members.Select(static s => s.Name)) is { Length: > 0 } names)
             throw new RecoveryException(message.Replace("{0}", names, StringComparison.Ordinal));

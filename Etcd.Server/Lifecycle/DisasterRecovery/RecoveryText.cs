@@ -6,13 +6,13 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 /// <summary>Formats the member table and the plan that <see cref="RecoverCommand"/> shows before it acts.</summary>
 internal static class RecoveryText
 {
-    public static string Members(IReadOnlyList<Sighting> members)
+    public static string Members(IReadOnlyList<ProbeResult> members)
     {
         int width = members.Max(static s => s.Name.Length);
         return string.Concat(members.Select(s => $"{s.Name.PadRight(width)}  {Describe(s)}\n"));
     }
 
-    public static string Plan(RecoveryPlan plan, IReadOnlyList<Sighting> members, bool isOnlyHistory)
+    public static string Plan(RecoveryPlan plan, IReadOnlyList<ProbeResult> members, bool isOnlyHistory)
     {
         RecoveryOrder order = plan.Order;
         string[] lost = [.. members.Where(static s => s.Report?.Condition is null or MemberState.Waiting or MemberState.Damaged).Select(static s => s.Name)];
@@ -28,7 +28,7 @@ internal static class RecoveryText
 
         Line($"Changed: the revision rises by at least {RecoveryOrder.Margin}, history is compacted, and all leases are revoked with their keys.");
         Line("Members: all get new IDs. Those that respond rejoin, and keep their old data on their volumes.");
-        foreach (Sighting idle in members.Where(static s => s.Report is null))
+        foreach (ProbeResult idle in members.Where(static s => s.Report is null))
             Line($"         Afterwards, start {idle.Name} only with an empty volume. With its old one, it may serve the old data.");
 
         return text.Append('\n').ToString();
@@ -36,9 +36,9 @@ internal static class RecoveryText
         void Line(string line) => text.Append(line).Append('\n');
     }
 
-    private static string Describe(Sighting member) => member.Report switch
+    private static string Describe(ProbeResult member) => member.Report switch
     {
-        null => $"{(member.IsUnable ? "cannot report" : "no response")}: {member.Error}",
+        null => $"{(member.IsUnsupported ? "cannot report" : "no response")}: {member.Error}",
         { HasQuorum: true } report => $"serving at revision {report.Revision}",
         { Condition: MemberState.Waiting } => "no data",
         { Condition: MemberState.Starting } => "starting",

@@ -36,18 +36,18 @@ internal sealed class DiscoveryService(DiscoveryOptions discovery, TimeProvider 
     /// <exception cref="ClusterStartException">The service does not know the cluster, or the cluster is full.</exception>
     public async Task<string> JoinAsync(string memberId, string member, CancellationToken cancellation)
     {
-        DiscoveryLog.Beginning(log, discovery.Token, discovery.Endpoints);
+        DiscoveryLogMessages.Beginning(log, discovery.Token, discovery.Endpoints);
         using var connection = new DiscoveryConnection(discovery);
         string key = $"{_membersPrefix}/{memberId}";
         int size = await RetryUntilAnsweredAsync(() => SizeAsync(connection, cancellation), cancellation);
         (Registration[] members, _) = await RetryUntilAnsweredAsync(() => MembersAsync(connection, cancellation), cancellation);
         RefuseIfFull(members, size, key);
         await RetryUntilAnsweredAsync(() => connection.PutAsync(key, member, cancellation), cancellation);
-        DiscoveryLog.Registered(log, key, member);
+        DiscoveryLogMessages.Registered(log, key, member);
         members = await RetryUntilAnsweredAsync(() => WaitAsync(connection, size, cancellation), cancellation);
         RefuseIfFull(members, size, key);
         string cluster = string.Join(',', members.Take(size).Select(m => m.Member));
-        DiscoveryLog.Joined(log, cluster);
+        DiscoveryLogMessages.Joined(log, cluster);
         return cluster;
     }
 
@@ -91,7 +91,7 @@ internal sealed class DiscoveryService(DiscoveryOptions discovery, TimeProvider 
             if (members.Length >= size)
                 return members;
 
-            DiscoveryLog.Waiting(log, size, members.Length);
+            DiscoveryLogMessages.Waiting(log, size, members.Length);
             await connection.WaitForChangeAsync(_membersPrefix, revision + 1, cancellation);
         }
     }
@@ -115,7 +115,7 @@ internal sealed class DiscoveryService(DiscoveryOptions discovery, TimeProvider 
             {
                 _failures = Math.Min(_failures + 1, BackoffExponentMax);
                 var pause = TimeSpan.FromSeconds(1 << _failures);
-                DiscoveryLog.Retrying(log, e.Status.Detail, GoDuration.ToText(pause));
+                DiscoveryLogMessages.Retrying(log, e.Status.Detail, GoDuration.ToText(pause));
                 await Task.Delay(pause, clock, cancellation);
             }
         }

@@ -14,13 +14,13 @@ internal sealed class ContactsFile
 {
     private const string FileName = "CONTACTS";
 
-    private readonly FolderFiles _files;
+    private readonly DirectoryFiles _files;
     private volatile ImmutableSortedDictionary<string, long> _times;
 
     public ContactsFile(IFileSystem files, string folder, bool syncs)
     {
         _files = new(files, folder, syncs);
-        _times = CheckedLine.Parse(_files.Read(FileName)).Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static pair => pair.Split('='))
+        _times = ChecksummedLine.Parse(_files.Read(FileName)).Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(static pair => pair.Split('='))
             .ToImmutableSortedDictionary(
                 static pair => Uri.UnescapeDataString(pair[0]), static pair => long.Parse(pair[1], CultureInfo.InvariantCulture), StringComparer.Ordinal);
     }
@@ -39,7 +39,7 @@ internal sealed class ContactsFile
         try
         {
             using IDataFile file = _files.Open(FileName, _files.Exists(FileName) ? FileOpenMode.ReadWrite : FileOpenMode.CreateNew);
-            file.WriteAt(CheckedLine.Format(string.Join(' ', _times.Select(static t => $"{Uri.EscapeDataString(t.Key)}={t.Value}"))), 0);
+            file.WriteAt(ChecksummedLine.Format(string.Join(' ', _times.Select(static t => $"{Uri.EscapeDataString(t.Key)}={t.Value}"))), 0);
             if (syncs)
             {
                 _files.FullSync(file);

@@ -13,7 +13,7 @@ namespace Etcd.Server.Lifecycle.History;
 /// <param name="cluster">The members.</param>
 /// <param name="report">Is called with proof that this process is a copy.</param>
 /// <param name="log">The log.</param>
-internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<Facts> report, ILogger log) : IHistoryCheck
+internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<LifecycleFacts> report, ILogger log) : IHistoryCheck
 {
     // The number of spans in a header. If a peer is further behind, only this member can compare, and the peer learns the
     // result from the response.
@@ -38,26 +38,26 @@ internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, 
     public bool AdmitsRequest(string header, out string? response)
     {
         response = null;
-        if (Greeting.Parse(header) is not { } greeting)
+        if (TermsHeader.Parse(header) is not { } termsHeader)
             return true;
 
         ClusterState.Snapshot now = cluster.Current;
-        if (now.Removed.Contains(greeting.Peer))
+        if (now.Removed.Contains(termsHeader.Peer))
         {
             response = $"{Removed};{TermsFile.Format(terms.Newest(SpansSent))}";
             return true;
         }
 
-        if (IsStranger(greeting, now))
+        if (IsFromClusterCopy(termsHeader, now))
             return false;
 
-        bool agrees = Agrees(greeting);
+        bool agrees = Agrees(termsHeader);
         response = agrees ? Header : $"{Header};{Refused}";
         return agrees;
     }
 
     /// <inheritdoc/>
-    public bool AdmitsResponse(string header) => Greeting.Parse(header) is not { } greeting || Agrees(greeting);
+    public bool AdmitsResponse(string header) => TermsHeader.Parse(header) is not { } termsHeader || Agrees(termsHeader);
 
     /// <inheritdoc/>
     public Message WithOwnTerms(in Message snapshot) => snapshot with { Context = Encoding.ASCII.GetBytes($"{self};{TermsFile.Format(terms.Newest())}") };
@@ -95,37 +95,37 @@ internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, 
     private static ulong EpochOf(IReadOnlyList<TermSpan> spans) => spans is [.., var newest] ? newest.Term.Epoch : 0;
 
     private bool IsSameHistory(List<TermSpan> theirs) =>
-        terms.Newest() is var ours && Histories.Overlap(ours, theirs) && EpochOf(ours) == EpochOf(theirs) && terms.FindContradiction(theirs) is null;
+        terms.Newest() is var ours && HistoryComparison.Overlap(ours, theirs) && EpochOf(ours) == EpochOf(theirs) && terms.FindContradiction(theirs) is null;
 
     /// <summary>
     /// Whether an unknown sender belongs to a copy of the cluster, whose log may extend this one without contradicting it. Usually
     /// an unknown sender has just joined while this member lagged. But no member can join without the only voter, and a later epoch
     /// has begun without this member.
     /// </summary>
-    private bool IsStranger(Greeting greeting, ClusterState.Snapshot now) => now.Find(greeting.Peer) is null && now.Find(self) is not null
-        && ((now.Voters() is [var only] && only == self) || (terms.Newest(1) is [_] ours && EpochOf(greeting.Terms) > EpochOf(ours)));
+    private bool IsFromClusterCopy(TermsHeader termsHeader, ClusterState.Snapshot now) => now.Find(termsHeader.Peer) is null && now.Find(self) is not null
+        && ((now.Voters() is [var only] && only == self) || (terms.Newest(1) is [_] ours && EpochOf(termsHeader.Terms) > EpochOf(ours)));
 
-    private bool Agrees(Greeting greeting)
+    private bool Agrees(TermsHeader termsHeader)
     {
-        bool agrees = !greeting.HasRefused && terms.FindContradiction(greeting.Terms) is null;
+        bool agrees = !termsHeader.HasRefused && terms.FindContradiction(termsHeader.Terms) is null;
         if (agrees)
-            terms.NoteCommitted(greeting.Peer, [.. greeting.Terms.TakeLast(SpansSent)]);
+            terms.NoteCommitted(termsHeader.Peer, [.. termsHeader.Terms.TakeLast(SpansSent)]);
 
         lock (_gate)
         {
             if (agrees)
-                _refused.Remove(greeting.Peer);
-            else if (cluster.Current.Find(greeting.Peer) is not null && _refused.Add(greeting.Peer))
-                LifecycleLog.OtherHistory(log, self.ToString(), greeting.Peer.ToString());
+                _refused.Remove(termsHeader.Peer);
+            else if (cluster.Current.Find(termsHeader.Peer) is not null && _refused.Add(termsHeader.Peer))
+                LifecycleLogMessages.OtherHistory(log, self.ToString(), termsHeader.Peer.ToString());
         }
 
         return agrees;
     }
 
     /// <summary>A value of <see cref="PeerHeaders.Terms"/>.</summary>
-    private sealed record Greeting(MemberId Peer, List<TermSpan> Terms, bool HasRefused)
+    private sealed record TermsHeader(MemberId Peer, List<TermSpan> Terms, bool HasRefused)
     {
-        public static Greeting? Parse(string header) =>
+        public static TermsHeader? Parse(string header) =>
             header.Split(';') is [var id, var text, .. var rest] && PeerIdentity.TryParseId(id, out MemberId peer)
             ? new(peer, TermsFile.Parse(text), HasRefused: rest is [Refused, ..])
             : null;

@@ -26,7 +26,7 @@ internal sealed class Incarnations : IIncarnations
     private readonly ConcurrentDictionary<MemberId, string> _known;
     private readonly HashSet<MemberId> _refused = [];
     private readonly Lock _gate = new();
-    private int _hasNews;
+    private int _hasUnsavedChanges;
 
     /// <summary>Loads the incarnations that this member has recorded.</summary>
     public Incarnations(MemberId self, StartRecords starts, ClusterState cluster, ILogger logger)
@@ -63,7 +63,7 @@ internal sealed class Incarnations : IIncarnations
             if (conflict is null)
                 _refused.Remove(peer);
             else if (_refused.Add(peer))
-                MembershipLog.OtherIncarnation(_logger, _self.ToString(), peer.ToString(), conflict.Member.ToString());
+                MembershipLogMessages.OtherIncarnation(_logger, _self.ToString(), peer.ToString(), conflict.Member.ToString());
         }
 
         return conflict is null;
@@ -75,10 +75,10 @@ internal sealed class Incarnations : IIncarnations
         foreach (Claim claim in ClaimsOf(header))
         {
             if (_known.TryAdd(claim.Member, claim.Name))
-                Volatile.Write(ref _hasNews, 1);
+                Volatile.Write(ref _hasUnsavedChanges, 1);
         }
 
-        SaveNews();
+        SaveChanges();
     }
 
     private static bool IsValid(string name) => name == Unnamed || (name.Length is > 0 and <= NameLengthMax && name.All(char.IsAsciiLetterOrDigit));
@@ -115,17 +115,17 @@ internal sealed class Incarnations : IIncarnations
     private List<Claim> ClaimsOf(string header) =>
         [.. (Parse(header) ?? []).Where((claim, i) => i == 0 || !_cluster.Current.Removed.Contains(claim.Member))];
 
-    private void SaveNews()
+    private void SaveChanges()
     {
         try
         {
-            if (Interlocked.Exchange(ref _hasNews, 0) != 0)
+            if (Interlocked.Exchange(ref _hasUnsavedChanges, 0) != 0)
                 _starts.Remember(_known);
         }
         catch (FileSystemException)
         {
             // A full disk is no reason to refuse a peer. The next connection tries again.
-            Volatile.Write(ref _hasNews, 1);
+            Volatile.Write(ref _hasUnsavedChanges, 1);
         }
     }
 

@@ -17,7 +17,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
 {
     private const string FileName = "TERMS";
 
-    private readonly FolderFiles _files = new(files, folder, syncs);
+    private readonly DirectoryFiles _files = new(files, folder, syncs);
     private readonly Lock _gate = new();
     private (Term Term, uint Fingerprint) _saved;
 
@@ -43,7 +43,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
     /// <summary>Reads the file, and continues it with the committed part of the log.</summary>
     public CommittedTerms Load(RecoveredLog log)
     {
-        string text = CheckedLine.Parse(_files.Read(FileName));
+        string text = ChecksummedLine.Parse(_files.Read(FileName));
 
         // Without fsync, the log may have lost entries that the file covers, and a lone member continues from the shorter log.
         List<TermSpan> spans = [.. Parse(text).Where(span => span.First <= log.Applied).Select(span => span.Last <= log.Applied
@@ -74,7 +74,7 @@ internal sealed class TermsFile(IFileSystem files, string folder, bool syncs)
 
             try
             {
-                _files.Replace(FileName, FileName + ".tmp", CheckedLine.Format(Format(terms.Newest())));
+                _files.Replace(FileName, FileName + ".tmp", ChecksummedLine.Format(Format(terms.Newest())));
                 _saved = (last.Term, last.Fingerprint);
             }
             catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)

@@ -8,7 +8,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Membership.Changes;
 
 /// <summary>Changes the membership, with etcd's checks in etcd's order. Any thread.</summary>
-internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
+internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMemberChanges
 {
     // How much of the leader's log a learner must have to be promoted (etcd: readyPercentThreshold).
     private const double ReadyShare = 0.9;
@@ -25,9 +25,9 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
     {
         string[] urls = Parse(peerUrls);
         Member member = NewMember(urls, isLearner);
-        if (parts.IsStrict && Strict().CheckAdd(isLearner) is { } refusal)
+        if (dependencies.IsStrict && Strict().CheckAdd(isLearner) is { } refusal)
         {
-            MembershipLog.AddRefused(parts.Log, parts.Self.ToString(), urls, refusal.Text);
+            MembershipLogMessages.AddRefused(dependencies.Log, dependencies.Self.ToString(), urls, refusal.Text);
             throw refusal.ToException();
         }
 
@@ -39,7 +39,7 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
     /// </summary>
     public Task ReplaceAsync(MemberId lost, CancellationToken cancellation)
     {
-        MembershipLog.Replacing(parts.Log, parts.Self.ToString(), lost.ToString());
+        MembershipLogMessages.Replacing(dependencies.Log, dependencies.Self.ToString(), lost.ToString());
         return ChangeAsync(ConfChangeCommand.Remove(lost), cancellation);
     }
 
@@ -56,15 +56,15 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
     /// <inheritdoc/>
     public Task<IReadOnlyList<Member>> RemoveAsync(MemberId id, CancellationToken cancellation)
     {
-        EtcdError? refusal = parts.IsStrict ? Strict().CheckRemove(id, parts.Peers.ActiveFor(id) is not null) : null;
+        EtcdError? refusal = dependencies.IsStrict ? Strict().CheckRemove(id, dependencies.Peers.ActiveFor(id) is not null) : null;
         if (refusal is not null)
         {
-            MembershipLog.RemoveRefused(parts.Log, parts.Self.ToString(), id.ToString(), refusal.Text);
+            MembershipLogMessages.RemoveRefused(dependencies.Log, dependencies.Self.ToString(), id.ToString(), refusal.Text);
             return Task.FromException<IReadOnlyList<Member>>(refusal.ToException());
         }
 
         Task<IReadOnlyList<Member>> removal = ChangeAsync(ConfChangeCommand.Remove(id), cancellation);
-        if (id == parts.Self)
+        if (id == dependencies.Self)
             OwnRemoval = removal;
 
         return removal;
@@ -83,7 +83,7 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
         {
             urls = Parse(peerUrls);
         }
-        catch (EtcdErrorException) when (parts.Cluster.Current.Find(id) is null)
+        catch (EtcdErrorException) when (dependencies.Cluster.Current.Find(id) is null)
         {
             // As in etcd, check first whether the member exists.
             throw EtcdErrors.MemberNotFound.ToException();
@@ -94,7 +94,7 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
     }
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<Member>> PromoteAsync(MemberId id, string? token, CancellationToken cancellation) => parts.Leader.AskAsync(
+    public Task<IReadOnlyList<Member>> PromoteAsync(MemberId id, string? token, CancellationToken cancellation) => dependencies.Leader.AskAsync(
         LeaderCallKind.Change,
         async stop =>
         {
@@ -107,8 +107,8 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
                 return (false, []);
             }
         },
-        (urls, stop) => parts.Calls.PromoteAsync(urls, id, token, stop),
-        parts.Leader.Now,
+        (urls, stop) => dependencies.Calls.PromoteAsync(urls, id, token, stop),
+        dependencies.Leader.Now,
         cancellation);
 
     /// <summary>Promotes a learner to a voter if this member leads; otherwise throws NotLeader.</summary>
@@ -117,12 +117,12 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
         try
         {
             IReadOnlyList<Member> members = await PromoteOwnAsync(id, cancellation);
-            parts.Node.Metrics.CountPromotion(refusal: null);
+            dependencies.Node.Metrics.CountPromotion(refusal: null);
             return members;
         }
         catch (EtcdErrorException e) when (e.Error != EtcdErrors.NotLeader)
         {
-            parts.Node.Metrics.CountPromotion(e.Error.Text);
+            dependencies.Node.Metrics.CountPromotion(e.Error.Text);
             throw;
         }
     }
@@ -131,50 +131,50 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
     {
         try
         {
-            await parts.Node.WhenApplied(parts.Node.Committed).WaitAsync(ApplyTimeout, parts.Clock, cancellation);
+            await dependencies.Node.WhenApplied(dependencies.Node.Committed).WaitAsync(ApplyTimeout, dependencies.Clock, cancellation);
         }
         catch (TimeoutException)
         {
             throw EtcdErrors.TimeoutWaitAppliedIndex.ToException();
         }
 
-        CheckReady(await parts.Node.ProgressAsync(), id);
-        if (parts.IsStrict && Strict().CheckPromote() is { } refusal)
+        CheckReady(await dependencies.Node.ProgressAsync(), id);
+        if (dependencies.IsStrict && Strict().CheckPromote() is { } refusal)
         {
-            MembershipLog.PromoteRefused(parts.Log, parts.Self.ToString(), id.ToString(), refusal.Text);
+            MembershipLogMessages.PromoteRefused(dependencies.Log, dependencies.Self.ToString(), id.ToString(), refusal.Text);
             throw refusal.ToException();
         }
 
         // Promotion needs the learner's data. If it is no longer a member, the change is rejected when it is applied.
-        Member member = parts.Cluster.Current.Find(id) ?? new Member(id, [], IsLearner: true, Name: "", ClientUrls: []);
+        Member member = dependencies.Cluster.Current.Find(id) ?? new Member(id, [], IsLearner: true, Name: "", ClientUrls: []);
         return await ChangeAsync(ConfChangeCommand.Promote(member), cancellation);
     }
 
     /// <inheritdoc/>
     public async Task MoveLeaderAsync(MemberId target, TimeSpan timeout, CancellationToken cancellation)
     {
-        if (parts.Node.Leader != parts.Self)
+        if (dependencies.Node.Leader != dependencies.Self)
             throw EtcdErrors.NotLeader.ToException();
 
-        if (parts.Cluster.Current.Find(target) is not { IsLearner: false })
+        if (dependencies.Cluster.Current.Find(target) is not { IsLearner: false })
             throw EtcdErrors.BadLeaderTransferee.ToException();
 
-        LeadershipLog.TransferStarting(parts.Log, parts.Self.ToString(), parts.Self.ToString(), target.ToString());
+        LeadershipLogMessages.TransferStarting(dependencies.Log, dependencies.Self.ToString(), dependencies.Self.ToString(), target.ToString());
         try
         {
-            await parts.Node.TransferLeadershipAsync(target, timeout).WaitAsync(timeout, parts.Clock, cancellation);
+            await dependencies.Node.TransferLeadershipAsync(target, timeout).WaitAsync(timeout, dependencies.Clock, cancellation);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
             throw EtcdErrors.TimeoutLeaderTransfer.ToException();
         }
 
-        LeadershipLog.TransferFinished(parts.Log, parts.Self.ToString(), parts.Self.ToString(), target.ToString());
+        LeadershipLogMessages.TransferFinished(dependencies.Log, dependencies.Self.ToString(), dependencies.Self.ToString(), target.ToString());
     }
 
     /// <summary>Creates a member with a new id. The id includes the time, so that another member can reuse a URL later.</summary>
     private Member NewMember(string[] urls, bool isLearner) =>
-        new(ClusterIds.ForMember(urls, clusterToken: "", parts.Clock.GetUtcNow()), urls, isLearner, Name: "", ClientUrls: []);
+        new(ClusterIds.ForMember(urls, clusterToken: "", dependencies.Clock.GetUtcNow()), urls, isLearner, Name: "", ClientUrls: []);
 
     private static string[] Parse(IReadOnlyList<string> urls)
     {
@@ -199,11 +199,11 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
         if (learner is null)
             throw EtcdErrors.MemberNotFound.ToException();
 
-        ulong own = progress.Where(p => p.Member == parts.Self).Select(p => p.Match.Value).FirstOrDefault();
+        ulong own = progress.Where(p => p.Member == dependencies.Self).Select(p => p.Match.Value).FirstOrDefault();
         double share = (double)learner.Value.Match.Value / own;
         if (share < ReadyShare)
         {
-            MembershipLog.LearnerNotReady(parts.Log, share, ReadyShare);
+            MembershipLogMessages.LearnerNotReady(dependencies.Log, share, ReadyShare);
             throw EtcdErrors.LearnerNotReady.ToException();
         }
     }
@@ -212,7 +212,7 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
     {
         try
         {
-            await parts.Node.ProposeConfChangeAsync(change).WaitAsync(cancellation);
+            await dependencies.Node.ProposeConfChangeAsync(change).WaitAsync(cancellation);
         }
         catch (EtcdErrorException e) when (e.Error == EtcdErrors.MemberIdRemoved)
         {
@@ -220,10 +220,10 @@ internal sealed class MemberChanges(ChangeParts parts) : IMemberChanges
             throw EtcdErrors.MemberNotFound.ToException();
         }
 
-        MembershipLog.Changed(parts.Log, parts.Self.ToString(), change.Kind.ToString(), change.Id.ToString());
-        return parts.Cluster.Current.Members;
+        MembershipLogMessages.Changed(dependencies.Log, dependencies.Self.ToString(), change.Kind.ToString(), change.Id.ToString());
+        return dependencies.Cluster.Current.Members;
     }
 
     private StrictReconfiguration Strict() =>
-        new(parts.Self, parts.Cluster.Current.Members, id => parts.Peers.ActiveFor(id) > StrictReconfiguration.HealthInterval);
+        new(dependencies.Self, dependencies.Cluster.Current.Members, id => dependencies.Peers.ActiveFor(id) > StrictReconfiguration.HealthInterval);
 }

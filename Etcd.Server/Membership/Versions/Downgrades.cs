@@ -44,7 +44,7 @@ internal sealed class Downgrades(MemberNode node, ClusterState cluster, ILogger 
         }
         catch (EtcdErrorException e)
         {
-            MembershipLog.DowngradeRefused(log, e.Error.Text);
+            MembershipLogMessages.DowngradeRefused(log, e.Error.Text);
             throw;
         }
     }
@@ -59,7 +59,7 @@ internal sealed class Downgrades(MemberNode node, ClusterState cluster, ILogger 
         }
         else
         {
-            MembershipLog.DowngradeCancelRefused(log, EtcdErrors.NoInflightDowngrade.Text);
+            MembershipLogMessages.DowngradeCancelRefused(log, EtcdErrors.NoInflightDowngrade.Text);
         }
 
         return Agreed;

@@ -115,7 +115,7 @@ internal sealed class VersionMonitor(
             }
             catch (EtcdErrorException e)
             {
-                MembershipLog.ClusterVersionFailed(log, e.Error.Text);
+                MembershipLogMessages.ClusterVersionFailed(log, e.Error.Text);
             }
         }
     }
@@ -151,7 +151,7 @@ internal sealed class VersionMonitor(
             return;
 
         if (target is not null)
-            MembershipLog.VersionLowered(log, now.Version!, next);
+            MembershipLogMessages.VersionLowered(log, now.Version!, next);
 
         var request = new ClusterVersionSetRequest { Ver = next };
         await node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterVersionSet, request.ToByteArray())).WaitAsync(stop);
@@ -174,7 +174,7 @@ internal sealed class VersionMonitor(
             }
             catch (EtcdErrorException e)
             {
-                MembershipLog.DowngradeCancelRefused(log, e.Error.Text);
+                MembershipLogMessages.DowngradeCancelRefused(log, e.Error.Text);
             }
         }
     }
@@ -188,7 +188,7 @@ internal sealed class VersionMonitor(
         Version?[] versions = await VersionsAsync(now, stop);
         if (versions.All(v => v == target))
         {
-            MembershipLog.Downgraded(log, DowngradeRules.Text(target));
+            MembershipLogMessages.Downgraded(log, DowngradeRules.Text(target));
             await downgrades.SetAsync(Downgrade.None, stop);
         }
     }
@@ -217,7 +217,7 @@ internal sealed class VersionMonitor(
         }
         catch (Exception e) when (e is PeerCallException or EtcdErrorException || (e is OperationCanceledException && !stop.IsCancellationRequested))
         {
-            MembershipLog.VersionUnknown(log, member.Id.ToString(), e.Message);
+            MembershipLogMessages.VersionUnknown(log, member.Id.ToString(), e.Message);
             return null;
         }
     }

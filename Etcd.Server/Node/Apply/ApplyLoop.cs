@@ -8,7 +8,7 @@ namespace Etcd.Server.Node.Apply;
 /// returns immediately if the other thread is inside. After an exception no thread can enter again, because entries after a
 /// failed one must not be applied.
 /// </summary>
-internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
+internal sealed class ApplyLoop(NodeSharedState shared, NoSpaceAlarm noSpace)
 {
     // These fields are thread-safe. They tell whether there is work for the next thread that enters.
     private readonly CommittedQueue _committed = shared.Committed;
@@ -49,7 +49,7 @@ internal sealed class ApplyLoop(SharedParts shared, NoSpaceAlarm noSpace)
         // Look again after leaving: a thread that enqueued in between found this one inside and left.
         while (HasWork && TryEnter())
         {
-            while (_leaseRole.Run() || _exporter.ExportState() || _entries.ApplyBatch() || _entries.SkipDamaged()
+            while (_leaseRole.Run() || _exporter.ExportState() || _entries.ApplyBatch() || _entries.SkipCorrupt()
                 || _installer.InstallSnapshot() || _installer.ReplaceState())
             {
                 any = true;

@@ -6,14 +6,14 @@ namespace Etcd.Server.Node.Apply;
 /// <summary>
 /// The state machine's progress. Any thread may read it; only the thread inside <see cref="ApplyLoop"/> changes it.
 /// </summary>
-internal sealed class ApplyProgress(MemberParts parts, WriteResults writes)
+internal sealed class ApplyProgress(NodeDependencies dependencies, RetryableWriteResults writes)
 {
-    private long _applied = (long)parts.Raft.Applied.Value;
+    private long _applied = (long)dependencies.Raft.Applied.Value;
     private long _revision;
     private long _skippedThrough;
     private ulong _missedThrough;
-    private ulong _appliedTerm = parts.AppliedTerm.Value;
-    private volatile bool _isDamaged = parts.Damage is not null;
+    private ulong _appliedTerm = dependencies.AppliedTerm.Value;
+    private volatile bool _isCorrupt = dependencies.Corruption is not null;
 
     /// <summary>The last index that readers can see.</summary>
     public LogIndex Applied => new((ulong)Volatile.Read(ref _applied));
@@ -28,7 +28,7 @@ internal sealed class ApplyProgress(MemberParts parts, WriteResults writes)
     public LogIndex DoneThrough => new((ulong)Math.Max(Volatile.Read(ref _applied), Volatile.Read(ref _skippedThrough)));
 
     /// <summary>Whether nothing can be applied because the store is corrupt.</summary>
-    public bool IsDamaged => _isDamaged;
+    public bool IsCorrupt => _isCorrupt;
 
     /// <summary>The term of the entry at <see cref="Applied"/>. Other threads may see it a moment earlier.</summary>
     public Term AppliedTerm => new(Volatile.Read(ref _appliedTerm));
@@ -49,20 +49,20 @@ internal sealed class ApplyProgress(MemberParts parts, WriteResults writes)
 
     public void Skip(LogIndex index)
     {
-        Miss(index);
+        MarkMissed(index);
         Volatile.Write(ref _skippedThrough, (long)index.Value);
     }
 
     /// <summary>
     /// Records that this member has not seen the individual requests up to an index. Call it before advancing to that index.
     /// </summary>
-    public void Miss(LogIndex index)
+    public void MarkMissed(LogIndex index)
     {
-        writes.Miss(index);
+        writes.MarkMissed(index);
         Volatile.Write(ref _missedThrough, index.Value);
     }
 
-    public void MarkDamaged() => _isDamaged = true;
+    public void MarkCorrupt() => _isCorrupt = true;
 
-    public void MarkRepaired() => _isDamaged = false;
+    public void MarkRepaired() => _isCorrupt = false;
 }

@@ -16,7 +16,7 @@ namespace Etcd.Server.Node.Apply;
 /// last published state, and incoming entries are skipped: the state that replaces the corrupt one is requested later and so contains them.
 /// Raft treats skipped entries as applied, so that it can release them, and learns of the membership changes among them.</para>
 /// </summary>
-internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
+internal sealed class EntryApplier(NodeSharedState shared, NoSpaceAlarm noSpace)
 {
     /// <summary>
     /// Entries per publication. Bounds how long readers and watchers wait for a change that is already applied; publishing
@@ -25,12 +25,12 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     private const int BatchMax = 1024;
 
     // Slow entries end their batch early, so that their results do not wait for each other.
-    private readonly long _batchTimestampsMax = NodeOptions.Timestamps(TimeSpan.FromMilliseconds(50), shared.Parts.Clock);
-    private readonly IStateMachine _machine = shared.Parts.Machine;
-    private readonly ICompletions _completions = shared.Parts.Completions;
-    private readonly TimeProvider _clock = shared.Parts.Clock;
-    private readonly double _slowSeconds = shared.Parts.Options.SlowApply.TotalSeconds;
-    private readonly double _secondsPerTimestamp = 1.0 / shared.Parts.Clock.TimestampFrequency;
+    private readonly long _batchTimestampsMax = NodeOptions.Timestamps(TimeSpan.FromMilliseconds(50), shared.Dependencies.Clock);
+    private readonly IStateMachine _machine = shared.Dependencies.Machine;
+    private readonly ICompletionScheduler _completionScheduler = shared.Dependencies.CompletionScheduler;
+    private readonly TimeProvider _clock = shared.Dependencies.Clock;
+    private readonly double _slowSeconds = shared.Dependencies.Options.SlowApply.TotalSeconds;
+    private readonly double _secondsPerTimestamp = 1.0 / shared.Dependencies.Clock.TimestampFrequency;
     private readonly CommittedQueue _committed = shared.Committed;
     private readonly ApplyProgress _progress = shared.Progress;
     private readonly PendingRequests _pending = shared.Pending;
@@ -52,9 +52,9 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         long until = time + _batchTimestampsMax;
         int count = 0;
         long revision = 0;
-        ApplyNews? news = null;
+        ApplyNotification? notification = null;
         // A membership change ends its batch: raft must learn of it soon, but not before it is visible.
-        while (count < BatchMax && time < until && news is null && !_progress.IsDamaged
+        while (count < BatchMax && time < until && notification is null && !_progress.IsCorrupt
             && (count == 0 || !_machine.IsBacklogged) && _committed.TryPeekEntry(out Entry entry))
         {
             _committed.Take();
@@ -63,7 +63,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
             term = entry.Term;
             if (entry.Type == EntryType.Normal)
             {
-                ForgetOwn(entry);
+                ForgetExtensionCommand(entry);
                 if (!TryApply(entry, out ApplyOutcome? outcome, out ulong requestId))
                     return true;
 
@@ -83,7 +83,7 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
             }
             else
             {
-                news = ApplyConfChange(entry);
+                notification = ApplyConfChange(entry);
             }
         }
 
@@ -99,15 +99,15 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
 
         shared.Traces.Finish(_done);
         shared.Maintenance.Update();
-        if (news is { } told)
+        if (notification is { } told)
             shared.Reports.Add(told);
 
         _progress.Advance(last, term, revision);
         shared.Waiters.Release(last);
-        if (InlinePolicy.MayAnswer(_done))
-            _completions.RunShort(new AnswerBatch([.. _done]));
+        if (InlinePolicy.MayCompleteInline(_done))
+            _completionScheduler.RunInline(new CompletionBatch([.. _done]));
         else
-            AnswerBatch.Post(_completions, _done);
+            CompletionBatch.Post(_completionScheduler, _done);
 
         _done.Clear();
         return true;
@@ -115,17 +115,17 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
 
     /// <summary>Skips entries that cannot be applied because the store is corrupt: the replacement will contain them.</summary>
     /// <returns>Whether any were skipped.</returns>
-    public bool SkipDamaged()
+    public bool SkipCorrupt()
     {
         bool any = false;
-        while (_progress.IsDamaged && _committed.TryPeekEntry(out Entry entry))
+        while (_progress.IsCorrupt && _committed.TryPeekEntry(out Entry entry))
         {
             _committed.Take();
             any = true;
             if (entry.Type == EntryType.Normal)
             {
-                ForgetOwn(entry);
-                LeaveOpen(entry);
+                ForgetExtensionCommand(entry);
+                CompleteWithTimeout(entry);
             }
             else
             {
@@ -175,21 +175,21 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
         _retryable.Add(new AppliedWrite(write.Id, entry.Index, _lastUser, RetryableWrite.Fingerprint(command.Field, command.Payload.Span), outcome));
     }
 
-    private ApplyNews ApplyConfChange(in Entry entry)
+    private ApplyNotification ApplyConfChange(in Entry entry)
     {
         Invariant.Check(entry.Type == EntryType.ConfChange, "the log holds no change of several members at once");
         ApplyOutcome outcome = _machine.ApplyConfChange(entry, out ulong requestId, out ConfChange change);
-        return new ApplyNews(entry.Index, change, Settle(requestId, outcome));
+        return new ApplyNotification(entry.Index, change, Settle(requestId, outcome));
     }
 
     /// <summary>
     /// Makes raft drop an extension command from memory, so that a member that arrives later gets a snapshot instead. A member that
     /// runs etcd or an older release would stop at a command that it does not know. No such command enters the log while such a
-    /// member is present (<see cref="Owner.GuardedProposals"/>), but one may join later or replace a member that was down.
+    /// member is present (<see cref="Owner.RestoreCommandGuard"/>), but one may join later or replace a member that was down.
     /// </summary>
-    private void ForgetOwn(in Entry entry)
+    private void ForgetExtensionCommand(in Entry entry)
     {
-        if (CommandFields.IsOwn(CommandReader.PeekField(entry.Data.Span)))
+        if (CommandFields.IsExtension(CommandReader.PeekField(entry.Data.Span)))
             shared.Reports.Forget(entry.Index);
     }
 
@@ -227,12 +227,12 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
             requestId = 0;
             _machine.Abandon();
             _retryable.Clear();
-            _progress.MarkDamaged();
-            LeaveOpen(entry);
+            _progress.MarkCorrupt();
+            CompleteWithTimeout(entry);
             _progress.Skip(entry.Index);
             // These entries are committed, and readers of other members see them; here they become visible with the new state.
             _done.ForEach(static proposal => proposal.Settle(new ApplyOutcome(EtcdErrors.Timeout, 0)));
-            AnswerBatch.Post(_completions, _done);
+            CompletionBatch.Post(_completionScheduler, _done);
             _done.Clear();
             return false;
         }
@@ -241,10 +241,10 @@ internal sealed class EntryApplier(SharedParts shared, NoSpaceAlarm noSpace)
     /// <summary>
     /// Completes the entry's request with a timeout. The entry is committed, so the error must leave open whether it was applied.
     /// </summary>
-    private void LeaveOpen(in Entry entry)
+    private void CompleteWithTimeout(in Entry entry)
     {
         ulong id = entry.Data.IsEmpty ? 0 : CommandReader.Read(entry.Data).RequestId;
         if (Settle(id, new ApplyOutcome(EtcdErrors.Timeout, 0)) is { } proposal)
-            AnswerBatch.Post(_completions, proposal);
+            CompletionBatch.Post(_completionScheduler, proposal);
     }
 }

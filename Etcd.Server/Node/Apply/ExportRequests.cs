@@ -9,12 +9,12 @@ namespace Etcd.Server.Node.Apply;
 /// <summary>
 /// Requests for the whole state: from callers of this member, and from raft for members that are too far behind for the log. Thread-safe.
 /// </summary>
-internal sealed class ExportRequests(ApplyProgress progress, NodeEnd end, IMemberEvents events)
+internal sealed class ExportRequests(ApplyProgress progress, NodeStopState end, IMemberEvents events)
 {
     private readonly CountedQueue<Message> _messages = new();
     private readonly CountedQueue<TaskCompletionSource<ISnapshotContent>> _copies = new();
 
-    public bool HasAny => !_copies.IsEmpty || (!_messages.IsEmpty && !progress.IsDamaged);
+    public bool HasAny => !_copies.IsEmpty || (!_messages.IsEmpty && !progress.IsCorrupt);
 
     /// <summary>Requests a state, to be sent with this message.</summary>
     public void Add(in Message message)

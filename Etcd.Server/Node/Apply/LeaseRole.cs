@@ -4,29 +4,29 @@ namespace Etcd.Server.Node.Apply;
 
 /// <summary>
 /// Whether this member is the primary lessor, which runs the lease timers. The owner of raft decides; the applying thread
-/// starts and stops the timers, because that visits every lease. So the lease manager may lag, and only <see cref="KeepsIn"/>
+/// starts and stops the timers, because that visits every lease. So the lease manager may lag, and only <see cref="PrimaryTerm"/>
 /// says whether its timers are valid.
 /// </summary>
-internal sealed class LeaseRole(MemberParts parts)
+internal sealed class LeaseRole(NodeDependencies dependencies)
 {
     // Compared by reference: a role that is lost and regained in one term restarts the timers too.
     private volatile Tenure? _wanted;
     private volatile Tenure? _current;
 
     /// <summary>The term in which this member leads and runs the lease timers; zero if it does not. Any thread.</summary>
-    public Term KeepsIn => _current is { } current && current == _wanted ? current.Term : default;
+    public Term PrimaryTerm => _current is { } current && current == _wanted ? current.Term : default;
 
     /// <summary>Whether <see cref="Run"/> has work. Any thread.</summary>
     public bool IsDue => _current != _wanted;
 
     /// <summary>Owner only.</summary>
     /// <param name="term">
-    /// The term in which to run the timers; zero to stop them, which <see cref="KeepsIn"/> shows immediately.
+    /// The term in which to run the timers; zero to stop them, which <see cref="PrimaryTerm"/> shows immediately.
     /// </param>
     public void Set(Term term)
     {
         _wanted = term == default ? null : new Tenure(term);
-        parts.Events.OnApplyWork();
+        dependencies.Events.OnApplyWork();
     }
 
     /// <summary>Applying thread only.</summary>
@@ -38,10 +38,10 @@ internal sealed class LeaseRole(MemberParts parts)
             return false;
 
         if (_current is not null)
-            parts.Leases.Demote();
+            dependencies.Leases.Demote();
 
         if (wanted is not null)
-            parts.Leases.Promote(parts.Options.ElectionTimeout);
+            dependencies.Leases.Promote(dependencies.Options.ElectionTimeout);
 
         _current = wanted;
         return true;

@@ -22,9 +22,9 @@ internal sealed class PendingReplacement(CommittedQueue committed, ApplyProgress
         }
     }
 
-    public void Set(StateReplacement replacement) => Interlocked.Exchange(ref _pending, replacement)?.GiveUp();
+    public void Set(StateReplacement replacement) => Interlocked.Exchange(ref _pending, replacement)?.Cancel();
 
-    public void Cancel() => Interlocked.Exchange(ref _pending, null)?.GiveUp();
+    public void Cancel() => Interlocked.Exchange(ref _pending, null)?.Cancel();
 
     public StateReplacement? Take() => Interlocked.Exchange(ref _pending, null);
 }

@@ -6,9 +6,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Apply;
 
 /// <summary>Exports the whole state between two batches of entries. Only for the thread inside <see cref="ApplyLoop"/>.</summary>
-internal sealed class StateExporter(SharedParts shared)
+internal sealed class StateExporter(NodeSharedState shared)
 {
-    private readonly MemberParts _parts = shared.Parts;
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
     private readonly ExportRequests _requests = shared.Exports;
     private readonly ApplyProgress _progress = shared.Progress;
 
@@ -16,7 +16,7 @@ internal sealed class StateExporter(SharedParts shared)
     /// <returns>Whether there was any.</returns>
     public bool ExportState()
     {
-        if (_progress.IsDamaged)
+        if (_progress.IsCorrupt)
         {
             _requests.FailCopies(EtcdErrors.Corrupt);
             return false;
@@ -26,7 +26,7 @@ internal sealed class StateExporter(SharedParts shared)
         Term term = _progress.AppliedTerm;
         if (_requests.TryTakeCopy(out TaskCompletionSource<ISnapshotContent>? copy))
         {
-            ISnapshotContent state = _parts.State.Export(applied, term);
+            ISnapshotContent state = _dependencies.State.Export(applied, term);
             if (!copy.TrySetResult(state))
                 state.Dispose();
 
@@ -37,9 +37,9 @@ internal sealed class StateExporter(SharedParts shared)
             return false;
 
         Invariant.Check(message.Snapshot is { } asked && asked.Index <= applied, "what is sent is not older than what raft counts on");
-        ISnapshotContent content = _parts.State.Export(applied, term);
-        var snapshot = new Snapshot(applied, term, _parts.State.Configuration, _parts.State.MembershipData);
-        _parts.Peers.SendSnapshot(message with { Snapshot = snapshot }, content);
+        ISnapshotContent content = _dependencies.State.Export(applied, term);
+        var snapshot = new Snapshot(applied, term, _dependencies.State.Configuration, _dependencies.State.MembershipData);
+        _dependencies.Peers.SendSnapshot(message with { Snapshot = snapshot }, content);
         return true;
     }
 }

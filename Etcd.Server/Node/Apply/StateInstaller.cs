@@ -9,9 +9,9 @@ namespace Etcd.Server.Node.Apply;
 /// member's state that this member has requested. A repair does not touch the log: its state stands at an index whose entry this
 /// member has committed or will commit, and the later entries follow. Only for the thread inside <see cref="ApplyLoop"/>.
 /// </summary>
-internal sealed class StateInstaller(SharedParts shared)
+internal sealed class StateInstaller(NodeSharedState shared)
 {
-    private readonly MemberParts _parts = shared.Parts;
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
     private readonly CommittedQueue _committed = shared.Committed;
     private readonly ApplyProgress _progress = shared.Progress;
     private readonly PendingReplacement _replacement = shared.Replacement;
@@ -26,11 +26,11 @@ internal sealed class StateInstaller(SharedParts shared)
 
         Invariant.Check(snapshot.Index > _progress.Applied, "a snapshot brings what is not applied yet");
         shared.Metrics.BeginSnapshot();
-        _parts.Events.OnSnapshotInstalling(snapshot, _progress.Applied);
+        _dependencies.Events.OnSnapshotInstalling(snapshot, _progress.Applied);
         try
         {
-            using Stream content = _parts.Snapshots.OpenDatabase(snapshot.Index);
-            _parts.State.Install(content, snapshot.Index, snapshot.Term);
+            using Stream content = _dependencies.Snapshots.OpenDatabase(snapshot.Index);
+            _dependencies.State.Install(content, snapshot.Index, snapshot.Term);
         }
         catch (FileSystemException e) when (e.Error == FileSystemError.NoSpace)
         {
@@ -45,7 +45,7 @@ internal sealed class StateInstaller(SharedParts shared)
 
         _committed.Take();
         Installed(snapshot.Index, snapshot.Term, isReceived: true);
-        _parts.Events.OnSnapshotInstalled(snapshot);
+        _dependencies.Events.OnSnapshotInstalled(snapshot);
         return true;
     }
 
@@ -59,7 +59,7 @@ internal sealed class StateInstaller(SharedParts shared)
         // A snapshot of the leader, or entries that were not held back, have overtaken it.
         if (replacement.Index < _progress.DoneThrough || !replacement.TryBegin())
         {
-            replacement.GiveUp();
+            replacement.Cancel();
             return true;
         }
 
@@ -67,7 +67,7 @@ internal sealed class StateInstaller(SharedParts shared)
         try
         {
             using (Stream content = replacement.Open())
-                _parts.State.Install(content, replacement.Index, replacement.Term);
+                _dependencies.State.Install(content, replacement.Index, replacement.Term);
 
             isInstalled = true;
             _committed.Release();
@@ -97,10 +97,10 @@ internal sealed class StateInstaller(SharedParts shared)
         if (isReceived)
         {
             // Older snapshots may be deleted. A requested state is not kept as a file; the store's next checkpoint contains it.
-            shared.Reports.Add(new ApplyNews(index, null, null));
+            shared.Reports.Add(new ApplyNotification(index, null, null));
         }
 
-        _progress.Miss(index);
+        _progress.MarkMissed(index);
         _progress.Advance(index, term);
         shared.Waiters.Release(index);
     }

@@ -29,7 +29,7 @@ internal sealed class StateReplacement(LogIndex index, Term term, Func<Stream> o
     public void Fail(Exception why) => _ended.TryFail(why);
 
     /// <summary>Cancels it, unless it has begun.</summary>
-    public void GiveUp()
+    public void Cancel()
     {
         if (TryBegin())
             _ended.TrySetResult(false);

@@ -32,7 +32,7 @@ internal sealed class LogQueue(IMemberEvents events)
     public bool HasJobs => !_jobs.IsEmpty || _postponed is not null;
 
     /// <summary>The last entry that is durable here and committed. Written by the owner.</summary>
-    public LogIndex Proven
+    public LogIndex DurableCommit
     {
         get => new((ulong)Volatile.Read(ref _proven));
         set => Volatile.Write(ref _proven, (long)value.Value);
@@ -69,12 +69,12 @@ internal sealed class LogQueue(IMemberEvents events)
     }
 
     /// <summary>
-    /// Wakes the log thread to note <see cref="Proven"/> once that has not changed for a tick. With peers, a commit usually arrives while the thread
+    /// Wakes the log thread to note <see cref="DurableCommit"/> once that has not changed for a tick. With peers, a commit usually arrives while the thread
     /// sleeps, and no further write may come. Owner only.
     /// </summary>
     public void Tick()
     {
-        LogIndex proven = Proven;
+        LogIndex proven = DurableCommit;
         if (proven == _provenAtTick && proven != _provenAtWake)
         {
             _provenAtWake = proven;

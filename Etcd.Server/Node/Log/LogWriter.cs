@@ -12,14 +12,14 @@ namespace Etcd.Server.Node.Log;
 /// owner queues meanwhile form the next group (group commit).
 /// <para>There is no delay to let a group grow. Waiting 0.3 ms saves about 12% CPU at medium load, but adds latency.</para>
 /// </summary>
-internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
+internal sealed class LogWriter(NodeSharedState shared, RaftOwner owner)
 {
     // Under constant load, report progress after this many entries.
-    private const ulong ProvenUntoldMax = 1000;
+    private const ulong UnreportedEntriesMax = 1000;
 
-    private readonly ILogStore _log = shared.Parts.Log;
-    private readonly ISnapshotStore _snapshots = shared.Parts.Snapshots;
-    private readonly IMemberEvents _events = shared.Parts.Events;
+    private readonly ILogStore _log = shared.Dependencies.Log;
+    private readonly ISnapshotStore _snapshots = shared.Dependencies.Snapshots;
+    private readonly IMemberEvents _events = shared.Dependencies.Events;
     private readonly LogQueue _queue = shared.Log;
     private readonly List<AppendJob> _group = [];
     private LogIndex _provenTold;
@@ -42,10 +42,10 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
             if (_failure is not null)
                 ExceptionDispatchInfo.Throw(_failure);
 
-            if (WriteGroup() || any || Tidy())
+            if (WriteGroup() || any || DeleteObsoleteSnapshots())
                 return true;
 
-            TellProven();
+            ReportDurableCommit();
             return shared.End.Reason is null && _log.PrepareAhead();
         }
         catch (IOException e) when (!CheckDirectory())
@@ -72,20 +72,20 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
         if (shared.End.Failed.IsFaulted || _failure is not null)
             return default;
 
-        TellProven();
+        ReportDurableCommit();
         return _provenTold;
     }
 
-    private bool CheckDirectory() => !(_queue.IsSuspended = !shared.Parts.IsDirectoryInPlace());
+    private bool CheckDirectory() => !(_queue.IsSuspended = !shared.Dependencies.IsDirectoryInPlace());
 
     /// <summary>Reports the last entry that is committed and durable, if it has changed.</summary>
-    private void TellProven()
+    private void ReportDurableCommit()
     {
-        LogIndex proven = _queue.Proven;
+        LogIndex proven = _queue.DurableCommit;
         if (proven != _provenTold)
         {
             _provenTold = proven;
-            _events.OnLogProven(proven);
+            _events.OnLogDurable(proven);
         }
     }
 
@@ -130,8 +130,8 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
 
         _group.Clear();
         owner.RunOnce();
-        if (_queue.Proven.Value - _provenTold.Value > ProvenUntoldMax)
-            TellProven();
+        if (_queue.DurableCommit.Value - _provenTold.Value > UnreportedEntriesMax)
+            ReportDurableCommit();
 
         return true;
     }
@@ -208,7 +208,7 @@ internal sealed class LogWriter(SharedParts shared, RaftOwner owner)
     }
 
     /// <summary>Deletes obsolete snapshot files when there is nothing to write.</summary>
-    private bool Tidy()
+    private bool DeleteObsoleteSnapshots()
     {
         bool any = false;
         while (_queue.TryTakeUnwanted(out string? file))

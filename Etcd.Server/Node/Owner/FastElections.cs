@@ -11,15 +11,15 @@ namespace Etcd.Server.Node.Owner;
 /// An attempt counts against the limit if the old leader stays or this member wins. A winner that then crashes forgets its count, so only
 /// false alarms add up.
 /// </remarks>
-internal sealed class FastElections(SharedParts shared)
+internal sealed class FastElections(NodeSharedState shared)
 {
     private const int Burst = 3;
 
     // In units of NodeOptions.StallTicks.
     private const int RefillTime = 60;
 
-    private readonly IRaft _raft = shared.Parts.Raft;
-    private readonly long _ticksPerAttempt = (long)RefillTime * shared.Parts.Options.StallTicks;
+    private readonly IRaft _raft = shared.Dependencies.Raft;
+    private readonly long _ticksPerAttempt = (long)RefillTime * shared.Dependencies.Options.StallTicks;
     private MemberId _suspect;
     private long _ticksOwed;
     private int _graceTicksLeft;
@@ -34,10 +34,10 @@ internal sealed class FastElections(SharedParts shared)
             return;
         }
 
-        (_suspect, _graceTicksLeft) = (refusal.From, shared.Parts.Options.StallTicks);
+        (_suspect, _graceTicksLeft) = (refusal.From, shared.Dependencies.Options.StallTicks);
         shared.Status.ReportsLastLeader = true;
         shared.Metrics.CountFastElection();
-        shared.Parts.Events.OnFastElection(_suspect);
+        shared.Dependencies.Events.OnFastElection(_suspect);
     }
 
     /// <summary>Call once per heartbeat interval.</summary>

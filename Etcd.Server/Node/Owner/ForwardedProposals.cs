@@ -10,45 +10,45 @@ namespace Etcd.Server.Node.Owner;
 /// a delay in the network. Only for the thread inside <see cref="RaftOwner"/>.
 /// <para>They keep their order, also with this member's own: a cancelled lock call's delete must not follow the client's next attempt.</para>
 /// </summary>
-internal sealed class ForwardedProposals(MemberParts parts, GuardedProposals guard, BoundProposals bound, ProposalBatches own)
+internal sealed class ForwardedProposals(NodeDependencies dependencies, RestoreCommandGuard guard, TermBoundProposals bound, ProposalBatches own)
 {
     private const int SmallBytes = 2048;
 
-    private readonly IRaft _raft = parts.Raft;
-    private readonly Queue<(Arrival Arrival, long At)> _parked = new();
-    private readonly long _bytesMax = Math.Min(parts.Admission.Budget.QueueBytes, Limits.PeerStreamBytesMax);
+    private readonly IRaft _raft = dependencies.Raft;
+    private readonly Queue<(InboundMessage Arrival, long At)> _parked = new();
+    private readonly long _bytesMax = Math.Min(dependencies.Admission.Budget.QueueBytes, Limits.PeerStreamBytesMax);
     private long _bytes;
 
     /// <summary>The timestamp of the first parked proposal, if any.</summary>
-    public long? OldestAt => _parked.TryPeek(out (Arrival Arrival, long At) first) ? first.At : null;
+    public long? OldestAt => _parked.TryPeek(out (InboundMessage Arrival, long At) first) ? first.At : null;
 
     // Longer than any transfer. A busy leader waits almost as long as the proposer does.
     private TimeSpan ParkedMax =>
-        _raft.Role == RaftRole.Leader ? parts.Options.RequestTimeout - parts.Options.ElectionTimeout : 2 * parts.Options.ElectionTimeout;
+        _raft.Role == RaftRole.Leader ? dependencies.Options.RequestTimeout - dependencies.Options.ElectionTimeout : 2 * dependencies.Options.ElectionTimeout;
 
-    public void Step(in Arrival arrival)
+    public void Step(in InboundMessage inboundMessage)
     {
-        if (_parked.Count == 0 && !own.IsBlocked && Propose(arrival.Message) != StepResult.Dropped)
+        if (_parked.Count == 0 && !own.IsBlocked && Propose(inboundMessage.Message) != StepResult.Dropped)
             return;
 
         // Large values must not crowd out deletes, leases and locks.
-        long bytesMax = _bytesMax + (arrival.Bytes <= SmallBytes ? _bytesMax / 8 : 0);
-        if (_parked.Count == 0 || _bytes + arrival.Bytes <= bytesMax)
+        long bytesMax = _bytesMax + (inboundMessage.Bytes <= SmallBytes ? _bytesMax / 8 : 0);
+        if (_parked.Count == 0 || _bytes + inboundMessage.Bytes <= bytesMax)
         {
-            _bytes += arrival.Bytes;
-            _parked.Enqueue((arrival, parts.Clock.GetTimestamp()));
+            _bytes += inboundMessage.Bytes;
+            _parked.Enqueue((inboundMessage, dependencies.Clock.GetTimestamp()));
         }
         else
         {
-            parts.Admission.Refusals.Refuse(Refusal.ForwardedWrites, "propose");
+            dependencies.Admission.RefusalRecorder.Refuse(Refusal.ForwardedWrites, "propose");
         }
     }
 
     /// <summary>Passes on parked proposals until raft refuses one or this member has an older one. Drops expired ones.</summary>
     public void Release()
     {
-        while (_parked.TryPeek(out (Arrival Arrival, long At) first)
-            && (parts.Clock.GetElapsedTime(first.At) > ParkedMax || (first.At <= own.OldestAt && TryRelease(first.Arrival.Message))))
+        while (_parked.TryPeek(out (InboundMessage Arrival, long At) first)
+            && (dependencies.Clock.GetElapsedTime(first.At) > ParkedMax || (first.At <= own.OldestAt && TryRelease(first.Arrival.Message))))
         {
             _bytes -= _parked.Dequeue().Arrival.Bytes;
         }

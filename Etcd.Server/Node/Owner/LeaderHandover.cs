@@ -9,7 +9,7 @@ namespace Etcd.Server.Node.Owner;
 /// majority without this member keeps up with the log: otherwise no other leader would do better. Only for the thread inside
 /// <see cref="RaftOwner"/>.
 /// </summary>
-internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
+internal sealed class LeaderHandover(NodeSharedState shared, SlowDiskDetector pace)
 {
     private const string SlowDisk = "the disk is much slower than those of the other members";
 
@@ -20,8 +20,8 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
     private const int ApplyPause = 60;
     private const int PauseMax = 600;
 
-    private readonly IRaft _raft = shared.Parts.Raft;
-    private readonly int _unit = shared.Parts.Options.StallTicks;
+    private readonly IRaft _raft = shared.Dependencies.Raft;
+    private readonly int _unit = shared.Dependencies.Options.StallTicks;
     private readonly List<MemberProgress> _members = [];
     private LogIndex _committedAtTick;
     private MemberId _lastTarget;
@@ -41,7 +41,7 @@ internal sealed class LeaderHandover(SharedParts shared, DiskPace pace)
             _pause = _raft.Term == _lastTerm ? Math.Min(2 * _pause, PauseMax) : RetryPause;
             (_lastAttempt, _lastTerm, _lastTarget) = (_now, _raft.Term, target);
             shared.Metrics.CountHandover();
-            shared.Parts.Events.OnHandover(target, cause);
+            shared.Dependencies.Events.OnHandover(target, cause);
             _raft.Step(new Message { Type = MessageType.TransferLeader, From = target });
         }
 

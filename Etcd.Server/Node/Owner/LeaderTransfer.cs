@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>A caller waiting for leadership to move to a certain member.</summary>
-internal sealed class LeaderTransfer(MemberId target, long deadline) : TaskCompletionSource(TaskCreationOptions.None), IAnswer
+internal sealed class LeaderTransfer(MemberId target, long deadline) : TaskCompletionSource(TaskCreationOptions.None), IPendingCompletion
 {
     public MemberId Target { get; } = target;
 
@@ -13,7 +13,7 @@ internal sealed class LeaderTransfer(MemberId target, long deadline) : TaskCompl
     /// <summary>Why the transfer failed; null if it succeeded.</summary>
     public EtcdError? Error { get; set; }
 
-    public void Give()
+    public void Complete()
     {
         if (Error is null)
         {

@@ -4,9 +4,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>Leadership transfers that callers of this member wait for. Only for the thread inside <see cref="RaftOwner"/>.</summary>
-internal sealed class LeaderTransfers(MemberParts parts)
+internal sealed class LeaderTransfers(NodeDependencies dependencies)
 {
-    private readonly IRaft _raft = parts.Raft;
+    private readonly IRaft _raft = dependencies.Raft;
     private readonly List<LeaderTransfer> _transfers = [];
 
     public void Add(LeaderTransfer transfer) => _transfers.Add(transfer);
@@ -26,19 +26,19 @@ internal sealed class LeaderTransfers(MemberParts parts)
         if (_transfers.Count == 0)
             return;
 
-        long now = parts.Clock.GetTimestamp();
+        long now = dependencies.Clock.GetTimestamp();
         foreach (LeaderTransfer transfer in _transfers)
             transfer.Error = _raft.Leader == transfer.Target ? null : EtcdErrors.TimeoutLeaderTransfer;
 
         List<LeaderTransfer> ended = _transfers.FindAll(t => t.Error is null || t.Deadline < now);
         _transfers.RemoveAll(ended.Contains);
-        AnswerBatch.Post(parts.Completions, ended);
+        CompletionBatch.Post(dependencies.CompletionScheduler, ended);
     }
 
     public void Fail(EtcdError why)
     {
         _transfers.ForEach(t => t.Error = why);
-        AnswerBatch.Post(parts.Completions, _transfers);
+        CompletionBatch.Post(dependencies.CompletionScheduler, _transfers);
         _transfers.Clear();
     }
 }

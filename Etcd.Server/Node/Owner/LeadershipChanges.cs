@@ -9,10 +9,10 @@ namespace Etcd.Server.Node.Owner;
 /// Reacts when this member sees another leader, or gains or loses the leadership: retries reads that wait for the previous
 /// leader, completes transfers, and starts or stops the lease timers. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
-internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, LeaderTransfers transfers, StateRepair repair)
+internal sealed class LeadershipChanges(NodeSharedState shared, ReadIndexBatcher reads, LeaderTransfers transfers, StateRepair repair)
 {
-    private readonly MemberParts _parts = shared.Parts;
-    private readonly IRaft _raft = shared.Parts.Raft;
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
+    private readonly IRaft _raft = shared.Dependencies.Raft;
     private readonly ApplyProgress _progress = shared.Progress;
     private MemberId _leaderSeen;
     private Term _ledTerm;
@@ -32,7 +32,7 @@ internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, Le
             if (!leader.IsNone)
             {
                 shared.Metrics.CountLeaderChange();
-                LeaderSince = _parts.Clock.GetTimestamp();
+                LeaderSince = _dependencies.Clock.GetTimestamp();
                 reads.LeaderChanged();
             }
 
@@ -87,7 +87,7 @@ internal sealed class LeadershipChanges(SharedParts shared, ReadRounds reads, Le
     /// </summary>
     private void KeepLeasesIfReady()
     {
-        bool keeps = _ledTerm != default && _progress.Applied >= _termBegan && !_progress.IsDamaged && !shared.Committed.IsHeld;
+        bool keeps = _ledTerm != default && _progress.Applied >= _termBegan && !_progress.IsCorrupt && !shared.Committed.IsHeld;
         if (keeps == _keepsLeases)
             return;
 

@@ -5,11 +5,11 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>Sends raft's messages. Only for the thread inside <see cref="RaftOwner"/>.</summary>
-internal sealed class MessageSender(SharedParts shared, LeadershipChanges leadership)
+internal sealed class MessageSender(NodeSharedState shared, LeadershipChanges leadership)
 {
-    private readonly MemberParts _parts = shared.Parts;
-    private readonly IRaft _raft = shared.Parts.Raft;
-    private readonly MemberId _self = shared.Parts.Raft.Id;
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
+    private readonly IRaft _raft = shared.Dependencies.Raft;
+    private readonly MemberId _self = shared.Dependencies.Raft.Id;
     private readonly List<Message> _toPeers = [];
 
     /// <summary>Sends messages; those to this member itself (a candidate's own vote) are processed immediately.</summary>
@@ -24,7 +24,7 @@ internal sealed class MessageSender(SharedParts shared, LeadershipChanges leader
 
         if (plain)
         {
-            _parts.Peers.Send(CollectionsMarshal.AsSpan(messages));
+            _dependencies.Peers.Send(CollectionsMarshal.AsSpan(messages));
             return;
         }
 
@@ -45,7 +45,7 @@ internal sealed class MessageSender(SharedParts shared, LeadershipChanges leader
             }
         }
 
-        _parts.Peers.Send(CollectionsMarshal.AsSpan(_toPeers));
+        _dependencies.Peers.Send(CollectionsMarshal.AsSpan(_toPeers));
         _toPeers.Clear();
         foreach (Message message in own)
             _raft.Step(message);

@@ -8,16 +8,16 @@ namespace Etcd.Server.Node.Owner;
 /// slow member keeps serving. Time is counted in ticks: a process that was paused does not blame its disk. Only for the thread inside
 /// <see cref="RaftOwner"/>.
 /// </summary>
-internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRounds reads)
+internal sealed class OutageDetector(NodeSharedState shared, SlowDiskDetector pace, ReadIndexBatcher reads)
 {
     // In units of NodeOptions.StallTicks. Longer than an election with a split vote, or an expensive transaction.
-    private const int Patience = 3;
+    private const int StallThreshold = 3;
 
     // The clients of a sole voter have nowhere else to go, so they wait for as long as a request may take.
-    private const int PatienceOfSoleVoter = 7;
+    private const int SoleVoterStallThreshold = 7;
 
-    private readonly MemberParts _parts = shared.Parts;
-    private readonly IRaft _raft = shared.Parts.Raft;
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
+    private readonly IRaft _raft = shared.Dependencies.Raft;
     private LogIndex _applied;
     private long _ticksWithoutWrite;
     private long _ticksOfLastWrite;
@@ -38,13 +38,13 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
     {
         NoteProgress();
         bool canApply = _applied < _raft.Committed && _applied < _raft.DurableIndex;
-        bool isBehind = _raft.Committed < reads.HighestIndex || _parts.Peers.IsReceivingSnapshotFrom(_raft.Leader);
+        bool isBehind = _raft.Committed < reads.HighestIndex || _dependencies.Peers.IsReceivingSnapshotFrom(_raft.Leader);
         // A member with a corrupt store has its own error, and must be able to raise its alarm.
-        bool isWhole = !shared.Progress.IsDamaged;
+        bool isWhole = !shared.Progress.IsCorrupt;
         _ticksWithoutWrite = shared.Log is { IsWriting: true, IsSuspended: false } ? _ticksWithoutWrite + 1 : 0;
         // Assume that an idle log has recovered, because a member that refuses calls may see no further write.
         if (!shared.Log.IsWriting && shared.Status.Outage == Outage.Disk)
-            _ticksOfLastWrite = Math.Min(_ticksOfLastWrite, _parts.Options.StallTicks);
+            _ticksOfLastWrite = Math.Min(_ticksOfLastWrite, _dependencies.Options.StallTicks);
 
         _ticksWithoutApply = isWhole && canApply ? _ticksWithoutApply + 1 : 0;
         _ticksBehind = isWhole && isBehind ? _ticksBehind + 1 : 0;
@@ -75,8 +75,8 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
 
     private Outage? Diagnose()
     {
-        int unit = _parts.Options.StallTicks;
-        int limit = unit * (shared.Status.ReadsAreLocal ? PatienceOfSoleVoter : Patience);
+        int unit = _dependencies.Options.StallTicks;
+        int limit = unit * (shared.Status.ReadsAreLocal ? SoleVoterStallThreshold : StallThreshold);
         return shared.Log.IsSuspended ? Outage.DataDirectory
             : _ticksWithoutApply > limit ? Outage.Apply
             : IsDiskStalled(unit, limit) ? Outage.Disk
@@ -103,11 +103,11 @@ internal sealed class OutageDetector(SharedParts shared, DiskPace pace, ReadRoun
 
         shared.Status.Outage = outage;
         if (before is null)
-            _began = _parts.Clock.GetTimestamp();
+            _began = _dependencies.Clock.GetTimestamp();
 
         if (outage is null)
-            _parts.Events.OnOutageEnded(_parts.Clock.GetElapsedTime(_began));
+            _dependencies.Events.OnOutageEnded(_dependencies.Clock.GetElapsedTime(_began));
         else
-            _parts.Events.OnOutage(outage);
+            _dependencies.Events.OnOutage(outage);
     }
 }

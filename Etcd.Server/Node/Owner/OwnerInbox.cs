@@ -7,7 +7,7 @@ namespace Etcd.Server.Node.Owner;
 /// <param name="Message">The message.</param>
 /// <param name="File">The received file, if it brings a snapshot.</param>
 /// <param name="Bytes">Its share of the limit for arriving messages.</param>
-internal readonly record struct Arrival(Message Message, string? File, int Bytes);
+internal readonly record struct InboundMessage(Message Message, string? File, int Bytes);
 
 /// <summary>The queue of messages, ticks and queries for the owner of raft. Any thread adds; only the owner takes.</summary>
 /// <param name="entryBytesMax">The limit for messages with entries.</param>
@@ -16,12 +16,12 @@ internal sealed class OwnerInbox(long entryBytesMax)
     // Approximate size of a message without entries.
     private const int MessageOverheadBytes = 256;
 
-    private readonly CountedQueue<Arrival> _arrivals = new();
+    private readonly CountedQueue<InboundMessage> _arrivals = new();
     private long _arrivingBytes;
     private int _ticks;
 
     /// <summary>Requests for the leader's view of all members' logs.</summary>
-    public CountedQueue<TaskCompletionSource<IReadOnlyList<MemberProgress>>> ProgressQuestions { get; } = new();
+    public CountedQueue<TaskCompletionSource<IReadOnlyList<MemberProgress>>> ProgressQueries { get; } = new();
 
     public CountedQueue<LeaderTransfer> Transfers { get; } = new();
 
@@ -40,19 +40,19 @@ internal sealed class OwnerInbox(long entryBytesMax)
             return false;
         }
 
-        _arrivals.Enqueue(new Arrival(message, null, bytes));
+        _arrivals.Enqueue(new InboundMessage(message, null, bytes));
         return true;
     }
 
     /// <summary>Adds a message that does not count towards the limit.</summary>
-    public void Add(in Message message, string? file = null) => _arrivals.Enqueue(new Arrival(message, file, 0));
+    public void Add(in Message message, string? file = null) => _arrivals.Enqueue(new InboundMessage(message, file, 0));
 
-    public bool TryTake(out Arrival arrival)
+    public bool TryTake(out InboundMessage inboundMessage)
     {
-        if (!_arrivals.TryDequeue(out arrival))
+        if (!_arrivals.TryDequeue(out inboundMessage))
             return false;
 
-        Interlocked.Add(ref _arrivingBytes, -arrival.Bytes);
+        Interlocked.Add(ref _arrivingBytes, -inboundMessage.Bytes);
         return true;
     }
 

@@ -12,13 +12,13 @@ namespace Etcd.Server.Node.Owner;
 /// </summary>
 internal sealed class OwnerStep
 {
-    private readonly SharedParts _shared;
+    private readonly NodeSharedState _shared;
     private readonly IRaft _raft;
     private readonly OwnerInbox _inbox;
     private readonly StateRepair _repair;
-    private readonly ReadRounds _reads;
-    private readonly GuardedProposals _guard;
-    private readonly BoundProposals _bound;
+    private readonly ReadIndexBatcher _reads;
+    private readonly RestoreCommandGuard _guard;
+    private readonly TermBoundProposals _bound;
     private readonly ProposalBatches _proposals;
     private readonly LeaderTransfers _transfers;
     private readonly LeadershipChanges _leadership;
@@ -26,30 +26,30 @@ internal sealed class OwnerStep
     private readonly PeerList _peers;
     private readonly RequestTimeouts _timeouts;
     private readonly ForwardedProposals _forwarded;
-    private readonly DiskPace _pace;
+    private readonly SlowDiskDetector _pace;
     private readonly OutageDetector _outages;
     private readonly LeaderHandover _handover;
     private readonly FastElections _fastElections;
     private readonly List<Proposal> _refused = [];
     private uint _ticksEver;
 
-    public OwnerStep(SharedParts shared, StateRepair repair)
+    public OwnerStep(NodeSharedState shared, StateRepair repair)
     {
         _shared = shared;
-        _raft = shared.Parts.Raft;
+        _raft = shared.Dependencies.Raft;
         _inbox = shared.Inbox;
         _repair = repair;
-        _reads = new ReadRounds(shared);
-        _guard = new GuardedProposals(shared.Parts.Cluster);
-        _bound = new BoundProposals(shared, _guard);
+        _reads = new ReadIndexBatcher(shared);
+        _guard = new RestoreCommandGuard(shared.Dependencies.Cluster);
+        _bound = new TermBoundProposals(shared, _guard);
         _proposals = new ProposalBatches(shared.Proposals, _guard, _bound);
-        _transfers = new LeaderTransfers(shared.Parts);
+        _transfers = new LeaderTransfers(shared.Dependencies);
         _leadership = new LeadershipChanges(shared, _reads, _transfers, repair);
         _ready = new ReadyHandler(shared, _reads, _leadership);
         _peers = new PeerList(shared);
         _timeouts = new RequestTimeouts(shared, _reads, _transfers, _leadership);
-        _forwarded = new ForwardedProposals(shared.Parts, _guard, _bound, _proposals);
-        _pace = new DiskPace(shared.Parts);
+        _forwarded = new ForwardedProposals(shared.Dependencies, _guard, _bound, _proposals);
+        _pace = new SlowDiskDetector(shared.Dependencies);
         _outages = new OutageDetector(shared, _pace, _reads);
         _handover = new LeaderHandover(shared, _pace);
         _fastElections = new FastElections(shared);
@@ -85,19 +85,19 @@ internal sealed class OwnerStep
     /// <inheritdoc cref="ReadyHandler.TakeApplyWork"/>
     public bool TakeApplyWork() => _ready.TakeApplyWork();
 
-    /// <inheritdoc cref="ReadRounds.TakeShort"/>
-    public AnswerBatch? TakeShortReads() => _reads.TakeShort();
+    /// <inheritdoc cref="ReadIndexBatcher.TakeInlineReads"/>
+    public CompletionBatch? TakeInlineReads() => _reads.TakeInlineReads();
 
     /// <summary>Fails everything that waits for raft. This is the last call: no thread enters afterwards.</summary>
     public void End(EtcdError why)
     {
-        if (_reads.TakeShort() is { } confirmed)
-            _shared.Parts.Completions.Post(confirmed);
+        if (_reads.TakeInlineReads() is { } confirmed)
+            _shared.Dependencies.CompletionScheduler.Post(confirmed);
 
         _reads.Fail(why);
         _shared.Reads.Fail(why);
-        _shared.Reports.Answer();
-        while (_inbox.ProgressQuestions.TryDequeue(out TaskCompletionSource<IReadOnlyList<MemberProgress>>? question))
+        _shared.Reports.CompletePending();
+        while (_inbox.ProgressQueries.TryDequeue(out TaskCompletionSource<IReadOnlyList<MemberProgress>>? question))
             question.TryFail(why.ToException());
 
         while (_inbox.Transfers.TryDequeue(out LeaderTransfer? transfer))
@@ -109,18 +109,18 @@ internal sealed class OwnerStep
     private bool TakeArrivals()
     {
         bool any = false;
-        while (_inbox.TryTake(out Arrival arrival))
+        while (_inbox.TryTake(out InboundMessage inboundMessage))
         {
             any = true;
-            Message message = arrival.Message;
-            if (arrival.File is not null && message.Snapshot is { } snapshot)
+            Message message = inboundMessage.Message;
+            if (inboundMessage.File is not null && message.Snapshot is { } snapshot)
             {
-                _ready.TakeSnapshot(message, snapshot, arrival.File);
+                _ready.TakeSnapshot(message, snapshot, inboundMessage.File);
             }
             else if (message.Type is MessageType.Prop or MessageType.BoundProp or MessageType.ResentProp)
             {
                 if (message.Type == MessageType.Prop || _bound.IsNew(message))
-                    _forwarded.Step(arrival);
+                    _forwarded.Step(inboundMessage);
             }
             else if (message.Type == MessageType.StaleProp)
             {
@@ -167,7 +167,7 @@ internal sealed class OwnerStep
                 _repair.GiveUp();
             }
 
-            if (++_ticksEver % _shared.Parts.Options.SweepTicks == 0)
+            if (++_ticksEver % _shared.Dependencies.Options.SweepTicks == 0)
                 _timeouts.Sweep();
         }
 
@@ -196,22 +196,22 @@ internal sealed class OwnerStep
     {
         LogIndex done = _shared.Progress.DoneThrough;
         bool membersChanged = false;
-        while (_shared.Reports.TryTake(done, out ApplyNews news))
+        while (_shared.Reports.TryTake(done, out ApplyNotification notification))
         {
             membersChanged = true;
-            if (news.Change is { } change)
+            if (notification.Change is { } change)
             {
                 _raft.ApplyConfChange(change);
-                _raft.OnApplied(news.Index);
+                _raft.OnApplied(notification.Index);
             }
             else
             {
-                _raft.OnApplied(news.Index);
-                _shared.Log.PurgeBefore(news.Index);
+                _raft.OnApplied(notification.Index);
+                _shared.Log.PurgeBefore(notification.Index);
             }
 
-            if (news.Answer is { } answer)
-                AnswerBatch.Post(_shared.Parts.Completions, answer);
+            if (notification.Request is { } answer)
+                CompletionBatch.Post(_shared.Dependencies.CompletionScheduler, answer);
         }
 
         if (done > _raft.Applied)
@@ -237,7 +237,7 @@ internal sealed class OwnerStep
     private bool TakeQuestions()
     {
         bool any = false;
-        while (_inbox.ProgressQuestions.TryDequeue(out TaskCompletionSource<IReadOnlyList<MemberProgress>>? question))
+        while (_inbox.ProgressQueries.TryDequeue(out TaskCompletionSource<IReadOnlyList<MemberProgress>>? question))
         {
             any = true;
             var progress = new List<MemberProgress>();
@@ -283,7 +283,7 @@ internal sealed class OwnerStep
         // Skip requests that were answered meanwhile.
         _refused.RemoveAll(proposal => !_shared.Pending.TryTake(proposal.Id, out _));
         _timeouts.CountFailed(_refused);
-        Proposal.Refuse(_refused, error, _shared.Parts.Completions);
+        Proposal.Refuse(_refused, error, _shared.Dependencies.CompletionScheduler);
         _refused.Clear();
     }
 }

@@ -7,10 +7,10 @@ namespace Etcd.Server.Node.Owner;
 /// <summary>
 /// Keeps the transport's list of peers in sync with the membership. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
-internal sealed class PeerList(SharedParts shared)
+internal sealed class PeerList(NodeSharedState shared)
 {
-    private readonly MemberParts _parts = shared.Parts;
-    private readonly MemberId _self = shared.Parts.Raft.Id;
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
+    private readonly MemberId _self = shared.Dependencies.Raft.Id;
 
     /// <summary>Whether old entries are still being applied. True until the first step has connected the peers.</summary>
     public bool IsReplaying { get; private set; } = true;
@@ -18,12 +18,12 @@ internal sealed class PeerList(SharedParts shared)
     /// <summary>Passes the members to the transport, but not while old membership changes are still being replayed.</summary>
     public void Update()
     {
-        ClusterState.Snapshot now = _parts.Cluster.Current;
+        ClusterState.Snapshot now = _dependencies.Cluster.Current;
         if (now.Removed.Contains(_self))
             shared.End.SetRemoved();
 
         // A corrupt state is not replayed: it must come from the other members, so connect to those that are known.
-        IsReplaying = shared.Progress.Applied < shared.RecoveredThrough && !shared.Progress.IsDamaged;
+        IsReplaying = shared.Progress.Applied < shared.RecoveredThrough && !shared.Progress.IsCorrupt;
         if (IsReplaying)
             return;
 
@@ -31,9 +31,9 @@ internal sealed class PeerList(SharedParts shared)
         if (now.Find(_self) is null)
         {
             // This member is joining and does not know the membership yet.
-            peers = peers.Concat(_parts.KnownPeers.Where(p => now.Find(p.Member) is null && !now.Removed.Contains(p.Member)));
+            peers = peers.Concat(_dependencies.KnownPeers.Where(p => now.Find(p.Member) is null && !now.Removed.Contains(p.Member)));
         }
 
-        _parts.Peers.SetPeers([.. peers], now.Removed);
+        _dependencies.Peers.SetPeers([.. peers], now.Removed);
     }
 }

@@ -13,7 +13,7 @@ namespace Etcd.Server.Node.Owner;
 /// <param name="inbox">The requests.</param>
 /// <param name="guard">Passes them to raft.</param>
 /// <param name="bound">Passes them to a leader that has the extensions; null for a raft without them.</param>
-internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guard, BoundProposals? bound = null)
+internal sealed class ProposalBatches(ProposalInbox inbox, RestoreCommandGuard guard, TermBoundProposals? bound = null)
 {
     private readonly List<Proposal> _batch = [];
     private Entry[] _entries = new Entry[256];
@@ -106,7 +106,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
         foreach (Proposal proposal in _batch)
         {
             bytes += proposal.Data.Length;
-            restores |= CommandFields.IsOwn(proposal.Field);
+            restores |= CommandFields.IsExtension(proposal.Field);
         }
 
         while (_batch.Count < Limits.ProposalBatchMax && bytes < Limits.ProposalBatchBytesMax
@@ -116,7 +116,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
             {
                 _batch.Add(next);
                 bytes += next.Data.Length;
-                restores |= CommandFields.IsOwn(next.Field);
+                restores |= CommandFields.IsExtension(next.Field);
             }
         }
 
@@ -124,7 +124,7 @@ internal sealed class ProposalBatches(ProposalInbox inbox, GuardedProposals guar
         {
             Proposal proposal = _batch[i];
             if (proposal.OnlyIn != default
-                && (raft.Role != RaftRole.Leader || raft.Term != proposal.OnlyIn || (proposal.Seen is { } seen && (restores || guard.HasOwnAfter(raft, seen)))))
+                && (raft.Role != RaftRole.Leader || raft.Term != proposal.OnlyIn || (proposal.Seen is { } seen && (restores || guard.HasRestoreCommandAfter(raft, seen)))))
             {
                 refused.Add(proposal);
                 _batch.RemoveAt(i);

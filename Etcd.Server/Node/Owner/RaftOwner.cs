@@ -9,10 +9,10 @@ namespace Etcd.Server.Node.Owner;
 /// its sync) runs the owner's step directly, which saves a thread switch. A second thread that finds one inside returns immediately, and the
 /// first looks again before it leaves.
 /// </summary>
-internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair repair)
+internal sealed class RaftOwner(NodeSharedState shared, ApplyLoop apply, StateRepair repair)
 {
-    private readonly SharedParts _shared = shared;
-    private readonly NodeEnd _end = shared.End;
+    private readonly NodeSharedState _shared = shared;
+    private readonly NodeStopState _end = shared.End;
     private readonly ApplyLoop _apply = apply;
     private readonly OwnerStep _step = new(shared, repair);
 
@@ -55,8 +55,8 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         }
 
         // Outside of the step, because their callers continue on this thread; before applying, because one entry may take long.
-        if (_step.TakeShortReads() is { } reads)
-            _shared.Parts.Completions.RunShort(reads);
+        if (_step.TakeInlineReads() is { } reads)
+            _shared.Dependencies.CompletionScheduler.RunInline(reads);
 
         if (applies)
             ApplyInline();
@@ -69,11 +69,11 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
     public bool Apply()
     {
         bool any = _apply.RunOnce();
-        if (_shared.Reports.HasNews)
+        if (_shared.Reports.HasNotifications)
         {
             RunOnce();
             if (_end.Reason is not null)
-                _shared.Reports.Answer();
+                _shared.Reports.CompletePending();
         }
 
         return any;
@@ -104,7 +104,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         if (_shared.Log.IsLogThread && InlinePolicy.MayApplyOnLogThread(_shared.Status.ReadsAreLocal, _shared.Log.HasJobs, entries))
             return false;
 
-        _shared.Parts.Events.OnApplyWork();
+        _shared.Dependencies.Events.OnApplyWork();
         return true;
     }
 
@@ -114,7 +114,7 @@ internal sealed class RaftOwner(SharedParts shared, ApplyLoop apply, StateRepair
         {
             Apply();
             if (_shared.Maintenance.IsExpected)
-                _shared.Parts.Events.OnApplyWork();
+                _shared.Dependencies.Events.OnApplyWork();
         }
         catch (Exception e)
         {

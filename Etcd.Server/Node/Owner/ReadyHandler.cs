@@ -13,10 +13,10 @@ namespace Etcd.Server.Node.Owner;
 /// </summary>
 internal sealed class ReadyHandler
 {
-    private readonly SharedParts _shared;
+    private readonly NodeSharedState _shared;
     private readonly IRaft _raft;
     private readonly LogQueue _log;
-    private readonly ReadRounds _reads;
+    private readonly ReadIndexBatcher _reads;
     private readonly LeadershipChanges _leadership;
     private readonly MessageSender _sender;
     private readonly Ready _ready = new();
@@ -27,15 +27,15 @@ internal sealed class ReadyHandler
     private Term _committedTerm;
     private LogIndex _committedInTerm;
 
-    public ReadyHandler(SharedParts shared, ReadRounds reads, LeadershipChanges leadership)
+    public ReadyHandler(NodeSharedState shared, ReadIndexBatcher reads, LeadershipChanges leadership)
     {
         _shared = shared;
-        _raft = shared.Parts.Raft;
+        _raft = shared.Dependencies.Raft;
         _log = shared.Log;
         _reads = reads;
         _leadership = leadership;
         _sender = new MessageSender(shared, leadership);
-        NoteCommitted(_raft.Applied, shared.Parts.AppliedTerm);
+        NoteCommitted(_raft.Applied, shared.Dependencies.AppliedTerm);
     }
 
     /// <summary>Whether all entries of earlier terms are applied.</summary>
@@ -134,7 +134,7 @@ internal sealed class ReadyHandler
             Entry last = _ready.CommittedEntries[^1];
             NoteCommitted(last.Index, last.Term);
             // Entries handed over for applying are durable here, too.
-            _log.Proven = last.Index;
+            _log.DurableCommit = last.Index;
         }
 
         if (_ready.Snapshot is { } snapshot)

@@ -8,11 +8,11 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>Fails requests that have timed out. Only for the thread inside <see cref="RaftOwner"/>.</summary>
-internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, LeaderTransfers transfers, LeadershipChanges leadership)
+internal sealed class RequestTimeouts(NodeSharedState shared, ReadIndexBatcher reads, LeaderTransfers transfers, LeadershipChanges leadership)
 {
-    private readonly MemberParts _parts = shared.Parts;
-    private readonly IRaft _raft = shared.Parts.Raft;
-    private readonly TimeProvider _clock = shared.Parts.Clock;
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
+    private readonly IRaft _raft = shared.Dependencies.Raft;
+    private readonly TimeProvider _clock = shared.Dependencies.Clock;
 
     public void Sweep()
     {
@@ -23,7 +23,7 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
         foreach (Proposal proposal in expired)
             proposal.Settle(new ApplyOutcome(TimeoutOf(proposal.Began), 0));
 
-        AnswerBatch.Post(_parts.Completions, expired);
+        CompletionBatch.Post(_dependencies.CompletionScheduler, expired);
         shared.Proposals.DropSettled();
         shared.Writes.Sweep();
         reads.Expire(now, EtcdErrors.Timeout);
@@ -46,7 +46,7 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
     private EtcdError TimeoutOf(long began)
     {
         long elected = leadership.LeaderSince;
-        long lost = elected - NodeOptions.Timestamps(2 * _parts.Options.ElectionTimeout, _clock);
+        long lost = elected - NodeOptions.Timestamps(2 * _dependencies.Options.ElectionTimeout, _clock);
         if (elected != 0 && began > lost && began < elected)
             return EtcdErrors.TimeoutDueToLeaderFail;
 
@@ -58,11 +58,11 @@ internal sealed class RequestTimeouts(SharedParts shared, ReadRounds reads, Lead
         return connected ? EtcdErrors.Timeout : EtcdErrors.TimeoutDueToConnectionLost;
     }
 
-    private bool IsConnectedSince(MemberId member, long since) => _parts.Peers.ActiveFor(member) > _clock.GetElapsedTime(since);
+    private bool IsConnectedSince(MemberId member, long since) => _dependencies.Peers.ActiveFor(member) > _clock.GetElapsedTime(since);
 
     private bool IsConnectedToQuorumSince(long since)
     {
-        IReadOnlyList<Member> members = _parts.Cluster.Current.Members;
+        IReadOnlyList<Member> members = _dependencies.Cluster.Current.Members;
         int connected = members.Count(m => m.Id == _raft.Id || IsConnectedSince(m.Id, since));
         return connected >= (members.Count / 2) + 1;
     }

@@ -7,7 +7,7 @@ namespace Etcd.Server.Node.Requests;
 /// Reads and tasks that wait until an index is applied, grouped by index. Thread-safe; the lock is held for a few instructions
 /// only.
 /// </summary>
-internal sealed class AppliedWaiters(ICompletions completions)
+internal sealed class AppliedWaiters(ICompletionScheduler completionScheduler)
 {
     private readonly Lock _gate = new();
     private readonly PriorityQueue<Waiter, ulong> _waiting = new();
@@ -43,7 +43,7 @@ internal sealed class AppliedWaiters(ICompletions completions)
     {
         while (TakeFirst(applied) is { } waiter)
         {
-            AnswerBatch.Post(completions, waiter.Reads);
+            CompletionBatch.Post(completionScheduler, waiter.Reads);
             waiter.Task?.TrySetResult();
         }
     }
@@ -58,7 +58,7 @@ internal sealed class AppliedWaiters(ICompletions completions)
                 waiter.Reads.RemoveAll(read => read.Expire(before, error, expired));
         }
 
-        AnswerBatch.Post(completions, expired);
+        CompletionBatch.Post(completionScheduler, expired);
     }
 
     public void Fail(EtcdError why)
@@ -66,7 +66,7 @@ internal sealed class AppliedWaiters(ICompletions completions)
         while (TakeFirst(new LogIndex(ulong.MaxValue)) is { } waiter)
         {
             waiter.Reads.ForEach(read => read.Error = why);
-            AnswerBatch.Post(completions, waiter.Reads);
+            CompletionBatch.Post(completionScheduler, waiter.Reads);
             waiter.Task?.TryFail(why.ToException());
         }
     }

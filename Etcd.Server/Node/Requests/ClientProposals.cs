@@ -8,18 +8,18 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>Proposes commands and membership changes, and completes them once they are applied here. Thread-safe, never blocking.</summary>
-internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
+internal sealed class ClientProposals(NodeSharedState shared, RaftOwner owner)
 {
     // Large values must not crowd out deletes, compactions, leases and locks.
     private const int SmallCommandBytes = 1024;
 
-    private readonly MemberParts _parts = shared.Parts;
-    private readonly TimeProvider _clock = shared.Parts.Clock;
-    private readonly TimeProvider _writeClock = shared.Parts.WriteClock ?? shared.Parts.Clock;
-    private readonly long _timeout = shared.Parts.Options.RequestTimeoutTimestamps(shared.Parts.Clock);
+    private readonly NodeDependencies _dependencies = shared.Dependencies;
+    private readonly TimeProvider _clock = shared.Dependencies.Clock;
+    private readonly TimeProvider _writeClock = shared.Dependencies.WriteClock ?? shared.Dependencies.Clock;
+    private readonly long _timeout = shared.Dependencies.Options.RequestTimeoutTimestamps(shared.Dependencies.Clock);
 
     // The leader's queue must hold the writes of two followers.
-    private readonly long _pendingBytesMax = Math.Min(shared.Parts.Admission.Budget.QueueBytes / 2, Limits.ProposalQueueBytesMax);
+    private readonly long _pendingBytesMax = Math.Min(shared.Dependencies.Admission.Budget.QueueBytes / 2, Limits.ProposalQueueBytesMax);
 
     /// <inheritdoc cref="IProposals.ProposeAsync"/>
     public Task<ApplyOutcome> ProposeAsync(RaftCommand command)
@@ -28,7 +28,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             return Task.FromException<ApplyOutcome>(stopped.ToException());
 
         // Other members would apply it, but the client here would get no response. Alarms are allowed: they are for the other members.
-        bool isDamaged = shared.Progress.IsDamaged;
+        bool isDamaged = shared.Progress.IsCorrupt;
         if (isDamaged && command.Kind != RaftCommandKind.Alarm)
             return Task.FromException<ApplyOutcome>(EtcdErrors.Corrupt.ToException());
 
@@ -38,8 +38,8 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         if (shared.Proposals.IsFull || (command.Kind != RaftCommandKind.Alarm && !command.IsCleanup && IsFarBehind(command)))
             return Refuse(Refusal.WriteQueue, command);
 
-        command.Seal(_parts.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
-        if (command.Data.Length - (command.Retryable is null ? 0 : RetryableWrite.FieldBytes) > _parts.Options.RequestBytesMax)
+        command.Seal(_dependencies.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
+        if (command.Data.Length - (command.Retryable is null ? 0 : RetryableWrite.FieldBytes) > _dependencies.Options.RequestBytesMax)
             return Refuse(Refusal.RequestSize, command);
 
         if (Math.Max(command.Data.Length, command.StateBytes) > SmallCommandBytes && IsQueueFull(command))
@@ -51,7 +51,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
     /// <inheritdoc cref="MemberNode.ProposeAsLeaderAsync"/>
     public Task<ApplyOutcome> ProposeAsLeaderAsync(RaftCommand command, Term term, LogIndex? seen)
     {
-        command.Seal(_parts.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
+        command.Seal(_dependencies.Ids.Next(), _writeClock.GetUtcNow().ToUnixTimeSeconds());
         return Propose(command, term, seen);
     }
 
@@ -65,9 +65,9 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             return Refuse(outage);
 
         if (shared.Proposals.HasManyChanges)
-            return Task.FromException<ApplyOutcome>(_parts.Admission.Refusals.Refuse(Refusal.WriteQueue, "ConfChange").ToException());
+            return Task.FromException<ApplyOutcome>(_dependencies.Admission.RefusalRecorder.Refuse(Refusal.WriteQueue, "ConfChange").ToException());
 
-        ulong id = _parts.Ids.Next();
+        ulong id = _dependencies.Ids.Next();
         long now = _clock.GetTimestamp();
         return Propose(new Proposal(id, EntryType.ConfChange, (change with { RequestId = id }).Encode(), now, now + _timeout));
     }
@@ -75,13 +75,13 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
     // Here and in IsQueueFull, callers below their fair share get twice the limit.
     private bool IsFarBehind(RaftCommand command) => shared.Status.Committed > shared.Progress.Applied + Limits.CommittedApplyGapMax
         && (shared.Status.Committed > shared.Progress.Applied + (2 * Limits.CommittedApplyGapMax)
-            || !(command.Call is { Turn.Kind: TurnKind.Relief } || _parts.Admission.IsBelowShare(command.Call)));
+            || !(command.Call is { FairShareSlot.Kind: WorkKind.Relief } || _dependencies.Admission.IsBelowShare(command.Call)));
 
     private bool IsQueueFull(RaftCommand command) =>
-        shared.Pending.Bytes >= _pendingBytesMax && (shared.Pending.Bytes >= 2 * _pendingBytesMax || !_parts.Admission.IsBelowShare(command.Call));
+        shared.Pending.Bytes >= _pendingBytesMax && (shared.Pending.Bytes >= 2 * _pendingBytesMax || !_dependencies.Admission.IsBelowShare(command.Call));
 
     private Task<ApplyOutcome> Refuse(Refusal reason, RaftCommand command) =>
-        Task.FromException<ApplyOutcome>(_parts.Admission.Refusals.Refuse(reason, command.Kind.ToString(), command.Call?.Client).ToException());
+        Task.FromException<ApplyOutcome>(_dependencies.Admission.RefusalRecorder.Refuse(reason, command.Kind.ToString(), command.Call?.ReservationHolder).ToException());
 
     private Task<ApplyOutcome> Refuse(Outage outage)
     {
@@ -103,7 +103,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
             if (shared.Pending.TryTake(proposal.Id, out _))
             {
                 proposal.Settle(known);
-                proposal.Give();
+                proposal.Complete();
             }
 
             return proposal.Task;
@@ -125,7 +125,7 @@ internal sealed class ClientProposals(SharedParts shared, RaftOwner owner)
         if (shared.Status.ReadsAreLocal)
         {
             // No other thread needs the request first; and while the log thread wakes up, more may arrive.
-            _parts.Events.OnLogWork();
+            _dependencies.Events.OnLogWork();
         }
         else
         {

@@ -4,7 +4,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>A read that waits until it can be served linearizably. It is completed exactly once.</summary>
-internal interface IRead : IAnswer
+internal interface IRead : IPendingCompletion
 {
     /// <summary>The timestamp at which it times out.</summary>
     long Deadline { get; }
@@ -48,7 +48,7 @@ internal sealed class ClientRead : TaskCompletionSource, IRead
 
     public long Deadline { get; }
 
-    public bool IsShort { get; } = Trampoline.IsRunning;
+    public bool MayRunInline { get; } = Trampoline.IsRunning;
 
     public bool AwaitsApply { get; init; } = true;
 
@@ -56,7 +56,7 @@ internal sealed class ClientRead : TaskCompletionSource, IRead
 
     public EtcdError? Error { get; set; }
 
-    public void Give()
+    public void Complete()
     {
         _cancellation.Unregister();
         if (Error is null)
@@ -79,5 +79,5 @@ internal sealed class LeadershipCheck(long deadline, Action<EtcdError?> answered
 
     public EtcdError? Error { get; set; }
 
-    public void Give() => answered(Error);
+    public void Complete() => answered(Error);
 }

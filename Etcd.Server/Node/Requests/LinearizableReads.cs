@@ -9,14 +9,14 @@ namespace Etcd.Server.Node.Requests;
 /// Lets a read wait until it is linearizable: first for the read index, unless this member knows it, then until that index is applied.
 /// Thread-safe, never blocking.
 /// </summary>
-internal sealed class LinearizableReads(SharedParts shared, RaftOwner owner)
+internal sealed class LinearizableReads(NodeSharedState shared, RaftOwner owner)
 {
-    private readonly NodeEnd _end = shared.End;
+    private readonly NodeStopState _end = shared.End;
     private readonly NodeStatus _status = shared.Status;
     private readonly ApplyProgress _progress = shared.Progress;
     private readonly AppliedWaiters _waiters = shared.Waiters;
-    private readonly TimeProvider _clock = shared.Parts.Clock;
-    private readonly long _timeout = shared.Parts.Options.RequestTimeoutTimestamps(shared.Parts.Clock);
+    private readonly TimeProvider _clock = shared.Dependencies.Clock;
+    private readonly long _timeout = shared.Dependencies.Options.RequestTimeoutTimestamps(shared.Dependencies.Clock);
 
     /// <inheritdoc cref="IReads.LinearizeAsync"/>
     public ValueTask LinearizeAsync(CancellationToken cancellation)
@@ -24,7 +24,7 @@ internal sealed class LinearizableReads(SharedParts shared, RaftOwner owner)
         if (_end.Reason is { } stopped)
             return ValueTask.FromException(stopped.ToException());
 
-        if (_progress.IsDamaged)
+        if (_progress.IsCorrupt)
             return ValueTask.FromException(EtcdErrors.Corrupt.ToException());
 
         if (_status.Outage is { } outage)
@@ -65,7 +65,7 @@ internal sealed class LinearizableReads(SharedParts shared, RaftOwner owner)
     {
         if (_status.ReadsAreLocal)
         {
-            shared.Parts.Completions.Post(new WorkItem(() => answered(null)));
+            shared.Dependencies.CompletionScheduler.Post(new WorkItem(() => answered(null)));
         }
         else
         {

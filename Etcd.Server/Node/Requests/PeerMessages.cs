@@ -6,7 +6,7 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>Brings messages from other members to the owner of raft. Thread-safe.</summary>
-internal sealed class PeerMessages(SharedParts shared, RaftOwner owner) : IPeerInbox
+internal sealed class PeerMessages(NodeSharedState shared, RaftOwner owner) : IPeerInbox
 {
     /// <inheritdoc/>
     public void Deliver(in Message message)

@@ -15,7 +15,7 @@ namespace Etcd.Server.Node.Requests;
 /// <param name="began">The start of the request, a timestamp of the injected clock.</param>
 /// <param name="deadline">The timestamp at which the request times out.</param>
 internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, long began, long deadline)
-    : TaskCompletionSource<ApplyOutcome>(TaskCreationOptions.None), IAnswer
+    : TaskCompletionSource<ApplyOutcome>(TaskCreationOptions.None), IPendingCompletion
 {
     private ApplyOutcome? _outcome;
 
@@ -44,7 +44,7 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
 
     public bool IsRetryable => Command?.Retryable is not null;
 
-    /// <summary>Another attempt of the same write on this member. Only for <see cref="WriteResults"/>.</summary>
+    /// <summary>Another attempt of the same write on this member. Only for <see cref="RetryableWriteResults"/>.</summary>
     public Proposal? EarlierAttempt { get; set; }
 
     /// <summary>The only term in which it can have entered the log; zero if it is not proposed, or not bound. Owner only.</summary>
@@ -60,10 +60,10 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     /// Whether the request may be proposed again to the next leader. A leader's own decisions and the steps of a restore are
     /// invalid by then.
     /// </summary>
-    public bool MayRepeat => Command is { Cancellation.IsCancellationRequested: false } && OnlyIn == default && !CommandFields.IsOwn(Field);
+    public bool MayRepeat => Command is { Cancellation.IsCancellationRequested: false } && OnlyIn == default && !CommandFields.IsExtension(Field);
 
     /// <inheritdoc/>
-    public bool IsShort { get; } = Trampoline.IsRunning;
+    public bool MayRunInline { get; } = Trampoline.IsRunning;
 
     /// <summary>The only term in which the leader may propose it; zero for any.</summary>
     public Term OnlyIn { get; init; }
@@ -80,19 +80,19 @@ internal class Proposal(ulong id, EntryType type, ReadOnlyMemory<byte> data, lon
     public bool IsSettled => Volatile.Read(ref _outcome) is not null;
 
     /// <summary>Fails requests that were taken out of <see cref="PendingRequests"/>.</summary>
-    public static void Refuse(List<Proposal> proposals, EtcdError error, ICompletions completions)
+    public static void Refuse(List<Proposal> proposals, EtcdError error, ICompletionScheduler completionScheduler)
     {
         foreach (Proposal proposal in proposals)
             proposal.Settle(new ApplyOutcome(error, 0));
 
-        AnswerBatch.Post(completions, proposals);
+        CompletionBatch.Post(completionScheduler, proposals);
     }
 
-    /// <summary>Sets the outcome that <see cref="Give"/> delivers.</summary>
+    /// <summary>Sets the outcome that <see cref="Complete"/> delivers.</summary>
     public void Settle(ApplyOutcome outcome) => Volatile.Write(ref _outcome, outcome);
 
     /// <inheritdoc/>
-    public virtual void Give()
+    public virtual void Complete()
     {
         ApplyOutcome outcome = _outcome!;
         if (outcome.Error is { } error && !IsRetryable)

@@ -3,7 +3,7 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>The queue of linearizable reads for which the owner of raft sends ReadIndex requests. Thread-safe.</summary>
-internal sealed class ReadInbox(ICompletions completions)
+internal sealed class ReadInbox(ICompletionScheduler completionScheduler)
 {
     private readonly Lock _gate = new();
     private List<IRead> _reads = [];
@@ -75,6 +75,6 @@ internal sealed class ReadInbox(ICompletions completions)
         }
 
         reads.ForEach(read => read.Error = why);
-        AnswerBatch.Post(completions, reads);
+        CompletionBatch.Post(completionScheduler, reads);
     }
 }

@@ -4,12 +4,12 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Node.Requests;
 
 /// <summary>Repair of a corrupt store: holds back committed entries, and replaces the state. Thread-safe.</summary>
-internal sealed class StateRepair(SharedParts shared)
+internal sealed class StateRepair(NodeSharedState shared)
 {
     // A leader that held back its entries would stall all clients, so another member must lead first. Exceptions: a leader that cannot
     // apply anyway, and a sole voter.
     public bool MayHold =>
-        shared.Status.LeadsIn == default || shared.Progress.IsDamaged || shared.Parts.Cluster.Current.Members.Count(m => !m.IsLearner) == 1;
+        shared.Status.LeadsIn == default || shared.Progress.IsCorrupt || shared.Dependencies.Cluster.Current.Members.Count(m => !m.IsLearner) == 1;
 
     /// <inheritdoc cref="MemberNode.HoldApply"/>
     public bool Hold(LogIndex after)
@@ -21,7 +21,7 @@ internal sealed class StateRepair(SharedParts shared)
         if (!may)
             shared.Committed.Release();
 
-        shared.Parts.Events.OnApplyWork();
+        shared.Dependencies.Events.OnApplyWork();
         return may;
     }
 
@@ -29,7 +29,7 @@ internal sealed class StateRepair(SharedParts shared)
     public void Release()
     {
         shared.Committed.Release();
-        shared.Parts.Events.OnApplyWork();
+        shared.Dependencies.Events.OnApplyWork();
     }
 
     /// <summary>Ends the hold and cancels the replacement: the entries must be applied now.</summary>
@@ -37,7 +37,7 @@ internal sealed class StateRepair(SharedParts shared)
     {
         shared.Committed.Release();
         shared.Replacement.Cancel();
-        shared.Parts.Events.OnApplyWork();
+        shared.Dependencies.Events.OnApplyWork();
     }
 
     /// <inheritdoc cref="MemberNode.ReplaceStateAsync"/>
@@ -51,9 +51,9 @@ internal sealed class StateRepair(SharedParts shared)
             shared.Replacement.Cancel();
         }
 
-        shared.Parts.Events.OnApplyWork();
+        shared.Dependencies.Events.OnApplyWork();
         using CancellationTokenRegistration cancelled = cancellation.UnsafeRegister(
-            static r => ((StateReplacement)r!).GiveUp(), replacement);
+            static r => ((StateReplacement)r!).Cancel(), replacement);
         return await replacement.Ended;
     }
 }

@@ -57,7 +57,7 @@ internal sealed class TracedProposal : Proposal
     public void Enter(WriteStage stage, long now) => Interlocked.CompareExchange(ref _begins[(int)stage], now, 0);
 
     /// <inheritdoc/>
-    public override void Give()
+    public override void Complete()
     {
         _traces.End();
         long from = Began;
@@ -75,7 +75,7 @@ internal sealed class TracedProposal : Proposal
             from = to;
         }
 
-        base.Give();
+        base.Complete();
     }
 
     private void Record(string name, long from, long to)

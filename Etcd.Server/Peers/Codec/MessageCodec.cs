@@ -103,7 +103,7 @@ internal static class MessageCodec
         try
         {
             int entries = Survey(from, out bool carriesBytes);
-            return Read(from, carriesBytes ? Heap.Copy(from) : default, entries);
+            return Read(from, carriesBytes ? LargeArrayAllocator.Copy(from) : default, entries);
         }
         catch (ProtoFormatException e)
         {

@@ -191,7 +191,7 @@ internal sealed class MsgAppStreamDecoder(MemberId local, MemberId remote) : ISt
         if (count == 0)
             return [];
 
-        ReadOnlyMemory<byte> owned = Heap.Copy(from);
+        ReadOnlyMemory<byte> owned = LargeArrayAllocator.Copy(from);
         var entries = new Entry[count];
         int at = 0;
         try

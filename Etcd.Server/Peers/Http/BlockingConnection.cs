@@ -79,7 +79,7 @@ internal sealed class BlockingConnection(Socket socket) : NetworkStream(socket, 
     {
         try
         {
-            await LongWork.RunAsync(operation, cancellation);
+            await LongRunningWork.RunAsync(operation, cancellation);
         }
         catch (Exception) when (cancellation.IsCancellationRequested)
         {

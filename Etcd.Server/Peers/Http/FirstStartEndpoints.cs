@@ -10,10 +10,10 @@ namespace Etcd.Server.Peers.Http;
 /// </summary>
 internal static class FirstStartEndpoints
 {
-    public static Task NotStartedAsync(HttpContext http) => PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
+    public static Task NotStartedAsync(HttpContext http) => PeerResponseWriter.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
 
     /// <summary>Answers a member that asks whether it has taken part before.</summary>
-    public static async Task AnswerAsync(HttpContext http, Func<FirstStartQuestion, FirstStartAnswer> answer)
+    public static async Task AnswerAsync(HttpContext http, Func<FirstStartRequest, FirstStartResponse> answer)
     {
         if (await ReadAsync(http, PeerJson.ReadFirstStart) is not { } question)
             return;
@@ -21,15 +21,15 @@ internal static class FirstStartEndpoints
         byte[] body;
         try
         {
-            body = PeerJson.FirstStartAnswer(answer(question));
+            body = PeerJson.FirstStartResponse(answer(question));
         }
         catch (Exception e) when (e is FileSystemException or EtcdErrorException)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, e.Message);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, e.Message);
             return;
         }
 
-        await PeerReply.BytesAsync(http, "application/json", body);
+        await PeerResponseWriter.BytesAsync(http, "application/json", body);
     }
 
     /// <summary>Replaces a member that has lost its data.</summary>
@@ -46,20 +46,20 @@ internal static class FirstStartEndpoints
         }
         catch (ReplacementException e)
         {
-            await PeerReply.ErrorAsync(http, e.IsFinal ? StatusCodes.Status410Gone : StatusCodes.Status409Conflict, e.Message);
+            await PeerResponseWriter.ErrorAsync(http, e.IsFinal ? StatusCodes.Status410Gone : StatusCodes.Status409Conflict, e.Message);
             return;
         }
 
-        await PeerReply.BytesAsync(http, "application/json", body);
+        await PeerResponseWriter.BytesAsync(http, "application/json", body);
     }
 
     /// <summary>Reads a request; null if it was refused.</summary>
     public static async Task<T?> ReadAsync<T>(HttpContext http, Func<ReadOnlyMemory<byte>, T> read)
         where T : class
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Post))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return null;
         }
 
@@ -69,7 +69,7 @@ internal static class FirstStartEndpoints
         }
         catch (Exception e) when (e is IOException or JsonException)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status400BadRequest, "error unmarshalling request");
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, "error unmarshalling request");
             return null;
         }
     }

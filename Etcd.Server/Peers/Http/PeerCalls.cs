@@ -6,7 +6,7 @@ using System.Text.Json;
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Protocol.Leasepb;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Primitives;
 using Google.Protobuf;
 using Member = Etcd.Server.Membership.Member;
@@ -21,7 +21,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
     private const int PreparedBufferBytes = 256 * 1024;
 
     // A race here costs only one extra batch.
-    private RenewalBatches Renewals =>
+    private LeaseRenewalBatcher Renewals =>
         field ??= new(RenewOneAsync, (url, ids, stop) => PostLeaseAsync(url, PeerPaths.LeaseBatch, ids, stop), TimeProvider.System);
 
     /// <inheritdoc/>
@@ -102,27 +102,27 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         cancellation);
 
     /// <inheritdoc/>
-    public Task<FirstStartAnswer> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartQuestion question, CancellationToken cancellation) => FirstAsync(
+    public Task<FirstStartResponse> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation) => FirstAsync(
         urls,
         async url =>
         {
             (int status, byte[] body, _) = await PostAsync(url, PeerPaths.FirstStart, PeerJson.FirstStart(question), cancellation);
             if (status == 200)
-                return PeerJson.ReadFirstStartAnswer(body);
+                return PeerJson.ReadFirstStartResponse(body);
 
             if (status != 404)
                 throw Unexpected(status, url, PeerPaths.FirstStart, body);
 
             // etcd and older releases create their data immediately, so nothing has been agreed on until one member has published its URLs.
             IReadOnlyList<Member> members = (await MembersAsync([url], cancellation)).Members;
-            return new FirstStartAnswer(
+            return new FirstStartResponse(
                 IsEmpty: members.All(static m => m.ClientUrls.Count == 0),
                 HasTakenPart: members.Any(m => m.Id == question.Member && m.ClientUrls.Count > 0));
         },
         cancellation);
 
     /// <inheritdoc/>
-    public Task<Replacement> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) => FirstAsync(
+    public Task<ReplacementResponse> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) => FirstAsync(
         urls,
         async url =>
         {
@@ -159,7 +159,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
 
                 if ((int)answer.StatusCode != 200)
                 {
-                    byte[] body = await PeerAnswers.ReadAsync(answer, Limits.PeerAnswerBytesMax, cancellation);
+                    byte[] body = await PeerResponseReader.ReadAsync(answer, Limits.PeerResponseBytesMax, cancellation);
                     throw new PeerCallException($"unexpected http status {(int)answer.StatusCode} from {url}{PeerPaths.State}: {Encoding.UTF8.GetString(body).TrimEnd('\n')}");
                 }
 
@@ -182,7 +182,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         cancellation);
 
     /// <inheritdoc/>
-    public Task HoldStateAsync(IReadOnlyList<string> urls, PreparedName name, long bytes, Func<Stream> open, CancellationToken cancellation) => FirstAsync(
+    public Task HoldStateAsync(IReadOnlyList<string> urls, PreparedStateName name, long bytes, Func<Stream> open, CancellationToken cancellation) => FirstAsync(
         urls,
         async url =>
         {
@@ -241,7 +241,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         }
 
         cancellation.ThrowIfCancellationRequested();
-        throw last as PeerCallException ?? new PeerCallException(last is null ? "no URL to ask" : Cause.Of(last), last);
+        throw last as PeerCallException ?? new PeerCallException(last is null ? "no URL to ask" : ConnectionErrorText.Of(last), last);
     }
 
     private Task<IReadOnlyList<Member>> PromoteAsync(
@@ -319,14 +319,14 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             string asked = $"{(request.Method == HttpMethod.Get ? "Get" : "Post")} \"{request.RequestUri}\"";
             throw cancellation.IsCancellationRequested
                 ? new OperationCanceledException($"{asked}: context deadline exceeded", e, cancellation)
-                : new ConnectionFailure($"{asked}: {Cause.OfRequest(e, request.RequestUri!.GetLeftPart(UriPartial.Authority))}", e);
+                : new ConnectionFailure($"{asked}: {ConnectionErrorText.OfRequest(e, request.RequestUri!.GetLeftPart(UriPartial.Authority))}", e);
         }
     }
 
     private async Task<(int Status, byte[] Body, HttpResponseHeaders Headers)> SendAsync(HttpRequestMessage request, CancellationToken cancellation)
     {
         using HttpResponseMessage answer = await AskAsync(request, cancellation);
-        byte[] body = await PeerAnswers.ReadAsync(answer, Limits.PeerAnswerBytesMax, cancellation);
+        byte[] body = await PeerResponseReader.ReadAsync(answer, Limits.PeerResponseBytesMax, cancellation);
         return ((int)answer.StatusCode, body, answer.Headers);
     }
 }

@@ -40,13 +40,13 @@ internal sealed record PeerContext(
         refusal = PeerAdmission.CheckMessage(Identity, message, Directory);
         if (refusal is { Text: var why })
         {
-            PeerLog.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), why);
+            PeerLogMessages.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), why);
             return false;
         }
 
         if (!PeerAdmission.IsForTheNetwork(message.Type))
         {
-            PeerLog.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), "received a local message from the network");
+            PeerLogMessages.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), "received a local message from the network");
             Metrics[message.From].CountReceiveFailure();
             return false;
         }

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -27,7 +27,7 @@ internal static class PeerEndpoints
         app.Map(PeerPaths.Snapshot, http => Snapshot(http, transport));
         app.Map(PeerPaths.Probing, http => Probing(http, transport));
         app.MapPeerServices(transport, services);
-        app.MapFallback("{**path}", http => PeerReply.ErrorAsync(http, StatusCodes.Status404NotFound, "404 page not found"));
+        app.MapFallback("{**path}", http => PeerResponseWriter.ErrorAsync(http, StatusCodes.Status404NotFound, "404 page not found"));
     }
 
     private static Task Probing(HttpContext http, PeerTransport transport)
@@ -36,14 +36,14 @@ internal static class PeerEndpoints
             http.Response.Headers[PeerHeaders.Process] = transport.Context?.Http.Process;
 
         string now = TimeProvider.System.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffffffZ", CultureInfo.InvariantCulture);
-        return PeerReply.BytesAsync(http, "text/plain; charset=utf-8", System.Text.Encoding.UTF8.GetBytes($$"""{"OK":true,"Now":"{{now}}"}""" + "\n"));
+        return PeerResponseWriter.BytesAsync(http, "text/plain; charset=utf-8", System.Text.Encoding.UTF8.GetBytes($$"""{"OK":true,"Now":"{{now}}"}""" + "\n"));
     }
 
     private static async Task Stream(HttpContext http, PeerTransport transport)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Get))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -66,7 +66,7 @@ internal static class PeerEndpoints
         if (refusal is { } no)
         {
             LogRefusedStream(context, transport, head, from, no);
-            await PeerReply.ErrorAsync(http, no.Status, no.Text);
+            await PeerResponseWriter.ErrorAsync(http, no.Status, no.Text);
             return;
         }
 
@@ -83,13 +83,13 @@ internal static class PeerEndpoints
         switch (refusal.Status)
         {
             case StatusCodes.Status410Gone:
-                PeerLog.RemovedRejected(context.Log, self, from.ToString());
+                PeerLogMessages.RemovedRejected(context.Log, self, from.ToString());
                 break;
             case StatusCodes.Status412PreconditionFailed:
-                PeerLog.WrongTarget(context.Log, self, head.RaftTo ?? "", from.ToString());
+                PeerLogMessages.WrongTarget(context.Log, self, head.RaftTo ?? "", from.ToString());
                 break;
             case StatusCodes.Status404NotFound when refusal.Text == PeerAdmission.SenderNotFound:
-                PeerLog.Unknown(context.Log, self, from.ToString(), context.Identity.ClusterText);
+                PeerLogMessages.Unknown(context.Log, self, from.ToString(), context.Identity.ClusterText);
                 // The sender may have joined after the last entry that this member has applied.
                 transport.AddRemote(head with { From = from.ToString() });
                 break;
@@ -101,9 +101,9 @@ internal static class PeerEndpoints
 
     private static async Task Pipeline(HttpContext http, PeerTransport transport)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Post))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -132,7 +132,7 @@ internal static class PeerEndpoints
         context.Metrics[message.From].CountReceived(buffer.Received.Length);
         if (context.Receive(message) is { } refusal)
         {
-            await PeerReply.JsonErrorAsync(http, refusal.Status, refusal.Text);
+            await PeerResponseWriter.JsonErrorAsync(http, refusal.Status, refusal.Text);
             return;
         }
 
@@ -141,10 +141,10 @@ internal static class PeerEndpoints
 
     private static async Task Snapshot(HttpContext http, PeerTransport transport)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Post))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
         {
             transport.Metrics.CountSnapshotOfUnknown();
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -166,7 +166,7 @@ internal static class PeerEndpoints
         catch (Exception e) when (e is IOException or PeerFormatException or OperationCanceledException)
         {
             transport.Metrics.CountSnapshotOfUnknown();
-            await RefuseUnreadableAsync(http, context, $"failed to decode raft message ({Cause.Of(e)})", e);
+            await RefuseUnreadableAsync(http, context, $"failed to decode raft message ({ConnectionErrorText.Of(e)})", e);
             return;
         }
 
@@ -174,7 +174,7 @@ internal static class PeerEndpoints
         buffer.Take(taken);
         if (context.Identity.History?.AdmitsSnapshot(ref message, http.Request.Headers[PeerHeaders.Terms].ToString()) == false)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, PeerAdmission.HistoryMismatch);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, PeerAdmission.HistoryMismatch);
             return;
         }
 
@@ -205,21 +205,21 @@ internal static class PeerEndpoints
         http.Response.Headers[PeerHeaders.ClusterId] = self.ClusterText;
         if (transport.Context is not { } context)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member has not started yet");
             return null;
         }
 
         if (transport.IsStopped)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member is stopping");
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, "the member is stopping");
             return null;
         }
 
-        PeerRequestHead head = PeerReply.Head(http.Request);
+        PeerRequestHead head = PeerResponseWriter.Head(http.Request);
         http.Response.Headers[PeerHeaders.Process] = context.Http.Process;
         PeerRefusal? found = PeerAdmission.CheckCluster(self, head)
-            ?? await PeerReply.RefuseSecondProcessAsync(http, transport, head)
-            ?? PeerReply.CompareHistories(http, self);
+            ?? await PeerResponseWriter.RefuseSecondProcessAsync(http, transport, head)
+            ?? PeerResponseWriter.CompareHistories(http, self);
         if (found is not { } refusal)
         {
             return (context, head);
@@ -227,29 +227,29 @@ internal static class PeerEndpoints
 
         if (refusal.Text == PeerAdmission.ClusterMismatch)
         {
-            PeerLog.ClusterMismatch(context.Log, self.Self.ToString(), self.ClusterText, head.From ?? "", head.ClusterId ?? "");
+            PeerLogMessages.ClusterMismatch(context.Log, self.Self.ToString(), self.ClusterText, head.From ?? "", head.ClusterId ?? "");
         }
         else if (refusal.Text == PeerAdmission.SecondProcess && transport.SecondProcessLine.IsDue())
         {
-            PeerLog.SecondProcess(context.Log, self.Self.ToString(), head.From ?? "", http.Connection.RemoteIpAddress?.ToString() ?? "", head.Urls ?? "");
+            PeerLogMessages.SecondProcess(context.Log, self.Self.ToString(), head.From ?? "", http.Connection.RemoteIpAddress?.ToString() ?? "", head.Urls ?? "");
         }
         else if (refusal.Text == PeerAdmission.IncompatibleVersion)
         {
-            PeerLog.VersionMismatch(context.Log, self.Self.ToString(), self.Version.Server, head.From ?? "", head.ServerVersion ?? "");
+            PeerLogMessages.VersionMismatch(context.Log, self.Self.ToString(), self.Version.Server, head.From ?? "", head.ServerVersion ?? "");
         }
 
-        await PeerReply.ErrorAsync(http, refusal.Status, refusal.Text);
+        await PeerResponseWriter.ErrorAsync(http, refusal.Status, refusal.Text);
         return null;
     }
 
     private static Task RefuseUnreadableAsync(HttpContext http, PeerContext context, string text, Exception e)
     {
         string address = http.Connection.RemoteIpAddress?.ToString() ?? "";
-        PeerLog.NotDecoded(context.Log, context.Identity.Self.ToString(), address, Cause.Of(e));
+        PeerLogMessages.NotDecoded(context.Log, context.Identity.Self.ToString(), address, ConnectionErrorText.Of(e));
         context.Metrics.CountReceiveFailure(address);
         return http.RequestAborted.IsCancellationRequested
             ? Task.CompletedTask
-            : PeerReply.ErrorAsync(http, StatusCodes.Status400BadRequest, text);
+            : PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, text);
     }
 
     private static async Task ReadBodyAsync(HttpContext http, ReceiveBuffer buffer, int bytesMax, TimeSpan silence)

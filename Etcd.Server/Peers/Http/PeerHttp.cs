@@ -4,7 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tls;
 
@@ -99,7 +99,7 @@ internal sealed class PeerHttp : IDisposable
     private Connections Newest()
     {
         Connections known = Volatile.Read(ref _connections);
-        if (known.Shown == _tls.Shown)
+        if (known.Shown == _tls.CurrentCertificate)
             return known;
 
         Connections news = NewConnections();
@@ -114,7 +114,7 @@ internal sealed class PeerHttp : IDisposable
     // Once used, a handler with a short idle timeout wakes the thread pool every second. So streams and probes, which always run, get
     // handlers with other idle timeouts.
     private Connections NewConnections() => new(
-        _tls.Shown,
+        _tls.CurrentCertificate,
         Streams: NewInvoker(TimeSpan.Zero, blocks: true),
         Probes: NewInvoker(ProbeIdleMax, blocks: false),
         Requests: NewInvoker(IdleMax, blocks: false));
@@ -174,11 +174,11 @@ internal sealed class PeerHttp : IDisposable
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
-            throw new ConnectionFailure("dial tcp: " + Cause.OfLookUp(e, host), e);
+            throw new ConnectionFailure("dial tcp: " + ConnectionErrorText.OfLookUp(e, host), e);
         }
 
         if (addresses.Length == 0)
-            throw new ConnectionFailure("dial tcp: " + Cause.OfLookUp(null, host));
+            throw new ConnectionFailure("dial tcp: " + ConnectionErrorText.OfLookUp(null, host));
 
         IPEndPoint[] targets = [.. TcpDialer.Targets(addresses, port).Where(t => _from is null || t.AddressFamily == _from.AddressFamily)];
         return targets.Length > 0 ? (targets[0], targets) : throw new ConnectionFailure($"dial tcp: address {host}: no suitable address found");
@@ -210,8 +210,8 @@ internal sealed class PeerHttp : IDisposable
             socket?.Dispose();
             throw e switch
             {
-                SocketException failure => new ConnectionFailure(Cause.OfDial(failure, target), e),
-                OperationCanceledException => new ConnectionFailure($"dial {Cause.Describe(target)}: i/o timeout", e),
+                SocketException failure => new ConnectionFailure(ConnectionErrorText.OfDial(failure, target), e),
+                OperationCanceledException => new ConnectionFailure($"dial {ConnectionErrorText.Describe(target)}: i/o timeout", e),
                 _ => e,
             };
         }

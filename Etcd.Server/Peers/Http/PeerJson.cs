@@ -97,7 +97,7 @@ internal static class PeerJson
     }
 
     /// <summary>Encodes the first-start request of a member without data.</summary>
-    public static byte[] FirstStart(FirstStartQuestion question) => Write(json =>
+    public static byte[] FirstStart(FirstStartRequest question) => Write(json =>
     {
         json.WriteString("member", question.Member.ToString());
         json.WriteString("start", question.Start);
@@ -105,36 +105,36 @@ internal static class PeerJson
 
     /// <summary>Decodes the first-start request of a member without data.</summary>
     /// <exception cref="JsonException">The text is malformed.</exception>
-    public static FirstStartQuestion ReadFirstStart(ReadOnlyMemory<byte> json)
+    public static FirstStartRequest ReadFirstStart(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
         string start = Text(document.RootElement, "start") ?? "";
         return start.Length <= FirstStartCharsMax && start.All(char.IsAsciiLetterOrDigit)
-            ? new FirstStartQuestion(Id(document.RootElement), start)
+            ? new FirstStartRequest(Id(document.RootElement), start)
             : throw new JsonException("start is not valid");
     }
 
     /// <summary>Encodes the response to a first-start request.</summary>
-    public static byte[] FirstStartAnswer(FirstStartAnswer answer) => Write(json =>
+    public static byte[] FirstStartResponse(FirstStartResponse response) => Write(json =>
     {
-        json.WriteBoolean("empty", answer.IsEmpty);
-        json.WriteBoolean("has-taken-part", answer.HasTakenPart);
-        json.WriteString("member", answer.Member.ToString());
-        json.WriteString("cluster", answer.ClusterId.ToString("x", CultureInfo.InvariantCulture));
-        if (answer.HeldClusterId != 0)
-            json.WriteString("held-cluster", answer.HeldClusterId.ToString("x", CultureInfo.InvariantCulture));
+        json.WriteBoolean("empty", response.IsEmpty);
+        json.WriteBoolean("has-taken-part", response.HasTakenPart);
+        json.WriteString("member", response.Member.ToString());
+        json.WriteString("cluster", response.ClusterId.ToString("x", CultureInfo.InvariantCulture));
+        if (response.HeldClusterId != 0)
+            json.WriteString("held-cluster", response.HeldClusterId.ToString("x", CultureInfo.InvariantCulture));
 
-        if (answer.IsRetired is { } isRetired)
+        if (response.IsRetired is { } isRetired)
             json.WriteBoolean("retired", isRetired);
     });
 
     /// <summary>Decodes the response to a first-start request.</summary>
     /// <exception cref="JsonException">The text is malformed.</exception>
-    public static FirstStartAnswer ReadFirstStartAnswer(ReadOnlyMemory<byte> json)
+    public static FirstStartResponse ReadFirstStartResponse(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
         JsonElement root = document.RootElement;
-        return new FirstStartAnswer(Bool(root, "empty"), Bool(root, "has-taken-part"))
+        return new FirstStartResponse(Bool(root, "empty"), Bool(root, "has-taken-part"))
         {
             Member = IdOrNone(root, "member"),
             ClusterId = IdOrNone(root, "cluster").Value,
@@ -174,23 +174,23 @@ internal static class PeerJson
     }
 
     /// <summary>Encodes the response to a replacement request; the cluster id goes in a header.</summary>
-    public static byte[] Replacement(Replacement replacement) => Write(json =>
+    public static byte[] Replacement(ReplacementResponse replacementResponse) => Write(json =>
     {
-        json.WriteString("member", replacement.Member.Id.ToString());
+        json.WriteString("member", replacementResponse.Member.Id.ToString());
         json.WritePropertyName("members");
-        json.WriteRawValue(Members(replacement.Members));
+        json.WriteRawValue(Members(replacementResponse.Members));
     });
 
     /// <summary>Decodes the response to a replacement request.</summary>
     /// <exception cref="JsonException">The text is malformed.</exception>
-    public static Replacement ReadReplacement(ReadOnlyMemory<byte> json, ulong clusterId)
+    public static ReplacementResponse ReadReplacement(ReadOnlyMemory<byte> json, ulong clusterId)
     {
         using var document = JsonDocument.Parse(json);
         MemberId id = Id(document.RootElement);
         IReadOnlyList<Member> members = document.RootElement.TryGetProperty("members", out JsonElement list)
             ? ReadMembers(Encoding.UTF8.GetBytes(list.GetRawText()))
             : [];
-        return new Replacement(clusterId, members.FirstOrDefault(m => m.Id == id) ?? throw new JsonException("the member is not on the list"), members);
+        return new ReplacementResponse(clusterId, members.FirstOrDefault(m => m.Id == id) ?? throw new JsonException("the member is not on the list"), members);
     }
 
     private static byte[] Write(Action<Utf8JsonWriter> fields)

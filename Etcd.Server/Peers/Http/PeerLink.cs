@@ -10,11 +10,11 @@ internal sealed class PeerLink : IAsyncDisposable
 {
     private readonly PeerContext _context;
     private readonly PeerStatus _status;
-    private readonly LogThrottle _droppedLine;
+    private readonly LoggerThrottle _droppedLine;
     private readonly PipelineSender _pipeline;
     private readonly SnapshotSender _snapshots;
-    private readonly AttachedStream?[] _attached = new AttachedStream?[2];
-    private readonly StreamReader[] _readers = [];
+    private readonly PeerStreamWriter?[] _attached = new PeerStreamWriter?[2];
+    private readonly PeerStreamReader[] _readers = [];
     private readonly PeerProber? _prober;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task[] _loops = [];
@@ -32,12 +32,12 @@ internal sealed class PeerLink : IAsyncDisposable
         Traffic = context.Metrics[member];
         Urls = new UrlPicker(urls);
         _status = new PeerStatus(context.Clock);
-        _droppedLine = new LogThrottle(context.Clock, TimeSpan.FromSeconds(1));
+        _droppedLine = new LoggerThrottle(context.Clock, TimeSpan.FromSeconds(1));
         _pipeline = new PipelineSender(context, this, _stopping.Token);
         _snapshots = new SnapshotSender(context, this, _stopping.Token);
         if (isMember)
         {
-            var refusals = new RefusalDetector(context, this);
+            var refusals = new PeerExitDetector(context, this);
             _readers = [new(context, this, StreamKind.MsgApp, refusals), new(context, this, StreamKind.Message, refusals)];
             _prober = new PeerProber(context, this);
             _loops =
@@ -72,7 +72,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
         if (_droppedLine.IsDue())
         {
-            PeerLog.Dropped(
+            PeerLogMessages.Dropped(
                 _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(), message.From.ToString(), Member.ToString(), ActiveFor is not null);
         }
 
@@ -84,7 +84,7 @@ internal sealed class PeerLink : IAsyncDisposable
 
     public void CloseStreamsFrom(string process)
     {
-        foreach (StreamReader reader in _readers.Where(reader => reader.Process == process))
+        foreach (PeerStreamReader reader in _readers.Where(reader => reader.Process == process))
             reader.Close();
     }
 
@@ -102,8 +102,8 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Serves a stream that the other member has opened, until it ends.</summary>
     public async Task ServeStreamAsync(StreamKind kind, HttpContext http)
     {
-        using var stream = new AttachedStream(_context, this, kind, http);
-        PeerLog.StreamAttached(_context.Log, _context.Identity.Self.ToString(), Member.ToString(), AttachedStream.Name(kind));
+        using var stream = new PeerStreamWriter(_context, this, kind, http);
+        PeerLogMessages.StreamAttached(_context.Log, _context.Identity.Self.ToString(), Member.ToString(), PeerStreamWriter.Name(kind));
         Interlocked.Exchange(ref _attached[(int)kind], stream)?.Close("replaced by a newer connection");
         if (_stopping.IsCancellationRequested)
             stream.Close("stopped");
@@ -121,20 +121,20 @@ internal sealed class PeerLink : IAsyncDisposable
         Volatile.Read(ref _attached[0])?.Tick();
         Volatile.Read(ref _attached[1])?.Tick();
         _snapshots.Tick();
-        foreach (StreamReader reader in _readers)
+        foreach (PeerStreamReader reader in _readers)
             reader.Tick();
     }
 
     /// <summary>Reports that the member was reached.</summary>
     public void Activate()
     {
-        foreach (StreamReader reader in _readers)
+        foreach (PeerStreamReader reader in _readers)
             reader.OnReached();
 
         if (_status.Activate())
         {
             Traffic.BecameActive();
-            PeerLog.Active(_context.Log, Member.ToString());
+            PeerLogMessages.Active(_context.Log, Member.ToString());
         }
     }
 
@@ -145,11 +145,11 @@ internal sealed class PeerLink : IAsyncDisposable
         if (_status.Deactivate())
         {
             Traffic.BecameInactive();
-            PeerLog.Inactive(_context.Log, Member.ToString(), reason);
+            PeerLogMessages.Inactive(_context.Log, Member.ToString(), reason);
         }
         else
         {
-            PeerLog.InactiveAgain(_context.Log, Member.ToString(), reason);
+            PeerLogMessages.InactiveAgain(_context.Log, Member.ToString(), reason);
         }
     }
 
@@ -162,7 +162,7 @@ internal sealed class PeerLink : IAsyncDisposable
     {
         if (AreStreamsOpen())
         {
-            PeerLog.InactiveAgain(_context.Log, Member.ToString(), reason);
+            PeerLogMessages.InactiveAgain(_context.Log, Member.ToString(), reason);
             return;
         }
 

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 
 namespace Etcd.Server.Peers.Http;
 
@@ -66,7 +66,7 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
             using HttpRequestMessage request = context.Http.NewRequest(HttpMethod.Get, url, PeerPaths.Probing);
             long started = context.Clock.GetTimestamp();
             using HttpResponseMessage answer = await context.Http.Probes.SendAsync(request, limit.Token);
-            byte[] body = await PeerAnswers.ReadAsync(answer, AnswerBytesMax, limit.Token);
+            byte[] body = await PeerResponseReader.ReadAsync(answer, AnswerBytesMax, limit.Token);
             TimeSpan roundTrip = context.Clock.GetElapsedTime(started);
             using var health = JsonDocument.Parse(body);
             if (!answer.IsSuccessStatusCode || !health.RootElement.GetProperty("OK").GetBoolean())
@@ -77,7 +77,7 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException or OperationCanceledException
             or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            Metrics.RecordFailure(Cause.OfRequest(e, url));
+            Metrics.RecordFailure(ConnectionErrorText.OfRequest(e, url));
         }
     }
 
@@ -87,10 +87,10 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
         string? error = Metrics.Error;
         TimeSpan roundTrip = Metrics.RoundTrip;
         if (error is not null)
-            PeerLog.Unhealthy(context.Log, RoundTripperName, link.Member.ToString(), roundTrip.ToString(), error);
+            PeerLogMessages.Unhealthy(context.Log, RoundTripperName, link.Member.ToString(), roundTrip.ToString(), error);
 
         if (Metrics.ClockDifference.Duration() > ProbeMetrics.ClockDifferenceMax)
-            PeerLog.ClockDrift(context.Log, RoundTripperName, link.Member.ToString(), Metrics.ClockDifference.ToString(), roundTrip.ToString());
+            PeerLogMessages.ClockDrift(context.Log, RoundTripperName, link.Member.ToString(), Metrics.ClockDifference.ToString(), roundTrip.ToString());
 
         link.Traffic.RoundTrip.Observe(roundTrip);
         return error is null;

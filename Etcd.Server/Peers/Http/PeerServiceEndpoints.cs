@@ -44,30 +44,30 @@ internal static class PeerServiceEndpoints
 
     private static Task Members(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Get))
-            return PeerReply.MethodNotAllowedAsync(http);
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
+            return PeerResponseWriter.MethodNotAllowedAsync(http);
 
         http.Response.Headers[PeerHeaders.ClusterId] = transport.Identity.ClusterText;
-        return PeerReply.BytesAsync(http, "application/json", PeerJson.Members(services.Members));
+        return PeerResponseWriter.BytesAsync(http, "application/json", PeerJson.Members(services.Members));
     }
 
     private static Task Version(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Get))
-            return PeerReply.MethodNotAllowedAsync(http);
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
+            return PeerResponseWriter.MethodNotAllowedAsync(http);
 
         ClaimedVersion version = transport.Identity.Version;
         // etcd 3.5 omits the storage version; later versions derive it from the agreed cluster version.
         string? storage = version.Storage is null ? null : EtcdVersion.StorageOf(services.ClusterVersion) ?? "unknown";
-        return PeerReply.BytesAsync(
+        return PeerResponseWriter.BytesAsync(
             http, "application/json", PeerJson.Versions(version.Server, services.ClusterVersion ?? "not_decided", storage));
     }
 
     private static async Task Promote(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Post))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -77,7 +77,7 @@ internal static class PeerServiceEndpoints
         string text = path[(isReplacement ? PeerPaths.ReplacementPromote : PeerPaths.Promote).Length..];
         if (!ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong id))
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status404NotFound, $"member {text} not found in cluster");
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status404NotFound, $"member {text} not found in cluster");
             return;
         }
 
@@ -92,40 +92,40 @@ internal static class PeerServiceEndpoints
         catch (EtcdErrorException e)
         {
             if (transport.Context is { } context)
-                PeerLog.PromoteFailed(context.Log, new MemberId(id).ToString(), e.Error.Text);
+                PeerLogMessages.PromoteFailed(context.Log, new MemberId(id).ToString(), e.Error.Text);
 
             await RefusePromotionAsync(http, e.Error);
             return;
         }
 
-        await PeerReply.BytesAsync(http, "application/json", PeerJson.Members(members));
+        await PeerResponseWriter.BytesAsync(http, "application/json", PeerJson.Members(members));
     }
 
     private static Task RefusePromotionAsync(HttpContext http, EtcdError error)
     {
         if (error == EtcdErrors.MemberNotFound)
-            return PeerReply.ErrorAsync(http, StatusCodes.Status404NotFound, "membership: ID not found");
+            return PeerResponseWriter.ErrorAsync(http, StatusCodes.Status404NotFound, "membership: ID not found");
 
         if (error == EtcdErrors.MemberNotLearner)
-            return PeerReply.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, "membership: can only promote a learner member");
+            return PeerResponseWriter.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, "membership: can only promote a learner member");
 
         return error == EtcdErrors.LearnerNotReady
-            ? PeerReply.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, error.Text)
-            : PeerReply.JsonErrorAsync(http, StatusCodes.Status500InternalServerError, "Internal Server Error");
+            ? PeerResponseWriter.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, error.Text)
+            : PeerResponseWriter.JsonErrorAsync(http, StatusCodes.Status500InternalServerError, "Internal Server Error");
     }
 
     private static async Task HashKv(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Get))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
-        string? theirs = PeerReply.Head(http.Request).ClusterId;
+        string? theirs = PeerResponseWriter.Head(http.Request).ClusterId;
         if (!string.IsNullOrEmpty(theirs) && theirs != transport.Identity.ClusterText)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, PeerAdmission.ClusterMismatch);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, PeerAdmission.ClusterMismatch);
             return;
         }
 
@@ -139,7 +139,7 @@ internal static class PeerServiceEndpoints
         }
         catch (Exception e) when (e is IOException or JsonException)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status400BadRequest, failure);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, failure);
             return;
         }
 
@@ -147,24 +147,24 @@ internal static class PeerServiceEndpoints
         {
             PeerHash hash = await services.HashKvAsync(revision, http.RequestAborted);
             http.Response.Headers[PeerHeaders.ClusterId] = transport.Identity.ClusterText;
-            await PeerReply.BytesAsync(http, "application/json", PeerJson.Hash(hash));
+            await PeerResponseWriter.BytesAsync(http, "application/json", PeerJson.Hash(hash));
         }
         catch (EtcdErrorException e)
         {
             if (transport.Context is { } context)
-                PeerLog.HashFailed(context.Log, revision, e.Error.Text);
+                PeerLogMessages.HashFailed(context.Log, revision, e.Error.Text);
 
             // Between members, the text lacks the prefix that clients see.
-            await PeerReply.ErrorAsync(
+            await PeerResponseWriter.ErrorAsync(
                 http, StatusCodes.Status400BadRequest, e.Error.Text.Replace("etcdserver: ", "", StringComparison.Ordinal));
         }
     }
 
     private static async Task Lease(HttpContext http, IPeerServices services, bool isInternal, bool isBatch = false)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Post, naming: false))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post, naming: false))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -176,8 +176,8 @@ internal static class PeerServiceEndpoints
         catch (IOException e)
         {
             Task refused = e is BodyTooLargeException
-                ? PeerReply.ErrorAsync(http, StatusCodes.Status413PayloadTooLarge, "request body too large")
-                : PeerReply.ErrorAsync(http, StatusCodes.Status400BadRequest, "error reading body");
+                ? PeerResponseWriter.ErrorAsync(http, StatusCodes.Status413PayloadTooLarge, "request body too large")
+                : PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, "error reading body");
             await refused;
             return;
         }
@@ -186,17 +186,17 @@ internal static class PeerServiceEndpoints
         {
             if (isBatch)
             {
-                await PeerReply.BytesAsync(http, "application/octet-stream", await RenewalBatches.AnswerAsync(body, services, http.RequestAborted));
+                await PeerResponseWriter.BytesAsync(http, "application/octet-stream", await LeaseRenewalBatcher.AnswerAsync(body, services, http.RequestAborted));
                 return;
             }
 
             await (isInternal
                 ? TimeToLiveAsync(http, LeaseInternalRequest.Parser.ParseFrom(body), services)
-                : PeerReply.BytesAsync(http, Protobuf, await RenewAsync(LeaseKeepAliveRequest.Parser.ParseFrom(body), services, http.RequestAborted)));
+                : PeerResponseWriter.BytesAsync(http, Protobuf, await RenewAsync(LeaseKeepAliveRequest.Parser.ParseFrom(body), services, http.RequestAborted)));
         }
         catch (InvalidProtocolBufferException)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status400BadRequest, "error unmarshalling request");
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, "error unmarshalling request");
         }
         catch (EtcdErrorException e)
         {
@@ -224,26 +224,26 @@ internal static class PeerServiceEndpoints
             GrantedTTL = lease.GrantedSeconds,
         };
         answer.Keys.AddRange(lease.Keys.Select(UnsafeByteOperations.UnsafeWrap));
-        await PeerReply.BytesAsync(http, Protobuf, new LeaseInternalResponse { LeaseTimeToLiveResponse = answer }.ToByteArray());
+        await PeerResponseWriter.BytesAsync(http, Protobuf, new LeaseInternalResponse { LeaseTimeToLiveResponse = answer }.ToByteArray());
     }
 
     private static Task RefuseLeaseAsync(HttpContext http, EtcdError error, bool isInternal)
     {
         if (error == EtcdErrors.LeaseNotFound)
-            return PeerReply.ErrorAsync(http, StatusCodes.Status404NotFound, LeaseNotFound);
+            return PeerResponseWriter.ErrorAsync(http, StatusCodes.Status404NotFound, LeaseNotFound);
 
         if (error == EtcdErrors.Timeout)
-            return PeerReply.ErrorAsync(http, StatusCodes.Status408RequestTimeout, LeaseTimeout);
+            return PeerResponseWriter.ErrorAsync(http, StatusCodes.Status408RequestTimeout, LeaseTimeout);
 
         int status = isInternal ? StatusCodes.Status500InternalServerError : StatusCodes.Status400BadRequest;
-        return PeerReply.ErrorAsync(http, status, error.Text);
+        return PeerResponseWriter.ErrorAsync(http, status, error.Text);
     }
 
     private static async Task DowngradeEnabled(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Get))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
@@ -255,12 +255,12 @@ internal static class PeerServiceEndpoints
         }
         catch (EtcdErrorException e)
         {
-            await PeerReply.ErrorAsync(
+            await PeerResponseWriter.ErrorAsync(
                 http, StatusCodes.Status500InternalServerError, "failed linearized read: " + e.Error.Text);
             return;
         }
 
-        await PeerReply.BytesAsync(http, "text/plain", Encoding.ASCII.GetBytes(enabled ? "true" : "false"));
+        await PeerResponseWriter.BytesAsync(http, "text/plain", Encoding.ASCII.GetBytes(enabled ? "true" : "false"));
     }
 
     internal static async Task<byte[]> ReadBodyAsync(HttpContext http)

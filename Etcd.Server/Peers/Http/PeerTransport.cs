@@ -23,7 +23,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     private readonly PeerHttp _http;
     private readonly TimeProvider _clock;
     private readonly ILogger _log;
-    private readonly LogThrottle _staleLine;
+    private readonly LoggerThrottle _staleLine;
     private readonly Lock _gate = new();
     private PeerContext? _context;
     private IAsyncDisposable? _ticker;
@@ -43,7 +43,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         _options = options;
         _clock = clock;
         _log = log;
-        _staleLine = new LogThrottle(clock, TimeSpan.FromMinutes(1));
+        _staleLine = new LoggerThrottle(clock, TimeSpan.FromMinutes(1));
         _http = new PeerHttp(options.DialTimeout, options.Tls, options.LocalAddress, options.LookUp ?? ResolveAsync)
         {
             OnDialed = options.OnDialed,
@@ -51,7 +51,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         };
         Snapshots = new SnapshotFolder(files, options.SnapshotFolder);
         Calls = new PeerCalls(_http, options.Identity);
-        SecondProcessLine = new LogThrottle(clock, TimeSpan.FromSeconds(10));
+        SecondProcessLine = new LoggerThrottle(clock, TimeSpan.FromSeconds(10));
     }
 
     /// <summary>This member's identity.</summary>
@@ -61,7 +61,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
     public IPeerCalls Calls { get; }
 
     /// <summary>Throttles the log lines about a refused second process with a member's ID, which redials continuously.</summary>
-    public LogThrottle SecondProcessLine { get; }
+    public LoggerThrottle SecondProcessLine { get; }
 
     /// <summary>The metrics.</summary>
     public PeerMetrics Metrics { get; } = new();
@@ -145,12 +145,12 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
                 if (_peers.TryGetValue(peer.Member, out PeerLink? link))
                 {
                     if (link.Urls.Update(peer.Urls))
-                        PeerLog.Updated(_log, self, peer.Member.ToString(), peer.Urls);
+                        PeerLogMessages.Updated(_log, self, peer.Member.ToString(), peer.Urls);
                 }
                 else
                 {
                     link = new PeerLink(context, peer.Member, peer.Urls, isMember: true);
-                    PeerLog.Added(_log, self, peer.Member.ToString(), peer.Urls);
+                    PeerLogMessages.Added(_log, self, peer.Member.ToString(), peer.Urls);
                 }
 
                 next[peer.Member] = link;
@@ -158,7 +158,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
 
             foreach ((MemberId member, PeerLink link) in _peers.Where(p => !next.ContainsKey(p.Key)))
             {
-                PeerLog.Removed(_log, self, member.ToString());
+                PeerLogMessages.Removed(_log, self, member.ToString());
                 leaving.Add(link);
             }
 
@@ -204,7 +204,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
             if (_stopped || Find(from) is not null || _remotes.Count >= Limits.PeerRemotesMax)
                 return;
 
-            PeerLog.AddedRemote(_log, Identity.Self.ToString(), from.ToString(), urls);
+            PeerLogMessages.AddedRemote(_log, Identity.Self.ToString(), from.ToString(), urls);
             var link = new PeerLink(Started, from, urls, isMember: false);
             Volatile.Write(ref _remotes, _remotes.Append(new(from, link)).ToFrozenDictionary());
         }
@@ -265,7 +265,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
         stale =>
         {
             if (_staleLine.IsDue())
-                PeerLog.StaleAddresses(_log, stale);
+                PeerLogMessages.StaleAddresses(_log, stale);
         },
         cancellation);
 

@@ -1,5 +1,5 @@
 using System.Net.Http.Headers;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 
 namespace Etcd.Server.Peers.Http;
 
@@ -48,7 +48,7 @@ internal sealed class PipelineSender(PeerContext context, PeerLink link, Cancell
             request.Content = new ByteArrayContent(item.Bytes);
             request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/protobuf");
             using HttpResponseMessage answer = await context.Http.Requests.SendAsync(request, limit.Token);
-            await PeerAnswers.CheckPostAsync(context, link.Member, item.From, answer, limit.Token);
+            await PeerResponseReader.CheckPostAsync(context, link.Member, item.From, answer, limit.Token);
             link.Activate();
             link.Traffic.CountSent(item.Bytes.Length);
         }
@@ -59,7 +59,7 @@ internal sealed class PipelineSender(PeerContext context, PeerLink link, Cancell
         catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or FormatException)
         {
             link.Urls.Unreachable(url);
-            link.OnRequestFailed($"failed to write {link.Member} on pipeline ({Cause.OfRequest(e, url)})");
+            link.OnRequestFailed($"failed to write {link.Member} on pipeline ({ConnectionErrorText.OfRequest(e, url)})");
             link.Outbox.Pipeline.Clear();
             link.ReportLost();
             context.Inbox.ReportInterrupted(link.Member);

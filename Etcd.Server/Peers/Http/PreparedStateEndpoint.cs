@@ -16,7 +16,7 @@ namespace Etcd.Server.Peers.Http;
 internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServices services)
 {
     // A read returns only a few kilobytes, and each disk write has a fixed cost. Larger arrays would not be collected soon.
-    private const int PieceBytes = 32 * 1024;
+    private const int ChunkBytes = 32 * 1024;
 
     /// <summary>The status of a refusal.</summary>
     public static int StatusOf(RestoreRefusal why) => why switch
@@ -29,21 +29,21 @@ internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServic
     /// <summary>Serves one request.</summary>
     public async Task ServeAsync(HttpContext http)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Post))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
-        if (StateEndpoint.RefuseStranger(transport, http) is { } refusal)
+        if (StateEndpoint.RefuseNonMember(transport, http) is { } refusal)
         {
-            await PeerReply.ErrorAsync(http, refusal.Status, refusal.Text);
+            await PeerResponseWriter.ErrorAsync(http, refusal.Status, refusal.Text);
             return;
         }
 
         if (NameIn(http.Request) is not { } name)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status400BadRequest, $"the request has no {PeerHeaders.PreparedId} or {PeerHeaders.PreparedHash}");
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, $"the request has no {PeerHeaders.PreparedId} or {PeerHeaders.PreparedHash}");
             return;
         }
 
@@ -54,11 +54,11 @@ internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServic
         }
         catch (RestoreException e)
         {
-            await PeerReply.ErrorAsync(http, StatusOf(e.Why), e.Message);
+            await PeerResponseWriter.ErrorAsync(http, StatusOf(e.Why), e.Message);
         }
         catch (EtcdErrorException e)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, e.Error.Text);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, e.Error.Text);
         }
         catch (OperationCanceledException)
         {
@@ -67,10 +67,10 @@ internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServic
         }
     }
 
-    private static PreparedName? NameIn(HttpRequest request) =>
+    private static PreparedStateName? NameIn(HttpRequest request) =>
         ulong.TryParse(request.Headers[PeerHeaders.PreparedId], NumberStyles.None, CultureInfo.InvariantCulture, out ulong id)
         && request.Headers[PeerHeaders.PreparedHash] is [{ Length: > 0 } hash]
-            ? new PreparedName(new LogIndex(id), hash)
+            ? new PreparedStateName(new LogIndex(id), hash)
             : null;
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAsync(
@@ -82,7 +82,7 @@ internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServic
         {
             cancellation.ThrowIfCancellationRequested();
             hasEnded = await PeerEndpoints.ReadSomeAsync(http, buffer, silence) == 0;
-            if (buffer.Received.Length < PieceBytes && (!hasEnded || buffer.Received.IsEmpty))
+            if (buffer.Received.Length < ChunkBytes && (!hasEnded || buffer.Received.IsEmpty))
                 continue;
 
             yield return buffer.Received.ToArray();

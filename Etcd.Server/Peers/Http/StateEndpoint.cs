@@ -16,29 +16,29 @@ namespace Etcd.Server.Peers.Http;
 /// <param name="services">Provides the state.</param>
 internal sealed class StateEndpoint(PeerTransport transport, IPeerServices services)
 {
-    private static readonly byte[] Waits = [PeerState.Waits];
-    private static readonly byte[] Begins = [PeerState.Begins];
+    private static readonly byte[] Waits = [PeerState.KeepAliveMarker];
+    private static readonly byte[] Begins = [PeerState.DataMarker];
 
     private int _isBusy;
 
     /// <summary>Serves one request.</summary>
     public async Task ServeAsync(HttpContext http)
     {
-        if (PeerReply.IsOtherMethod(http, HttpMethods.Get))
+        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
         {
-            await PeerReply.MethodNotAllowedAsync(http);
+            await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
-        if (RefuseStranger(transport, http) is { } refusal)
+        if (RefuseNonMember(transport, http) is { } refusal)
         {
-            await PeerReply.ErrorAsync(http, refusal.Status, refusal.Text);
+            await PeerResponseWriter.ErrorAsync(http, refusal.Status, refusal.Text);
             return;
         }
 
         if (Interlocked.CompareExchange(ref _isBusy, 1, 0) != 0)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status429TooManyRequests, PeerBusyException.Text);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status429TooManyRequests, PeerBusyException.Text);
             return;
         }
 
@@ -61,12 +61,12 @@ internal sealed class StateEndpoint(PeerTransport transport, IPeerServices servi
         }
         catch (EtcdErrorException e)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, e.Error.Text);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, e.Error.Text);
             return;
         }
         catch (StoreException)
         {
-            await PeerReply.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, EtcdErrors.Corrupt.Text);
+            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status503ServiceUnavailable, EtcdErrors.Corrupt.Text);
             return;
         }
 
@@ -84,10 +84,10 @@ internal sealed class StateEndpoint(PeerTransport transport, IPeerServices servi
     }
 
     /// <summary>Refuses a request that does not come from a member of the cluster; null for one that does.</summary>
-    internal static PeerRefusal? RefuseStranger(PeerTransport transport, HttpContext http)
+    internal static PeerRefusal? RefuseNonMember(PeerTransport transport, HttpContext http)
     {
-        PeerRequestHead head = PeerReply.Head(http.Request);
-        if ((PeerAdmission.CheckCluster(transport.Identity, head) ?? PeerReply.CompareHistories(http, transport.Identity)) is { } refusal)
+        PeerRequestHead head = PeerResponseWriter.Head(http.Request);
+        if ((PeerAdmission.CheckCluster(transport.Identity, head) ?? PeerResponseWriter.CompareHistories(http, transport.Identity)) is { } refusal)
             return refusal;
 
         bool isMember = transport.Context is { } context && PeerIdentity.TryParseId(head.From, out MemberId from) && context.Directory.IsMember(from);
@@ -104,7 +104,7 @@ internal sealed class StateEndpoint(PeerTransport transport, IPeerServices servi
         await http.Response.StartAsync(http.RequestAborted);
         await http.Response.Body.FlushAsync(http.RequestAborted);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        using IEnumerator<ReadOnlyMemory<byte>> pieces = state.Pieces.GetEnumerator();
+        using IEnumerator<ReadOnlyMemory<byte>> pieces = state.Chunks.GetEnumerator();
         bool any = await FirstAsync(http, pieces, context);
         await WriteAsync(http, Begins, context);
         for (; any; any = pieces.MoveNext())

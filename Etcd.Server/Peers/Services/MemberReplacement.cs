@@ -42,7 +42,7 @@ internal sealed class MemberReplacement(
     /// <summary>Responds to a member without data, and records it if it is about to participate.</summary>
     /// <exception cref="EtcdErrorException">This member has not yet applied its own log, which may mention the requesting
     /// member.</exception>
-    public FirstStartAnswer Answer(FirstStartQuestion question) => node.Applied < recovered
+    public FirstStartResponse Answer(FirstStartRequest question) => node.Applied < recovered
         ? throw EtcdErrors.TimeoutWaitAppliedIndex.ToException()
         : starts.Answer(question, isEmpty: false, IsInLog(question.Member)) with
         {
@@ -53,7 +53,7 @@ internal sealed class MemberReplacement(
 
     /// <summary>Replaces a member that has lost its data if the request asks for that; otherwise only looks the member up.</summary>
     /// <exception cref="ReplacementException">The replacement is refused, permanently or for now.</exception>
-    public async Task<Replacement> RunAsync(ReplacementRequest request, CancellationToken cancellation)
+    public async Task<ReplacementResponse> RunAsync(ReplacementRequest request, CancellationToken cancellation)
     {
         if (node.Leader.IsNone && IsLeftOfPair(request))
             throw new ReplacementException(NoMajority, isFinal: false);
@@ -74,7 +74,7 @@ internal sealed class MemberReplacement(
                 // The others may have changed the members without this one. If they cannot agree, nobody is replaced either.
                 await node.LinearizeAsync(cancellation);
                 Member member = await FindAsync(request, cancellation);
-                return new Replacement(cluster.ClusterId, member, cluster.Current.Members);
+                return new ReplacementResponse(cluster.ClusterId, member, cluster.Current.Members);
             }
             finally
             {

@@ -23,7 +23,7 @@ namespace Etcd.Server.Peers.Services;
 /// <param name="changes">Changes the membership.</param>
 /// <param name="replacement">Answers members without data.</param>
 /// <param name="auth">Checks the user on whose behalf another member asks.</param>
-/// <param name="restores">Takes prepared states.</param>
+/// <param name="restoreCoordinator">Takes prepared states.</param>
 internal sealed class PeerServices(
     MemberNode node,
     ClusterState cluster,
@@ -32,13 +32,13 @@ internal sealed class PeerServices(
     MemberChanges changes,
     MemberReplacement replacement,
     CallerAuth auth,
-    Restores restores) : IPeerServices
+    RestoreCoordinator restoreCoordinator) : IPeerServices
 {
     public required AdmissionControl Admission { private get; init; }
 
     public required LeaseManager Leases { private get; init; }
 
-    private Slots KeyLists => field ??= new Slots("/leases/internal", Admission.Budget.CallsPerMethod);
+    private SlotPool KeyLists => field ??= new SlotPool("/leases/internal", Admission.Budget.CallsPerMethod);
 
     /// <inheritdoc/>
     public IReadOnlyList<Member> Members => cluster.Current.Members;
@@ -54,10 +54,10 @@ internal sealed class PeerServices(
     }
 
     /// <inheritdoc/>
-    public FirstStartAnswer AnswerFirstStart(FirstStartQuestion question) => replacement.Answer(question);
+    public FirstStartResponse AnswerFirstStart(FirstStartRequest question) => replacement.Answer(question);
 
     /// <inheritdoc/>
-    public async ValueTask<Replacement> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) =>
+    public async ValueTask<ReplacementResponse> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) =>
         await replacement.RunAsync(request, cancellation);
 
     /// <inheritdoc/>
@@ -104,7 +104,7 @@ internal sealed class PeerServices(
     public IDisposable? ReserveKeysOf(LeaseId lease)
     {
         Reservation memory = Admission.Open(KeyLists) ?? throw EtcdErrors.TooManyRequests.ToException();
-        if (memory.Add(Use.Work, Leases.BytesToListKeys(lease)) is not { } refusal)
+        if (memory.Add(MemoryUse.Work, Leases.BytesToListKeys(lease)) is not { } refusal)
             return memory;
 
         memory.Dispose();
@@ -137,20 +137,20 @@ internal sealed class PeerServices(
     public async ValueTask<PeerStateSource> StateAsync(CancellationToken cancellation)
     {
         // Check before the linearizable read too: a member under repair may not apply anything, so the read would time out.
-        RefuseIfDamaged();
+        RefuseIfCorrupt();
         await node.LinearizeAsync(cancellation);
-        RefuseIfDamaged();
+        RefuseIfCorrupt();
         var state = (StateExport)await node.ExportAsync();
-        return new PeerStateSource(state.Index, state.Term, state.Pieces(), state) { Bytes = store.SizeInUseBytes };
+        return new PeerStateSource(state.Index, state.Term, state.Chunks(), state) { Bytes = store.SizeInUseBytes };
     }
 
     /// <inheritdoc/>
-    public Task HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) =>
-        restores.HoldAsync(name, bytes, content, cancellation);
+    public Task HoldStateAsync(PreparedStateName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) =>
+        restoreCoordinator.HoldAsync(name, bytes, content, cancellation);
 
-    private void RefuseIfDamaged()
+    private void RefuseIfCorrupt()
     {
-        if (store.IsDamaged)
+        if (store.IsCorrupt)
             throw EtcdErrors.Corrupt.ToException();
     }
 }

@@ -22,7 +22,7 @@ namespace Etcd.Server.Quota.Monitor;
 /// <param name="clock">The clock.</param>
 /// <param name="log">The log.</param>
 internal sealed class SpaceMonitor(
-    MemberNode node, MemberId self, ClusterState cluster, AlarmBoard alarms, SpaceQuota quota, bool disarms, TimeProvider clock, ILogger log)
+    MemberNode node, MemberId self, ClusterState cluster, AlarmStore alarms, SpaceQuota quota, bool disarms, TimeProvider clock, ILogger log)
 {
     // Below this share, the warning is armed again.
     private const double RelaxedShare = 0.75;
@@ -68,7 +68,7 @@ internal sealed class SpaceMonitor(
         if (quota.IsNearlyFull && !_warned)
         {
             _warned = true;
-            QuotaLog.NearlyFull(log, self.ToString(), quota.UsedBytes, quota.Bytes, (int)(quota.UsedShare * 100));
+            QuotaLogMessages.NearlyFull(log, self.ToString(), quota.UsedBytes, quota.Bytes, (int)(quota.UsedShare * 100));
         }
         else if (quota.UsedShare < RelaxedShare)
         {
@@ -80,7 +80,7 @@ internal sealed class SpaceMonitor(
     {
         bool warns = quota.IndexShare >= (_warnedOfIndex ? RelaxedShare : SpaceQuota.NearlyFullShare);
         if (warns && !_warnedOfIndex)
-            QuotaLog.IndexNearlyFull(log, quota.IndexBytes, quota.IndexBytesMax);
+            QuotaLogMessages.IndexNearlyFull(log, quota.IndexBytes, quota.IndexBytesMax);
 
         _warnedOfIndex = warns;
     }
@@ -93,7 +93,7 @@ internal sealed class SpaceMonitor(
         if (_looksWithRoom >= LooksBeforeDisarm && Interlocked.CompareExchange(ref _disarming, 1, 0) == 0)
         {
             _looksWithRoom = 0;
-            QuotaLog.Disarming(log, self.ToString(), quota.UsedBytes, quota.Bytes);
+            QuotaLogMessages.Disarming(log, self.ToString(), quota.UsedBytes, quota.Bytes);
             _ = DisarmAsync();
         }
     }
@@ -106,12 +106,12 @@ internal sealed class SpaceMonitor(
         try
         {
             foreach (RaisedAlarm alarm in alarms.Raised.Where(IsOurs))
-                await node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.Lower(alarm)));
+                await node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Alarm, AlarmCommands.Disarm(alarm)));
         }
         catch (EtcdErrorException e)
         {
             // Retried later: the alarm is still raised.
-            QuotaLog.DisarmFailed(log, self.ToString(), e.Error.Text);
+            QuotaLogMessages.DisarmFailed(log, self.ToString(), e.Error.Text);
         }
 
         Volatile.Write(ref _disarming, 0);

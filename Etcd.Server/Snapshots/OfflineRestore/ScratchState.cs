@@ -79,22 +79,22 @@ internal sealed class ScratchState : IDisposable
         Maintain();
     }
 
-    /// <inheritdoc cref="StateMachine.MaintainAlone"/>
-    public void Maintain() => State.MaintainAlone();
+    /// <inheritdoc cref="StateMachine.MaintainInline"/>
+    public void Maintain() => State.MaintainInline();
 
     /// <summary>Captures the current state, so that it can be saved later. Its lease TTLs are reset.</summary>
     /// <param name="end">The last entry in it.</param>
-    public StateExport Keep(CheckpointMark end) => State.Export(end.Index, end.Term).WithWholeLeases();
+    public StateExport Capture(CheckpointMark end) => State.Export(end.Index, end.Term).WithLeaseTtlsReset();
 
     /// <summary>Saves a state as a snapshot.</summary>
     /// <param name="state">The state.</param>
-    public void Save(StateExport state) => _file.Write(state.Pieces(), withHash: true);
+    public void Save(StateExport state) => _file.Write(state.Chunks(), withHash: true);
 
     /// <summary>Saves the state as it is now as a snapshot.</summary>
     /// <param name="end">The last entry in it.</param>
     public void Save(CheckpointMark end)
     {
-        using StateExport state = Keep(end);
+        using StateExport state = Capture(end);
         Save(state);
     }
 

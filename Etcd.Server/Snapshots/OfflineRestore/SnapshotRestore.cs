@@ -45,7 +45,7 @@ internal static class SnapshotRestore
         string walDir = Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.EffectiveWalDir));
         string snapDir = Path.Combine(dataDir, "member", "snap");
         RefuseExisting(files, options, dataDir, walDir, ownFiles: 0);
-        RestoreLog.Restoring(log, options.File, walDir, dataDir, snapDir);
+        OfflineRestoreLogMessages.Restoring(log, options.File, walDir, dataDir, snapDir);
 
         using IDataFile source = files.Open(options.File, FileOpenMode.Read);
         long length = CheckHash(source, options.SkipHashCheck);
@@ -55,8 +55,8 @@ internal static class SnapshotRestore
         var writer = new BoltWriter(RestoredState.Buckets(reader, members, position, (long)options.BumpRevision, out long? raised));
         if (raised is { } revision)
         {
-            RestoreLog.BumpingRevision(log, revision - (long)options.BumpRevision, (long)options.BumpRevision, revision);
-            RestoreLog.MarkingCompacted(log, revision);
+            OfflineRestoreLogMessages.BumpingRevision(log, revision - (long)options.BumpRevision, (long)options.BumpRevision, revision);
+            OfflineRestoreLogMessages.MarkingCompacted(log, revision);
         }
 
         string claim = Claim(files, options, dataDir, walDir);
@@ -67,7 +67,7 @@ internal static class SnapshotRestore
             snapshots.Create();
             snapshots.Save(position);
             string database = options.ForEtcd ? Path.Combine(snapDir, "db") : snapshots.DatabasePath(position.Index);
-            DatabaseFile.Write(files, database, writer.Pieces(), withHash: true);
+            DatabaseFile.Write(files, database, writer.Chunks(), withHash: true);
             WriteLog(files, newLog, bootstrap, members, position, walOptions ?? new WalOptions());
             files.Rename(newLog, walDir);
             logMade = walDir;
@@ -86,11 +86,11 @@ internal static class SnapshotRestore
         }
 
         foreach (Member member in members)
-            RestoreLog.AddedMember(log, Hex(bootstrap.ClusterId), Hex(member.Id.Value), member.PeerUrls);
+            OfflineRestoreLogMessages.AddedMember(log, Hex(bootstrap.ClusterId), Hex(member.Id.Value), member.PeerUrls);
 
-        RestoreLog.Restored(log, options.File, walDir, dataDir, snapDir);
+        OfflineRestoreLogMessages.Restored(log, options.File, walDir, dataDir, snapDir);
         if (raised is null)
-            RestoreLog.RevisionMayFall(log, dataDir);
+            OfflineRestoreLogMessages.RevisionMayFall(log, dataDir);
     }
 
     /// <summary>Checks the options and the target folder, for callers that have long work to do before the snapshot exists.</summary>
@@ -178,7 +178,7 @@ internal static class SnapshotRestore
             : throw new InvalidDataException($"expected sha256 [{string.Join(' ', expected)}], got [{string.Join(' ', found)}]");
     }
 
-    private static ReadOnlyMemory<byte> Membership(Member[] members) => MembershipStore.Encode(new ClusterState.Snapshot(members, null, []));
+    private static ReadOnlyMemory<byte> Membership(Member[] members) => V2MembershipStore.Encode(new ClusterState.Snapshot(members, null, []));
 
     private static void WriteLog(
         IFileSystem files, string folder, MemberBootstrap bootstrap, Member[] members, Snapshot position, WalOptions options)

@@ -12,7 +12,7 @@ namespace Etcd.Server.Snapshots.OfflineRestore;
 internal sealed class SnapshotStream(StateExport state) : Stream
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private IEnumerator<ReadOnlyMemory<byte>>? _pieces;
+    private IEnumerator<ReadOnlyMemory<byte>>? _chunks;
     private ReadOnlyMemory<byte> _left;
     private bool _isHashed;
     private long _position;
@@ -73,8 +73,8 @@ internal sealed class SnapshotStream(StateExport state) : Stream
         if (position != 0)
             throw new NotSupportedException("a snapshot that is made while it is read can only begin anew");
 
-        _pieces?.Dispose();
-        _pieces = null;
+        _chunks?.Dispose();
+        _chunks = null;
         _left = default;
         _isHashed = false;
         _ = _hash.GetHashAndReset();
@@ -97,7 +97,7 @@ internal sealed class SnapshotStream(StateExport state) : Stream
     {
         if (disposing)
         {
-            _pieces?.Dispose();
+            _chunks?.Dispose();
             _hash.Dispose();
         }
 
@@ -109,10 +109,10 @@ internal sealed class SnapshotStream(StateExport state) : Stream
         if (_isHashed)
             return false;
 
-        _pieces ??= state.Pieces().GetEnumerator();
-        if (_pieces.MoveNext())
+        _chunks ??= state.Chunks().GetEnumerator();
+        if (_chunks.MoveNext())
         {
-            _left = _pieces.Current;
+            _left = _chunks.Current;
             _hash.AppendData(_left.Span);
             return true;
         }

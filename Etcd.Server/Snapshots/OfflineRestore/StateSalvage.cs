@@ -35,25 +35,25 @@ internal static class StateSalvage
     {
         bool hasLog = WriteAheadLog.Exists(files, folders.Wal);
         if (hasLog)
-            WriteAheadLog.RequireFree(files, folders.Wal);
+            WriteAheadLog.RequireUnlocked(files, folders.Wal);
 
         StoreFolder? store = OpenStore(files, folders, tell);
         CheckpointMark start = LoadState(files, folders, store, state, tell);
-        state.Prepared = new StoredStates(new PreparedFiles(files, folders.Snapshots), newImport);
+        state.Prepared = new OfflinePreparedStates(new PreparedFiles(files, folders.Snapshots), newImport);
         if (!hasLog)
         {
             tell($"the log after index {start.Index}: there is no log in {folders.Wal} (if it is elsewhere, pass --wal-dir)");
             return start;
         }
 
-        WalContent log = WriteAheadLog.ReadSound(
+        WalContent log = WriteAheadLog.ReadIntact(
             files, folders.Wal, new WalSnapshotMark(start.Index, start.Term, null), out WalException? damage, out LogIndex origin);
         MemberId self = RequireOwner(log, store, folders);
         if (start.Index < origin && log.Entries.Count > 0)
             tell($"the state at index {origin}, from which the log continues");
 
         LogIndex end = new(start.Index.Value + (ulong)log.Entries.Count);
-        LogIndex known = LogEnd.Read(files, folders.Store);
+        LogIndex known = LogEndFile.Read(files, folders.Store);
         if (damage is not null || end < known)
             tell($"the log after index {end}{(end < known ? $", which had reached at least {known}" : "")}{(damage is null ? "" : ": " + damage.Message)}");
 
@@ -92,7 +92,7 @@ internal static class StateSalvage
         Snapshot? snapshot = snapshots.FindNewest();
         if (store is { Mark: { } mark } && !(snapshot?.Index > mark.Index))
         {
-            state.LoadSound(store, tell);
+            state.LoadIntact(store, tell);
             return mark;
         }
 
@@ -106,7 +106,7 @@ internal static class StateSalvage
         }
 
         var etcd = new EtcdDatabaseFile(files, folders.Snapshots, syncs: false);
-        if (!etcd.IsEtcds)
+        if (!etcd.IsEtcdDatabase)
             return default;
 
         if (etcd.IsCorruptSinceRestore())

@@ -51,7 +51,7 @@ internal static class UncommittedWrites
         CommandFields.Compaction => "compactions",
         CommandFields.LeaseGrant or CommandFields.LeaseRevoke => "lease changes",
         int field when CommandFields.ChangesUsers(field) => "auth changes",
-        int field when CommandFields.IsOwn(field) => "restore steps",
+        int field when CommandFields.IsExtension(field) => "restore steps",
         _ => null,
     };
 }

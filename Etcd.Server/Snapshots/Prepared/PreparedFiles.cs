@@ -37,18 +37,18 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     }
 
     /// <summary>Keeps a received state, which is complete.</summary>
-    public PreparedName Keep(IncomingState incoming, LogIndex id)
+    public PreparedStateName Keep(IncomingState incoming, LogIndex id)
     {
-        var name = new PreparedName(id, incoming.Sha256);
+        var name = new PreparedStateName(id, incoming.Sha256);
         incoming.Rename(PathOf(name));
         return name;
     }
 
     /// <summary>The states in the folder.</summary>
-    public IReadOnlyList<PreparedName> All() => !files.DirectoryExists(folder) ? [] : [.. files.List(folder).Select(Parse).OfType<PreparedName>()];
+    public IReadOnlyList<PreparedStateName> All() => !files.DirectoryExists(folder) ? [] : [.. files.List(folder).Select(Parse).OfType<PreparedStateName>()];
 
     /// <summary>Deletes a state if it is there.</summary>
-    public void Delete(PreparedName name)
+    public void Delete(PreparedStateName name)
     {
         if (files.FileExists(PathOf(name)))
             files.DeleteFile(PathOf(name));
@@ -58,14 +58,14 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     /// Whether a state may stay in memory until it is used, which makes loading faster. It must be small, and the disk must have
     /// space for the checkpoint that writes it later.
     /// </summary>
-    public bool MayStayInMemory(PreparedName name, long bytesMax)
+    public bool MayStayInMemory(PreparedStateName name, long bytesMax)
     {
         using IDataFile file = files.Open(PathOf(name), FileOpenMode.Read);
         return file.Length <= bytesMax && file.Length <= files.FreeBytes(folder) - Limits.DiskReserveBytes;
     }
 
     /// <summary>Opens a state as it is sent to other members: the database, and its SHA-256.</summary>
-    public Stream Open(PreparedName name) => new DataFileStream(files.Open(PathOf(name), FileOpenMode.Read));
+    public Stream Open(PreparedStateName name) => new DataFileStream(files.Open(PathOf(name), FileOpenMode.Read));
 
     /// <summary>Reads a state.</summary>
     /// <param name="name">The state.</param>
@@ -74,7 +74,7 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     /// <param name="cancellation">Takes effect within some records.</param>
     /// <exception cref="IOException">The file is missing or corrupt, or there is no room for the state.</exception>
     /// <exception cref="InvalidDataException">The snapshot is corrupt.</exception>
-    public PreparedState Load(PreparedName name, StoreImport into, bool checksHash, CancellationToken cancellation)
+    public PreparedState Load(PreparedStateName name, StoreImport into, bool checksHash, CancellationToken cancellation)
     {
         using Stream content = OpenDatabase(PathOf(name));
         if (checksHash && HashOf(content, cancellation) != name.Sha256)
@@ -91,15 +91,15 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
     internal void RequireDatabase(string path)
     {
         using Stream content = OpenDatabase(path);
-        StateImport.RequireEtcds(new BoltReader(content));
+        StateImport.RequireEtcdDatabase(new BoltReader(content));
     }
 
-    private static PreparedName? Parse(string name)
+    private static PreparedStateName? Parse(string name)
     {
         string[] parts = name.Split('-', '.');
         return name.EndsWith(Extension, StringComparison.Ordinal) && parts is [{ Length: 16 } id, { Length: 2 * HashBytes } hash, _]
             && ulong.TryParse(id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong index)
-            ? new PreparedName(new LogIndex(index), hash)
+            ? new PreparedStateName(new LogIndex(index), hash)
             : null;
     }
 
@@ -123,6 +123,6 @@ internal sealed class PreparedFiles(IFileSystem files, string folder)
         return new PrefixStream(file, Math.Max(0, file.Length - HashBytes), ownsFile: true);
     }
 
-    private string PathOf(PreparedName name) =>
+    private string PathOf(PreparedStateName name) =>
         Path.Combine(folder, name.Id.Value.ToString("x16", CultureInfo.InvariantCulture) + "-" + name.Sha256 + Extension);
 }

@@ -17,7 +17,7 @@ namespace Etcd.Server.Snapshots.Prepared;
 internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Action<Action> run) : IPreparedStates
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<LogIndex, Held> _held = [];
+    private readonly Dictionary<LogIndex, PreparedEntry> _held = [];
     private readonly HashSet<Task> _running = [];
     private LogIndex _newest;
 
@@ -29,17 +29,17 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
         get
         {
             lock (_gate)
-                return _held.Count == 0 ? null : _held.Values.Select(static held => held.Loaded).FirstOrDefault(static state => state is not null);
+                return _held.Count == 0 ? null : _held.Values.Select(static preparedEntry => preparedEntry.Loaded).FirstOrDefault(static state => state is not null);
         }
     }
 
     /// <summary>The states that the member has.</summary>
-    public IReadOnlyList<PreparedName> Names
+    public IReadOnlyList<PreparedStateName> Names
     {
         get
         {
             lock (_gate)
-                return [.. _held.Values.Select(static held => held.Name).OrderBy(static name => name.Id.Value)];
+                return [.. _held.Values.Select(static preparedEntry => preparedEntry.Name).OrderBy(static name => name.Id.Value)];
         }
     }
 
@@ -48,22 +48,22 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
     /// <param name="prepared">The state that the cluster can switch to after that entry; zero if there is none.</param>
     public void Recover(LogIndex applied, LogIndex prepared)
     {
-        foreach (PreparedName name in files.All())
+        foreach (PreparedStateName name in files.All())
         {
             if (IsObsolete(name.Id, applied, prepared))
                 files.Delete(name);
             else
-                _held[name.Id] = new Held(name, checksHash: true, new CancellationTokenSource());
+                _held[name.Id] = new PreparedEntry(name, checksHash: true, new CancellationTokenSource());
 
             _newest = name.Id > _newest ? name.Id : _newest;
         }
     }
 
     /// <summary>Finds a state.</summary>
-    public PreparedName? Find(LogIndex id)
+    public PreparedStateName? Find(LogIndex id)
     {
         lock (_gate)
-            return _held.TryGetValue(id, out Held? held) ? held.Name : null;
+            return _held.TryGetValue(id, out PreparedEntry? preparedEntry) ? preparedEntry.Name : null;
     }
 
     /// <summary>
@@ -83,17 +83,17 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
     }
 
     /// <summary>Keeps a received state, which is complete.</summary>
-    public PreparedName Add(IncomingState incoming, LogIndex id)
+    public PreparedStateName Add(IncomingState incoming, LogIndex id)
     {
-        PreparedName name = files.Keep(incoming, id);
+        PreparedStateName name = files.Keep(incoming, id);
         PreparedState? loaded;
         lock (_gate)
         {
             loaded = _held.GetValueOrDefault(id)?.End();
-            _held[id] = new Held(name, checksHash: false, new CancellationTokenSource());
+            _held[id] = new PreparedEntry(name, checksHash: false, new CancellationTokenSource());
         }
 
-        loaded?.Import.Store.GiveUp();
+        loaded?.Import.Store.Discard();
         return name;
     }
 
@@ -106,8 +106,8 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
     {
         lock (_gate)
         {
-            return _held.TryGetValue(id, out Held? held)
-                ? RunAsync(() => Load(held))
+            return _held.TryGetValue(id, out PreparedEntry? preparedEntry)
+                ? RunAsync(() => Load(preparedEntry))
                 : Task.FromException<PreparedState>(new OperationCanceledException("the state was withdrawn"));
         }
     }
@@ -143,8 +143,8 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
         Task[] running;
         lock (_gate)
         {
-            foreach (Held held in _held.Values)
-                held.Stop();
+            foreach (PreparedEntry preparedEntry in _held.Values)
+                preparedEntry.Stop();
 
             running = [.. _running];
         }
@@ -152,31 +152,31 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
         await Task.WhenAll(running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_gate)
         {
-            foreach (Held held in _held.Values)
-                held.TakeLoaded()?.Import.Store.GiveUp();
+            foreach (PreparedEntry preparedEntry in _held.Values)
+                preparedEntry.TakeLoaded()?.Import.Store.Discard();
         }
     }
 
     /// <inheritdoc/>
-    public PreparedState Take(PreparedName name)
+    public PreparedState Take(PreparedStateName name)
     {
         lock (_gate)
         {
-            if (_held.TryGetValue(name.Id, out Held? held) && held.Name == name)
+            if (_held.TryGetValue(name.Id, out PreparedEntry? preparedEntry) && preparedEntry.Name == name)
             {
-                if (held.End() is { } loaded)
+                if (preparedEntry.End() is { } loaded)
                     return loaded;
             }
         }
 
-        return new StoredStates(files, store.NewImport).Take(name);
+        return new OfflinePreparedStates(files, store.NewImport).Take(name);
     }
 
     /// <inheritdoc/>
-    public void Withdraw(LogIndex id) => Delete(held => held.Name.Id == id);
+    public void Withdraw(LogIndex id) => Delete(preparedEntry => preparedEntry.Name.Id == id);
 
     /// <inheritdoc/>
-    public void Forget(LogIndex checkpoint, LogIndex prepared) => Delete(held => IsObsolete(held.Name.Id, checkpoint, prepared));
+    public void Forget(LogIndex checkpoint, LogIndex prepared) => Delete(preparedEntry => IsObsolete(preparedEntry.Name.Id, checkpoint, prepared));
 
     /// <summary>
     /// A state's id is the index of the entry that began its preparation. After that entry, the state is either the one that the cluster can switch to,
@@ -184,40 +184,40 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
     /// </summary>
     private static bool IsObsolete(LogIndex id, LogIndex applied, LogIndex prepared) => id <= applied && id != prepared;
 
-    private PreparedState Load(Held held)
+    private PreparedState Load(PreparedEntry preparedEntry)
     {
-        held.Stopping.ThrowIfCancellationRequested();
+        preparedEntry.Stopping.ThrowIfCancellationRequested();
         MemoryBudget budget = store.Budget;
-        StoreImport import = store.NewImport(files.MayStayInMemory(held.Name, budget.QueueBytes));
+        StoreImport import = store.NewImport(files.MayStayInMemory(preparedEntry.Name, budget.QueueBytes));
         import.IndexBytesMax = Math.Min(budget.StateBytes, budget.StatePeakBytes - store.MemoryBytes);
         try
         {
-            PreparedState state = files.Load(held.Name, import, held.ChecksHash, held.Stopping);
+            PreparedState state = files.Load(preparedEntry.Name, import, preparedEntry.ChecksHash, preparedEntry.Stopping);
             lock (_gate)
             {
-                held.Stopping.ThrowIfCancellationRequested();
-                held.SetLoaded(state);
+                preparedEntry.Stopping.ThrowIfCancellationRequested();
+                preparedEntry.SetLoaded(state);
             }
 
             return state;
         }
         catch
         {
-            import.GiveUp();
+            import.Discard();
             throw;
         }
     }
 
-    private void Delete(Func<Held, bool> isObsolete)
+    private void Delete(Func<PreparedEntry, bool> isObsolete)
     {
-        Held[] obsolete;
+        PreparedEntry[] obsolete;
         lock (_gate)
         {
             obsolete = [.. _held.Values.Where(isObsolete)];
-            foreach (Held held in obsolete)
+            foreach (PreparedEntry preparedEntry in obsolete)
             {
-                held.Stop();
-                _held.Remove(held.Name.Id);
+                preparedEntry.Stop();
+                _held.Remove(preparedEntry.Name.Id);
             }
         }
 
@@ -225,14 +225,14 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
             _ = RunAsync(() => Delete(obsolete));
     }
 
-    private bool Delete(Held[] obsolete)
+    private bool Delete(PreparedEntry[] obsolete)
     {
-        foreach (Held held in obsolete)
+        foreach (PreparedEntry preparedEntry in obsolete)
         {
-            held.TakeLoaded()?.Import.Store.GiveUp();
+            preparedEntry.TakeLoaded()?.Import.Store.Discard();
             try
             {
-                files.Delete(held.Name);
+                files.Delete(preparedEntry.Name);
             }
             catch (FileSystemException)
             {
@@ -247,11 +247,11 @@ internal sealed class PreparedStates(PreparedFiles files, MvccStore store, Actio
     /// <param name="name">Its name.</param>
     /// <param name="checksHash">Whether the file may have been corrupted since it was written.</param>
     /// <param name="stopping">Cancels loading. It has no timer, so it need not be disposed.</param>
-    private sealed class Held(PreparedName name, bool checksHash, CancellationTokenSource stopping)
+    private sealed class PreparedEntry(PreparedStateName name, bool checksHash, CancellationTokenSource stopping)
     {
         private PreparedState? _loaded;
 
-        public PreparedName Name => name;
+        public PreparedStateName Name => name;
 
         public bool ChecksHash => checksHash;
 

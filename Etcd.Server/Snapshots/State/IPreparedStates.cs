@@ -12,7 +12,7 @@ internal interface IPreparedStates
     /// <summary>Takes a state to use it. Its file stays until <see cref="Forget"/>, because a restart may apply the command again.</summary>
     /// <exception cref="IOException">This member lacks the state, or it is corrupt.</exception>
     /// <exception cref="InvalidDataException">The state is corrupt.</exception>
-    PreparedState Take(PreparedName name);
+    PreparedState Take(PreparedStateName name);
 
     /// <summary>Reports that a state was discarded without being used, so it can be deleted immediately.</summary>
     void Withdraw(LogIndex id);
@@ -24,7 +24,7 @@ internal interface IPreparedStates
 
     private sealed class NoStates : IPreparedStates
     {
-        public PreparedState Take(PreparedName name) => throw new IOException($"the snapshot {name} for the restore is missing");
+        public PreparedState Take(PreparedStateName name) => throw new IOException($"the snapshot {name} for the restore is missing");
 
         public void Withdraw(LogIndex id)
         {

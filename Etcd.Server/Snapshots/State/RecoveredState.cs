@@ -26,7 +26,7 @@ internal sealed class RecoveredState
     public RecoveredState(BoltReader snapshot)
     {
         _snapshot = snapshot;
-        StateImport.RequireEtcds(snapshot);
+        StateImport.RequireEtcdDatabase(snapshot);
         for (BoltCursor keys = snapshot.Open(StateBuckets.Key)!; keys.MoveNext();)
         {
             _lastRecord = StateBuckets.ReadRevision(keys.Key, out _).Main;

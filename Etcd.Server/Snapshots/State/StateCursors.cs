@@ -60,7 +60,7 @@ internal sealed class LeaseCursor(LeaseRecord[] leases) : BoltCursor
 }
 
 /// <summary>Reads a lease bucket without the remaining TTLs.</summary>
-internal sealed class WholeLeaseCursor(BoltCursor leases) : BoltCursor
+internal sealed class ResetTtlLeaseCursor(BoltCursor leases) : BoltCursor
 {
     private byte[] _value = [];
 

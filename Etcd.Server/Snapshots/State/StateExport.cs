@@ -53,8 +53,8 @@ internal sealed class StateExport : ISnapshotContent
     /// --experimental-enable-lease-checkpoint is set, etcd renews a lease only for the recorded remaining time, so it would expire
     /// although its owner is alive. The result takes ownership of the state from this object.
     /// </summary>
-    public StateExport WithWholeLeases() =>
-        new(Buckets.Select(b => b.Name == StateBuckets.Lease ? new BoltBucket(b.Name, () => new WholeLeaseCursor(b.Open())) : b), StorageVersion, _history)
+    public StateExport WithLeaseTtlsReset() =>
+        new(Buckets.Select(b => b.Name == StateBuckets.Lease ? new BoltBucket(b.Name, () => new ResetTtlLeaseCursor(b.Open())) : b), StorageVersion, _history)
         {
             Index = Index,
             Term = Term,
@@ -64,12 +64,12 @@ internal sealed class StateExport : ISnapshotContent
     public void WriteTo(Stream target) => Writer.WriteTo(target);
 
     /// <summary>
-    /// As <see cref="WriteTo"/>, for callers that wait between chunks; see <see cref="BoltWriter.Pieces"/>. Reads nothing before the first
+    /// As <see cref="WriteTo"/>, for callers that wait between chunks; see <see cref="BoltWriter.Chunks"/>. Reads nothing before the first
     /// chunk is requested.
     /// </summary>
-    public IEnumerable<ReadOnlyMemory<byte>> Pieces()
+    public IEnumerable<ReadOnlyMemory<byte>> Chunks()
     {
-        foreach (ReadOnlyMemory<byte> piece in Writer.Pieces())
+        foreach (ReadOnlyMemory<byte> piece in Writer.Chunks())
             yield return piece;
     }
 

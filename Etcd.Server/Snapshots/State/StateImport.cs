@@ -84,13 +84,13 @@ internal sealed class StateImport
     public static StateImport Read(Stream content, StoreImport store, CancellationToken cancellation = default)
     {
         var reader = new BoltReader(content);
-        RequireEtcds(reader);
+        RequireEtcdDatabase(reader);
         return Read(reader, store, cancellation);
     }
 
     /// <summary>Checks that a database is an etcd database.</summary>
     /// <exception cref="InvalidDataException">The database is not an etcd database.</exception>
-    public static void RequireEtcds(BoltReader database)
+    public static void RequireEtcdDatabase(BoltReader database)
     {
         if (!database.Buckets.Contains(StateBuckets.Key) || !database.Buckets.Contains(StateBuckets.Meta))
             throw new InvalidDataException("the database has no buckets \"key\" and \"meta\": it is not etcd's");
@@ -155,7 +155,7 @@ internal sealed class StateImport
             {
                 case StateBuckets.Key:
                     Revision revision = StateBuckets.ReadRevision(entry.Key, out bool isTombstone);
-                    Store.AddIfRoom(revision, isTombstone, entry.Value);
+                    Store.AddIfFits(revision, isTombstone, entry.Value);
                     break;
                 case StateBuckets.Lease:
                     TakeLease(entry.Value);

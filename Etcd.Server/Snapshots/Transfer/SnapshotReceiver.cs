@@ -1,4 +1,4 @@
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Codec;
@@ -39,18 +39,18 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
         {
             if (message.Type != MessageType.Snap || message.Snapshot is null)
             {
-                await PeerReply.ErrorAsync(http, StatusCodes.Status400BadRequest, "wrong raft message type");
+                await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, "wrong raft message type");
                 return;
             }
 
             if (PeerAdmission.CheckMessage(context.Identity, message, context.Directory) is { } refusal)
             {
-                await PeerReply.JsonErrorAsync(http, refusal.Status, refusal.Text);
+                await PeerResponseWriter.JsonErrorAsync(http, refusal.Status, refusal.Text);
                 return;
             }
 
             ulong index = message.Snapshot.Index.Value;
-            PeerLog.ReceivingSnapshot(context.Log, self, message.From.ToString(), index, messageBytes);
+            PeerLogMessages.ReceivingSnapshot(context.Log, self, message.From.ToString(), index, messageBytes);
             long bytes;
             string file;
             try
@@ -59,7 +59,7 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {
-                PeerLog.SnapshotNotSaved(context.Log, self, message.From.ToString(), index, Cause.Of(e));
+                PeerLogMessages.SnapshotNotSaved(context.Log, self, message.From.ToString(), index, ConnectionErrorText.Of(e));
                 if (e is FileSystemException { Error: FileSystemError.NoSpace or FileSystemError.NotFound })
                 {
                     // Wait, because the leader retries immediately and visits all its records each time.
@@ -69,15 +69,15 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
 
                 if (!http.RequestAborted.IsCancellationRequested)
                 {
-                    await PeerReply.ErrorAsync(
-                        http, StatusCodes.Status500InternalServerError, $"failed to save KV snapshot ({Cause.Of(e)})");
+                    await PeerResponseWriter.ErrorAsync(
+                        http, StatusCodes.Status500InternalServerError, $"failed to save KV snapshot ({ConnectionErrorText.Of(e)})");
                 }
 
                 return;
             }
 
             traffic.CountReceived(bytes);
-            PeerLog.ReceivedSnapshot(context.Log, self, message.From.ToString(), index, bytes);
+            PeerLogMessages.ReceivedSnapshot(context.Log, self, message.From.ToString(), index, bytes);
             context.Inbox.DeliverSnapshot(message, file);
             received = true;
             http.Response.StatusCode = StatusCodes.Status204NoContent;
@@ -113,7 +113,7 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
 
                 await syncing;
                 synced = incoming.Length;
-                syncing = LongWork.RunAsync(incoming.Sync, CancellationToken.None);
+                syncing = LongRunningWork.RunAsync(incoming.Sync, CancellationToken.None);
             }
         }
         finally

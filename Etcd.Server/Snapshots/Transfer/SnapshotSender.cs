@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Codec;
@@ -78,7 +78,7 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         try
         {
             bytes += content.Length;
-            PeerLog.SendingSnapshot(context.Log, index, link.Member.ToString(), bytes);
+            PeerLogMessages.SendingSnapshot(context.Log, index, link.Member.ToString(), bytes);
             transfer.LastProgress = context.Clock.GetTimestamp();
             lock (_gate)
                 _transfers.Add(transfer);
@@ -88,7 +88,7 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         catch (Exception e)
         {
             // Whatever went wrong, raft must learn that the follower did not get the snapshot.
-            failure = stopping.IsCancellationRequested ? "stopped" : Cause.OfRequest(e, url);
+            failure = stopping.IsCancellationRequested ? "stopped" : ConnectionErrorText.OfRequest(e, url);
         }
         finally
         {
@@ -101,11 +101,11 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         {
             link.Activate();
             link.Traffic.CountSent(bytes);
-            PeerLog.SentSnapshot(context.Log, index, link.Member.ToString(), bytes);
+            PeerLogMessages.SentSnapshot(context.Log, index, link.Member.ToString(), bytes);
         }
         else
         {
-            PeerLog.SnapshotNotSent(context.Log, index, link.Member.ToString(), bytes, failure);
+            PeerLogMessages.SnapshotNotSent(context.Log, index, link.Member.ToString(), bytes, failure);
             link.Urls.Unreachable(url);
             link.OnRequestFailed($"failed to post {link.Member} on sendMsgSnap ({failure})");
             link.ReportLost();
@@ -120,7 +120,7 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         request.Content = body;
         request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/octet-stream");
         using HttpResponseMessage answer = context.Http.Requests.Send(request, cancellation);
-        PeerAnswers.CheckPost(context, link.Member, answer, cancellation);
+        PeerResponseReader.CheckPost(context, link.Member, answer, cancellation);
     }
 
     private sealed class Transfer(CancellationTokenSource cut) : IDisposable

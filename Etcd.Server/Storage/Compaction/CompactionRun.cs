@@ -1,6 +1,6 @@
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Hashes;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 using Etcd.Server.Storage.Writes;
 
 namespace Etcd.Server.Storage.Compaction;

@@ -1,7 +1,7 @@
 using Etcd.Server.Primitives;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 using Etcd.Server.Storage.Writes;
 
 namespace Etcd.Server.Storage.Disk;
@@ -11,11 +11,11 @@ namespace Etcd.Server.Storage.Disk;
 /// checkpoint writes them, or a large transaction spills them. A job pins the state immediately; the <see cref="StoreWorker"/>
 /// does the work on its own thread. Writer thread only.
 /// </summary>
-internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace space, DamageReports damages, Func<SegmentWriter> newWriter)
+internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace space, CorruptionReports damages, Func<SegmentWriter> newWriter)
     : IRecordSpill
 {
     private readonly FileRewrites _rewrites = new();
-    private readonly ResidentRecords _resident = new(Math.Min(state.Budget.PieceBytes, 4 << 20));
+    private readonly ResidentRecords _resident = new(Math.Min(state.Budget.ChunkBytes, 4 << 20));
     private readonly ClosingFiles _closing = new(worker);
     private readonly List<StoreFile> _loadedFiles = [];
     private SegmentWriter? _importedBy;
@@ -32,7 +32,7 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
     /// <summary>Whether files are waiting for another checkpoint before they can be deleted.</summary>
     public bool WantsCheckpoint { get; private set; }
 
-    /// <summary>Whether <see cref="Defragment"/> or <see cref="WriteAgain"/> is in progress.</summary>
+    /// <summary>Whether <see cref="Defragment"/> or <see cref="RewriteFile"/> is in progress.</summary>
     public bool IsDefragmenting => !damages.HasLost && _rewrites.IsForced;
 
     /// <summary>Whether deleted files are only waiting for <see cref="CloseFiles"/>.</summary>
@@ -111,7 +111,7 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
         WantsCheckpoint = true;
     }
 
-    public void WriteAgain(string file)
+    public void RewriteFile(string file)
     {
         if (StoreFormat.TryParseName(Path.GetFileName(file), out ulong id))
         {
@@ -145,10 +145,10 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
         _job = null;
         space.EndJob();
         IsDiskFull = job.Checkpoint is null ? IsDiskFull : job.IsOutOfSpace;
-        if (job.IsOutOfSpace || job.IsDamaged)
+        if (job.IsOutOfSpace || job.IsCorrupt)
         {
             TakeFailure(job);
-            return job.IsDamaged ? DiskOutcome.Damaged : DiskOutcome.OutOfSpace;
+            return job.IsCorrupt ? DiskOutcome.Corrupt : DiskOutcome.OutOfSpace;
         }
 
         if (job.Checkpoint is not null)
@@ -233,7 +233,7 @@ internal sealed class DiskJobs(WorkingState state, StoreWorker worker, FileSpace
         }
         else
         {
-            _rewrites.CountNone();
+            _rewrites.ResetCopiedBytes();
             space.CountAll();
         }
 

@@ -53,7 +53,7 @@ internal sealed class Extent
         int first = offset / StoreFormat.PageBytes;
         int last = (offset + length - 1) / StoreFormat.PageBytes;
         int end = Math.Min((last + 1) * StoreFormat.PageBytes, Place.DataBytes);
-        byte[] pages = Heap.Bytes(end - (first * StoreFormat.PageBytes));
+        byte[] pages = LargeArrayAllocator.Bytes(end - (first * StoreFormat.PageBytes));
         ReadPages(first, pages);
         return pages.AsMemory(offset - (first * StoreFormat.PageBytes), length);
     }
@@ -70,7 +70,7 @@ internal sealed class Extent
     public void CheckIndex(ref byte[] buffer)
     {
         if (buffer.Length < Place.IndexBytes)
-            buffer = Heap.Bytes(Place.IndexBytes);
+            buffer = LargeArrayAllocator.Bytes(Place.IndexBytes);
 
         Span<byte> index = buffer.AsSpan(0, Place.IndexBytes);
         File.ReadExactly(index, Place.Offset + Place.DataBytes);
@@ -228,7 +228,7 @@ internal sealed class Extent
 
     private StoreException Reported(StoreException damage)
     {
-        _cache.Damages.Report(damage, isLost: true, this);
+        _cache.Corruptions.Report(damage, isLost: true, this);
         return damage;
     }
 

@@ -1,4 +1,4 @@
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -21,7 +21,7 @@ internal sealed class FileRewrites
     // Restarts leave small files. Merge them when there are more than this many.
     private const int SmallFilesMax = 8;
 
-    private readonly HashSet<ulong> _damaged = [];
+    private readonly HashSet<ulong> _corrupt = [];
     private ulong _forcedThrough;
     private long _copiedBytes;
 
@@ -32,7 +32,7 @@ internal sealed class FileRewrites
     public bool MayBeNeeded { get; private set; }
 
     /// <summary>Whether files are copied because <see cref="Force"/> or <see cref="Repair"/> asked for it.</summary>
-    public bool IsForced => _forcedThrough != 0 || _damaged.Count > 0;
+    public bool IsForced => _forcedThrough != 0 || _corrupt.Count > 0;
 
     /// <summary>Whether copying must pause until a checkpoint has deleted the sources.</summary>
     public bool NeedsCheckpoint => _copiedBytes > CopiedBytesMax;
@@ -50,7 +50,7 @@ internal sealed class FileRewrites
     /// <summary>Copies a corrupt file, whatever its share of dead data.</summary>
     public void Repair(ulong file)
     {
-        _damaged.Add(file);
+        _corrupt.Add(file);
         _planned.Clear();
         MayBeNeeded = true;
     }
@@ -60,7 +60,7 @@ internal sealed class FileRewrites
     {
         MayBeNeeded = false;
         _forcedThrough = 0;
-        _damaged.Clear();
+        _corrupt.Clear();
         _planned.Clear();
     }
 
@@ -68,7 +68,7 @@ internal sealed class FileRewrites
     public void Count(long bytes) => _copiedBytes += bytes;
 
     /// <summary>Resets the count, because a checkpoint has deleted the sources of all copies.</summary>
-    public void CountNone() => _copiedBytes = 0;
+    public void ResetCopiedBytes() => _copiedBytes = 0;
 
     /// <summary>Chooses the next runs to copy, all of one file.</summary>
     /// <param name="segments">The log.</param>
@@ -104,7 +104,7 @@ internal sealed class FileRewrites
         {
             bool isForced = file.Id <= _forcedThrough;
             double share = bytes / Math.Max(1, file.Length - StoreFormat.FileHeadBytes);
-            if (_damaged.Contains(file.Id) || share < (isForced ? LiveShareMinForced : LiveShareMin) || (manySmall && bytes < StoreFormat.FileBytes / 8))
+            if (_corrupt.Contains(file.Id) || share < (isForced ? LiveShareMinForced : LiveShareMin) || (manySmall && bytes < StoreFormat.FileBytes / 8))
                 yield return file;
         }
     }

@@ -1,5 +1,5 @@
 using Etcd.Server.Io;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -8,7 +8,7 @@ namespace Etcd.Server.Storage.Disk;
 /// written under another name, after the manifest is durable and before any file is deleted that the previous manifest names. Either of the
 /// two names a complete state that the log can continue from. One thread at a time.
 /// </summary>
-internal sealed class ManifestFiles(FolderFiles files)
+internal sealed class ManifestFiles(DirectoryFiles files)
 {
     private byte[] _found = [];
     private byte[]? _toRestore;
@@ -17,7 +17,7 @@ internal sealed class ManifestFiles(FolderFiles files)
     public Manifest? Current { get; private set; }
 
     /// <summary>The corruption of the manifest, if its copy is used instead.</summary>
-    public StoreException? Damage { get; private set; }
+    public StoreException? Corruption { get; private set; }
 
     public IEnumerable<string> Paths => [files.PathOf(StoreFormat.Manifest), files.PathOf(StoreFormat.ManifestCopy)];
 
@@ -37,7 +37,7 @@ internal sealed class ManifestFiles(FolderFiles files)
             throw new StoreException(StoreError.Locked, "store: another process has just written to the directory", files.FolderPath);
 
         // After a crash between the two writes, the copy names files that are about to be deleted, so it could not replace a corrupt manifest.
-        if (_found.Length > 0 && Damage is null && !IsCopy(_found))
+        if (_found.Length > 0 && Corruption is null && !IsCopy(_found))
             WriteCopy(_found);
 
         _found = [];
@@ -66,7 +66,7 @@ internal sealed class ManifestFiles(FolderFiles files)
     /// <summary>Checks both files.</summary>
     /// <param name="reports">Receives any corruption.</param>
     /// <returns>The number of bytes read.</returns>
-    public int Check(DamageReports reports)
+    public int Check(CorruptionReports reports)
     {
         if (Current is null)
             return 0;
@@ -127,7 +127,7 @@ internal sealed class ManifestFiles(FolderFiles files)
         try
         {
             var copy = Manifest.Decode(bytes, files.PathOf(StoreFormat.ManifestCopy));
-            Damage = why;
+            Corruption = why;
             _toRestore = bytes;
             return copy;
         }

@@ -1,4 +1,4 @@
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -20,7 +20,7 @@ internal sealed class PageCache(long bytesMax)
     private uint _reads;
 
     /// <summary>Corruption found while reading pages.</summary>
-    public DamageReports Damages { get; } = new();
+    public CorruptionReports Corruptions { get; } = new();
 
     /// <summary>Whether a page that was just read from its file should be added: if there is room, or if it was also read in this turn or the last.</summary>
     /// <param name="lastRead">The turn in which the page was last read, which this updates; 0 for never.</param>

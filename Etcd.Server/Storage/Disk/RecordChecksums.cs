@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using Etcd.Server.Io;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Disk;
 

@@ -1,5 +1,5 @@
 using Etcd.Server.Io;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Disk;
 

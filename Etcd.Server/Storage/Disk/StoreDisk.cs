@@ -1,5 +1,5 @@
 using Etcd.Server.Admission;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Reads;
 using Etcd.Server.Storage.Writes;
 
@@ -18,17 +18,17 @@ internal sealed class StoreDisk
         _budget = state.Budget;
         _pages = new PageCache(_budget.CacheBytes(stateBytes: 0));
         PublishedState published = state.Published;
-        Damages.Found = events.OnDamage;
+        Corruptions.Found = events.OnCorruption;
         // A reader may use a state that was replaced since, or may have begun before a run was copied.
-        Damages.IsPart = extent => Array.Exists(published.Current.Segments, s => s.Extent == extent);
+        Corruptions.IsInCurrentState = extent => Array.Exists(published.Current.Segments, s => s.Extent == extent);
         Space = new FileSpace(folder);
         Worker = new StoreWorker(folder, _pages, events);
-        Jobs = new DiskJobs(state, Worker, Space, Damages, () => new SegmentWriter(folder, _pages));
-        Scrubber = new Scrubber(published, folder, Damages);
+        Jobs = new DiskJobs(state, Worker, Space, Corruptions, () => new SegmentWriter(folder, _pages));
+        Scrubber = new Scrubber(published, folder, Corruptions);
     }
 
     /// <summary>Any thread.</summary>
-    public DamageReports Damages => _pages.Damages;
+    public CorruptionReports Corruptions => _pages.Corruptions;
 
     /// <summary>Any thread.</summary>
     public FileSpace Space { get; }

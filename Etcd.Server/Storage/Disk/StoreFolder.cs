@@ -1,6 +1,6 @@
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -12,9 +12,9 @@ namespace Etcd.Server.Storage.Disk;
 /// </summary>
 internal sealed class StoreFolder : IDisposable
 {
-    private readonly FolderFiles _files;
+    private readonly DirectoryFiles _files;
     private readonly ManifestFiles _manifests;
-    private readonly DamageNote _damage;
+    private readonly CorruptionMarker _corruption;
     private readonly HashSet<ulong> _unopened = [];
     private readonly List<StoreFile> _opened = [];
     private IDataFile? _lock;
@@ -24,11 +24,11 @@ internal sealed class StoreFolder : IDisposable
     private long _fileBytes;
     private long _asideBytes;
 
-    private StoreFolder(FolderFiles files)
+    private StoreFolder(DirectoryFiles files)
     {
         _files = files;
         _manifests = new ManifestFiles(files);
-        _damage = new DamageNote(files);
+        _corruption = new CorruptionMarker(files);
     }
 
     public string FolderPath => _files.FolderPath;
@@ -46,16 +46,16 @@ internal sealed class StoreFolder : IDisposable
     public IReadOnlyList<MetaRecord> Meta => Current?.Meta ?? [];
 
     /// <summary>The corruption of the manifest, if its copy is used instead.</summary>
-    public StoreException? ManifestDamage => _manifests.Damage;
+    public StoreException? ManifestCorruption => _manifests.Corruption;
 
     /// <summary>Lost records that an earlier run of the member found and that are still lost; usually null.</summary>
-    public StoreDamage? KnownDamage => _damage.Known;
+    public StoreCorruption? KnownCorruption => _corruption.Known;
 
     /// <summary>
     /// Whether an earlier run of the member replaced the whole state because records were lost, but did not finish the follow-up work
-    /// (<see cref="ForgetDamage"/>).
+    /// (<see cref="ForgetCorruption"/>).
     /// </summary>
-    public bool WasRepaired => _damage.WasRepaired;
+    public bool WasRepaired => _corruption.WasRepaired;
 
     /// <summary>The path of the lock file if a restart would not find that file there; usually null. Any thread.</summary>
     public string? MissingFile => _lock is { } file && !file.IsAt(file.Path) ? file.Path : null;
@@ -74,7 +74,7 @@ internal sealed class StoreFolder : IDisposable
     /// <exception cref="StoreException">This version cannot read it, or its manifest is corrupt.</exception>
     public static StoreFolder Open(IFileSystem files, string path, bool syncs = true)
     {
-        var folder = new StoreFolder(new FolderFiles(files, path, syncs));
+        var folder = new StoreFolder(new DirectoryFiles(files, path, syncs));
         folder._manifests.Load();
         return folder;
     }
@@ -123,14 +123,14 @@ internal sealed class StoreFolder : IDisposable
 
     /// <summary>Records a loss for the next start, if the disk allows it. Any thread.</summary>
     /// <param name="damage">The loss.</param>
-    public void NoteDamage(StoreDamage damage) => _damage.Write(damage);
+    public void NoteCorruption(StoreCorruption damage) => _corruption.Write(damage);
 
     /// <summary>
     /// Call when lost records need no more work. The note itself stays until their file is deleted, because a crash before that brings the
     /// corrupt state back. Any thread.
     /// </summary>
     /// <param name="isWhole">Whether the file was verified to be intact, so that the note can be deleted immediately.</param>
-    public void ForgetDamage(bool isWhole) => _damage.Forget(isWhole);
+    public void ForgetCorruption(bool isWhole) => _corruption.Forget(isWhole);
 
     internal StoreFile CreateFile()
     {
@@ -164,7 +164,7 @@ internal sealed class StoreFolder : IDisposable
     {
         _files.FileSystem.DeleteFile(file.Path);
         Count(-file.Length);
-        _damage.OnDeleted(file.Id);
+        _corruption.OnDeleted(file.Id);
     }
 
     /// <summary>Closes an opened file that is not needed after all, and treats it as never opened.</summary>
@@ -183,7 +183,7 @@ internal sealed class StoreFolder : IDisposable
     {
         bool isGone = _files.TryDelete(StoreFormat.FileName(id));
         if (isGone)
-            _damage.OnDeleted(id);
+            _corruption.OnDeleted(id);
 
         return isGone;
     });
@@ -213,7 +213,7 @@ internal sealed class StoreFolder : IDisposable
     /// <summary>Checks both manifests on disk. Only the thread that writes them.</summary>
     /// <param name="reports">Receives any corruption.</param>
     /// <returns>The number of bytes read.</returns>
-    internal int CheckManifests(DamageReports reports) => _manifests.Check(reports);
+    internal int CheckManifests(CorruptionReports reports) => _manifests.Check(reports);
 
     private StoreFile Track(StoreFile file)
     {
@@ -246,6 +246,6 @@ internal sealed class StoreFolder : IDisposable
                 _unopened.Add(id);
         }
 
-        _damage.Read(named, _unopened);
+        _corruption.Read(named, _unopened);
     }
 }

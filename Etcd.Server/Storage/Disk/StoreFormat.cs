@@ -12,7 +12,7 @@ internal static class StoreFormat
     public const string ManifestCopy = "MANIFEST.copy";
 
     /// <summary>One line about lost records; exists only until they are replaced.</summary>
-    public const string DamageNote = "DAMAGE";
+    public const string CorruptionMarker = "DAMAGE";
 
     /// <summary>The file that a process locks.</summary>
     public const string Lock = "LOCK";

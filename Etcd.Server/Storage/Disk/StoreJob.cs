@@ -1,4 +1,4 @@
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -59,7 +59,7 @@ internal sealed class StoreJob(RevisionLog log)
     public bool IsOutOfSpace { get; set; }
 
     /// <summary>Whether the job was given up because a source is corrupt. Nothing has changed then.</summary>
-    public bool IsDamaged { get; set; }
+    public bool IsCorrupt { get; set; }
 
     public bool IsDone => _isDone;
 

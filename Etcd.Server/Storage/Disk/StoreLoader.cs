@@ -2,7 +2,7 @@ using Etcd.Server.Admission;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -103,7 +103,7 @@ internal sealed class StoreLoader
     public static LogSegment Open(StoreFile file, in ManifestExtent extent, PageCache cache, List<ExtentIndex.KeyCursor> cursors)
     {
         ExtentPlace place = extent.Place;
-        byte[] index = Heap.Bytes(place.IndexBytes);
+        byte[] index = LargeArrayAllocator.Bytes(place.IndexBytes);
         file.ReadExactly(index, place.Offset + place.DataBytes);
         if (Crc32C.Append(0, index) != place.IndexCrc)
             throw new StoreException(StoreError.Corrupt, "store: checksum mismatch of an index", file.Path, place.Offset + place.DataBytes);

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Etcd.Server.Io;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Disk;
 
@@ -77,7 +77,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
         catch (StoreException)
         {
             // The read has already reported the corruption.
-            job.IsDamaged = true;
+            job.IsCorrupt = true;
         }
 
         _files.ExceptWith(_writer.Created);
@@ -105,7 +105,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
         events.BeforeCheckpoint();
         folder.Write(manifest);
         foreach (string path in folder.ManifestPaths)
-            cache.Damages.Forget(path);
+            cache.Corruptions.Forget(path);
 
         return manifest;
     }
@@ -146,7 +146,7 @@ internal sealed class StoreWorker(StoreFolder folder, PageCache cache, IStoreEve
 
             _files.Remove(file);
             job.Deleted.Add(file);
-            cache.Damages.Forget(file.Path);
+            cache.Corruptions.Forget(file.Path);
         }
 
         folder.DeleteUnopened();

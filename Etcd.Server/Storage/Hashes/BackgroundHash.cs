@@ -9,7 +9,7 @@ internal static class BackgroundHash
 {
     /// <summary>The hash up to a revision, 0 for the current one; valid if the status is Ok.</summary>
     public static Task<HashResult> HashKvAsync(
-        this MvccStore store, long revision, bool readsValues, CancellationToken cancellation) => LongWork.RunAsync(
+        this MvccStore store, long revision, bool readsValues, CancellationToken cancellation) => LongRunningWork.RunAsync(
         () =>
         {
             ReadStatus status = store.HashKv(revision, readsValues, cancellation, out HistoryHash hash, out long current);

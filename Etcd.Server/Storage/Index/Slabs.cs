@@ -190,7 +190,7 @@ internal sealed class Slabs
             }
         }
 
-        Heap.Expect(8L * words);
+        LargeArrayAllocator.Expect(8L * words);
         _slabs[number] = new long[words];
         ReservedBytes += words * 8L;
         return number;

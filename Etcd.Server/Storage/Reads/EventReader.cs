@@ -1,6 +1,6 @@
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Reads;
 

@@ -210,8 +210,8 @@ internal static class RangeExecutor
 
     private static void Assemble(KeyIndex index, in StoreState state, in RangeQuery query, RangeResult result)
     {
-        if (query.IsPiece)
-            CutPiece(index, query, result);
+        if (query.IsChunk)
+            CutChunk(index, query, result);
 
         Sort(state, query, result);
         int take = result.Items.Count;
@@ -254,7 +254,7 @@ internal static class RangeExecutor
         return bytes;
     }
 
-    private static void CutPiece(KeyIndex index, in RangeQuery query, RangeResult result)
+    private static void CutChunk(KeyIndex index, in RangeQuery query, RangeResult result)
     {
         List<RangeItem> items = result.Items;
         if (items.Count <= query.Limit)

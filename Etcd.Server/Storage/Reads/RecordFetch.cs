@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Disk;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Reads;
 
@@ -61,7 +61,7 @@ internal static class RecordFetch
     /// <param name="segments">The log.</param>
     /// <param name="places">See <see cref="PlaceOf"/>.</param>
     /// <param name="items">One item for each place; only its record is set.</param>
-    public static void FillPiece(LogSegment[] segments, ReadOnlySpan<long> places, Span<RangeItem> items)
+    public static void FillChunk(LogSegment[] segments, ReadOnlySpan<long> places, Span<RangeItem> items)
     {
         var cold = default(ColdRecords);
         for (int i = 0; i < places.Length; i++)
@@ -258,7 +258,7 @@ internal static class RecordFetch
         {
             if (_used + record.Length > _bytes.Length)
             {
-                _bytes = Heap.Bytes((int)Math.Max(record.Length, Math.Min(CopyBytes, _left)));
+                _bytes = LargeArrayAllocator.Bytes((int)Math.Max(record.Length, Math.Min(CopyBytes, _left)));
                 _used = 0;
             }
 

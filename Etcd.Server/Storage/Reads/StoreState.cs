@@ -1,5 +1,5 @@
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Reads;
 

@@ -1,7 +1,7 @@
 using Etcd.Server.Admission;
 using Etcd.Server.Storage.Index;
-using Etcd.Server.Storage.Log;
 using Etcd.Server.Storage.Reads;
+using Etcd.Server.Storage.Revisions;
 
 namespace Etcd.Server.Storage.Writes;
 

@@ -107,7 +107,7 @@ internal static class DataRules
         let count = service.DistinctBy(static r => r.Instance).Count()
         let instances = $"{count} instance{(count == 1 ? "" : "s")} of {service.Key.Service}"
         let folders = FoldersOf(service)
-        let fix = new Step("Find the change, and correct it or undo it with 'etcdctl config revert':", [.. folders.Select(static f => $"etcdctl config history {ShellWord.Of(f)}")])
+        let fix = new Step("Find the change, and correct it or undo it with 'etcdctl config revert':", [.. folders.Select(static f => $"etcdctl config history {ShellQuoting.Of(f)}")])
         select (service.Key.IsRejected
             ? Finding.Warning("settings-rejected", $"{instances} rejected revision {service.Max(static r => r.RejectedRevision)} of the settings. Later changes are not applied either.", fix)
             : Finding.Error("settings-failing", $"The options of {instances} fail with the current settings.", fix))

@@ -42,7 +42,7 @@ internal static class HistoryRules
     private static IEnumerable<Finding> Conflict(ClusterFacts facts)
     {
         EndpointFacts[] outsiders = [.. facts.Outsiders];
-        EndpointFacts[] witnesses = [.. facts.Running.Where(static e => e.Last.HasRival)];
+        EndpointFacts[] witnesses = [.. facts.Running.Where(static e => e.Last.HasConflictingPeer)];
         if (outsiders.Length + witnesses.Length == 0)
             yield break;
 

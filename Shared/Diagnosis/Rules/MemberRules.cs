@@ -9,7 +9,7 @@ internal static class MemberRules
 {
     public static IEnumerable<Finding> OfEndpoints(ClusterFacts facts)
     {
-        foreach (EndpointFacts endpoint in facts.Endpoints.Where(e => !e.Last.Responds && (e.IsGiven || facts.LacksPeersWord)))
+        foreach (EndpointFacts endpoint in facts.Endpoints.Where(e => !e.Last.Responds && (e.IsGiven || facts.LacksPeerReports)))
         {
             // Then it is reported as a member.
             if (facts.Running.Any() && facts.Members.Any(m => facts.Find(m) == endpoint && !facts.IsUp(m)))
@@ -43,7 +43,7 @@ internal static class MemberRules
             IEnumerable<string> clusters = facts.Endpoints.Select(static e => e.Last).Where(static o => o.Status is not null)
                 .GroupBy(static o => o.Status!.Header.ClusterId, static o => o.Endpoint)
                 .Select(static cluster => $"{Observation.Hex(cluster.Key)} at {string.Join(", ", cluster)}")
-                .Concat(facts.Twins.Select(static twins => $"separate processes are member {Observation.Hex(twins.Key)} at {string.Join(", ", twins.Select(static o => o.Endpoint))}"));
+                .Concat(facts.DuplicateIds.Select(static twins => $"separate processes are member {Observation.Hex(twins.Key)} at {string.Join(", ", twins.Select(static o => o.Endpoint))}"));
             yield return Finding.Error(
                 "different-clusters",
                 $"The endpoints belong to different clusters: {string.Join("; ", clusters)}.",
@@ -105,7 +105,7 @@ internal static class MemberRules
         Step[] shrink = down.Length > 1 && others.Length > 0 && others.All(m => !m.IsLearner && m.Name.Length > 0 && !m.Name.Contains(',') && facts.Members.Count(o => o.Name == m.Name) == 1)
             ? [new(
                 $"If all {down.Length} members that are down are gone for good, as after scaling down, remove them together:",
-                $"etcdctl member shrink --keep {ShellWord.Of(string.Join(',', others.Select(static m => m.Name).Order(StringComparer.Ordinal)))}")]
+                $"etcdctl member shrink --keep {ShellQuoting.Of(string.Join(',', others.Select(static m => m.Name).Order(StringComparer.Ordinal)))}")]
             : [];
         return from member in down
                let why = member.Name.Length == 0 ? $"was added at {string.Join(',', member.PeerURLs)}, but has never started" : "is down or cut off"
@@ -137,7 +137,7 @@ internal static class MemberRules
         return member.HasLostDirectory ? OfLostDirectory(facts, member, name)
             : member.Stall is { } cause ? Finding.Error("member-stalled", $"{name} makes no progress ({cause}), and refuses calls.", Disk)
             : !member.HasLeader
-                ? (facts.HasLeader && !member.HasRival ? Finding.Error("member-cut-off", $"{name} has no leader, but other members have one.", Network) : null)
+                ? (facts.HasLeader && !member.HasConflictingPeer ? Finding.Error("member-cut-off", $"{name} has no leader, but other members have one.", Network) : null)
             : facts.Lags(member) ? Finding.Warning("member-lagging", $"{name} lags by {facts.Committed - member.Applied} log entries or more.", Disk)
             : endpoint.CommitFailure is { } failure ? Finding.Error(
                 "writes-failing", $"{name} has a leader, but commits nothing: {failure}", "Check the disks of a majority, and the network from this member to the leader.")

@@ -17,7 +17,7 @@ internal static class SecurityRules
     public static IEnumerable<Finding> Of(ClusterFacts facts) =>
     [
         .. MemberRules.OfEndpoints(facts), .. OfAccess(facts), .. OfUsers(facts), .. OfPlaintext(facts), .. OfRecords(facts), .. DataRules.OfArchive(facts),
-        .. UpkeepRules.OfCertificates(facts), .. OfGaps(facts),
+        .. MaintenanceRules.OfCertificates(facts), .. OfGaps(facts),
     ];
 
     private static IEnumerable<Finding> OfAccess(ClusterFacts facts)

@@ -120,5 +120,5 @@ internal static class UserRules
     /// <summary>Quotes bytes for a shell, and keeps control characters from the terminal.</summary>
     private static string Word(ByteString bytes) => bytes.ToStringUtf8().Any(static c => char.IsControl(c) || c == '\uFFFD')
         ? $"$'{string.Concat(bytes.Select(static b => $"\\x{b:x2}"))}'"
-        : ShellWord.Of(bytes.ToStringUtf8());
+        : ShellQuoting.Of(bytes.ToStringUtf8());
 }

@@ -54,7 +54,7 @@ internal sealed class ClusterFacts
 
     /// <summary>Processes that run beside the serving quorum, with an ID that it does not list or with another history.</summary>
     public IEnumerable<EndpointFacts> Outsiders => Endpoints.Where(e => Leader != 0 && e.Last.IsRunning
-        && (Members.All(m => m.ID != e.Last.Id) || (e.Last.HasRival && e.First.Status?.Leader != Leader)));
+        && (Members.All(m => m.ID != e.Last.Id) || (e.Last.HasConflictingPeer && e.First.Status?.Leader != Leader)));
 
     /// <summary>Read from one member after the other, and then from the first again.</summary>
     public List<HistoryBounds> Bounds { get; } = [];
@@ -77,10 +77,10 @@ internal sealed class ClusterFacts
     public bool HasLeader => Running.Any(static e => e.Last.HasLeader);
 
     public bool HasSeveralClusters => Endpoints.Select(static e => e.Last.Status?.Header.ClusterId).OfType<ulong>().Distinct().Skip(1).Any()
-        || Twins.Any();
+        || DuplicateIds.Any();
 
     /// <summary>Given endpoints at which different processes have one member ID, as do clusters that were founded with the same flags.</summary>
-    public IEnumerable<IGrouping<ulong, Observation>> Twins => Endpoints.Where(static e => e is { IsGiven: true, First: { IsRunning: true, Metrics: not null } })
+    public IEnumerable<IGrouping<ulong, Observation>> DuplicateIds => Endpoints.Where(static e => e is { IsGiven: true, First: { IsRunning: true, Metrics: not null } })
         .Select(static e => e.First).GroupBy(static o => o.Id)
         .Where(static same => same.DistinctBy(static o => o.Metrics!.Value("process_start_time_seconds")).Skip(1).Any());
 
@@ -111,7 +111,7 @@ internal sealed class ClusterFacts
         .Except(Running.SelectMany(static e => e.Last.Connected.Append(e.Last.Id)));
 
     /// <summary>Whether a member that cannot be reached from here may well be healthy: there is a leader, but no metrics say who is connected.</summary>
-    public bool LacksPeersWord => HasLeader && Running.All(static e => e.Last.Metrics is null);
+    public bool LacksPeerReports => HasLeader && Running.All(static e => e.Last.Metrics is null);
 
     /// <summary>Zero if unknown.</summary>
     public int Voters => Members.Count > 0 ? Members.Count(static m => !m.IsLearner) : (int)(Running.Max(static e => e.Last.Metrics?.Value("etcd_cluster_voters")) ?? 0);
@@ -125,10 +125,10 @@ internal sealed class ClusterFacts
     /// <summary>Whether a member counts toward the quorum. If it cannot be reached from here, its peers' reports decide.</summary>
     public bool IsUp(Member member) => Find(member) is { Last.Responds: true } found
         ? found is { Last: { IsRunning: true, HasLeader: true, Stall: null }, CommitFailure: null } && !Lags(found.Last) && !Outsiders.Contains(found)
-        : LacksPeersWord || Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));
+        : LacksPeerReports || Running.Any(e => e.Last.HasLeader && e.Last.Connected.Contains(member.ID));
 
     /// <summary>How many more voters may fail; null if unknown.</summary>
-    public int? FailureTolerance() => LacksPeersWord && Members.Any(m => Find(m) is not { Last.Responds: true }) ? null
+    public int? FailureTolerance() => LacksPeerReports && Members.Any(m => Find(m) is not { Last.Responds: true }) ? null
         : Members.Count > 0 ? Members.Count(m => !m.IsLearner && IsUp(m)) - ((Voters / 2) + 1)
         : (int?)Running.Max(static e => e.Last.Metrics?.Value("etcd_cluster_failure_tolerance"));
 

@@ -58,7 +58,7 @@ internal sealed record Observation(string Endpoint)
         Metrics?.Value("etcd_server_last_write_timestamp_seconds") is > 0 and var second ? DateTimeOffset.FromUnixTimeSeconds((long)second) : null;
 
     /// <summary>Whether it sees a peer with another history.</summary>
-    public bool HasRival => Metrics?.Value("etcd_server_conflicting_peers") > 0;
+    public bool HasConflictingPeer => Metrics?.Value("etcd_server_conflicting_peers") > 0;
 
     public long StoreBytes => Status?.DbSize ?? (long)(Metrics?.Value("etcd_mvcc_db_total_size_in_bytes") ?? 0);
 

@@ -23,21 +23,21 @@ internal sealed record ChainRules(bool IsServer, DateTime Now)
     public string? Check(X509Certificate2[] path)
     {
         if (path.Length == 0)
-            return CertificateCause.UnknownAuthority;
+            return CertificateErrors.UnknownAuthority;
 
         if (!path.Skip(1).All(CanIssue) || path.Skip(1).SkipLast(1).Any(c => c.Version < 3))
-            return CertificateCause.NotAuthority;
+            return CertificateErrors.NotAuthority;
 
         if (path.SkipLast(1).Any(HasWeakSignature))
-            return CertificateCause.WeakSignature;
+            return CertificateErrors.WeakSignature;
 
-        return path.Select(CheckValidity).FirstOrDefault(cause => cause is not null) ?? (path.All(AllowsUsage) ? null : CertificateCause.WrongUsage);
+        return path.Select(CheckValidity).FirstOrDefault(cause => cause is not null) ?? (path.All(AllowsUsage) ? null : CertificateErrors.WrongUsage);
     }
 
     public string? CheckValidity(X509Certificate2 certificate)
     {
         (DateTime from, DateTime until) = (certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime());
-        return Now < from ? CertificateCause.OfTime(Now, from) : Now > until ? CertificateCause.OfTime(Now, until) : null;
+        return Now < from ? CertificateErrors.OfTime(Now, from) : Now > until ? CertificateErrors.OfTime(Now, until) : null;
     }
 
     // A version 1 root has no extensions to say that it is a CA.

@@ -14,7 +14,7 @@ internal static class PemFiles
     private static readonly string[] Beginnings = ["-----BEGIN", "LS0tLS1CRUdJ", "LS0tLUJFR0lO", "LS0tQkVHSU4g"];
 
     /// <summary>The certificates of a CA file and those given inline; the system's roots if there are neither.</summary>
-    public static Reloaded<TrustAnchors> Anchors(string? caFile, Action<Exception>? onStale = null, string? caData = null) => string.IsNullOrEmpty(caFile)
+    public static ReloadingPemValue<TrustAnchors> Anchors(string? caFile, Action<Exception>? onStale = null, string? caData = null) => string.IsNullOrEmpty(caFile)
         ? new([], _ => caData is null ? TrustAnchors.OfSystem : new TrustAnchors(Inline(caData)))
         : new([caFile], pem => new TrustAnchors([.. Certificates(caFile, pem[0]), .. Inline(caData)]), onStale);
 
@@ -42,7 +42,7 @@ internal static class PemFiles
     }
 
     /// <summary>The certificate to present, with the intermediates that follow it in its file.</summary>
-    public static Reloaded<SslStreamCertificateContext> Identity(string certFile, string keyFile, Action<Exception>? onStale = null) => new(
+    public static ReloadingPemValue<SslStreamCertificateContext> Identity(string certFile, string keyFile, Action<Exception>? onStale = null) => new(
         [certFile, keyFile],
         pem => SslStreamCertificateContext.Create(ForTls(WithKey(certFile, pem[0], pem[1])), Certificates(certFile, pem[0]), offline: true),
         onStale);

@@ -8,7 +8,7 @@ namespace Etcd.Server.Tls.Trust;
 /// <summary>Why a certificate is refused.</summary>
 /// <param name="Cause">The cause, in the words of Go's crypto/x509.</param>
 /// <param name="IsName">Whether the certificate does not name the host.</param>
-internal sealed record Distrust(string Cause, bool IsName = false);
+internal sealed record CertificateRejection(string Cause, bool IsName = false);
 
 /// <summary>
 /// Decides whether to trust a remote certificate, for the server, the SDK and the tools, which all compile this folder. As in etcd, every certificate
@@ -37,7 +37,7 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
     /// <param name="accepts">
     /// Receives the certificate and the validation result, and makes the final decision; null to follow that result.
     /// </param>
-    public SslClientAuthenticationOptions ForClient(string host, bool skipsVerification, Func<X509Certificate2, Distrust?, bool>? accepts = null) => new()
+    public SslClientAuthenticationOptions ForClient(string host, bool skipsVerification, Func<X509Certificate2, CertificateRejection?, bool>? accepts = null) => new()
     {
         TargetHost = host,
         CertificateChainPolicy = skipsVerification ? PolicyFor([]) : NewPolicy(),
@@ -48,8 +48,8 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
             if (shown is not X509Certificate2 leaf || chain is null)
                 return false;
 
-            Distrust? distrust = skipsVerification ? null : Verify(leaf, chain, host);
-            return accepts?.Invoke(leaf, distrust) ?? distrust is null;
+            CertificateRejection? certificateRejection = skipsVerification ? null : Verify(leaf, chain, host);
+            return accepts?.Invoke(leaf, certificateRejection) ?? certificateRejection is null;
         },
     };
 
@@ -59,7 +59,7 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
         CertificateChainPolicy = NewPolicy(),
         AllowTlsResume = false,
         RemoteCertificateValidationCallback = (stream, shown, chain, _) => shown is X509Certificate2 leaf && chain is not null
-            && (Verify(leaf, chain, ((SslStream)stream).TargetHostName) is { } distrust ? throw new AuthenticationException(distrust.Cause) : true),
+            && (Verify(leaf, chain, ((SslStream)stream).TargetHostName) is { } certificateRejection ? throw new AuthenticationException(certificateRejection.Cause) : true),
     };
 
     /// <summary>The chain policy for one handshake.</summary>
@@ -69,31 +69,31 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
     /// <param name="leaf">The remote certificate.</param>
     /// <param name="chain">Its chain, built with <see cref="NewPolicy"/>. The policy's extra store has the certificates sent with it.</param>
     /// <param name="host">The host that a server's certificate must name; null for a client's certificate.</param>
-    public Distrust? Verify(X509Certificate2 leaf, X509Chain chain, string? host)
+    public CertificateRejection? Verify(X509Certificate2 leaf, X509Chain chain, string? host)
     {
         var rules = new ChainRules(IsServer: host is not null, TimeProvider.System.GetUtcNow().UtcDateTime);
         try
         {
             // In Go's order, so that a certificate with several faults gets the same message.
             if (rules.CheckValidity(leaf) is { } untimely)
-                return new Distrust(untimely);
+                return new CertificateRejection(untimely);
 
             // Brackets and a zone are not part of an IPv6 address.
             if (host is not null && !leaf.MatchesHostname(host.Trim('[', ']').Split('%')[0], allowWildcards: true, allowCommonName: false))
-                return new Distrust(CertificateCause.OfName(leaf, host), IsName: true);
+                return new CertificateRejection(CertificateErrors.OfName(leaf, host), IsName: true);
 
             string? cause = Anchors is { } anchors ? CheckNamed(leaf, chain, anchors, rules) : CheckSystem(chain, rules);
-            return cause is null ? null : new Distrust(cause);
+            return cause is null ? null : new CertificateRejection(cause);
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            return new Distrust($"x509: {e.Message}");
+            return new CertificateRejection($"x509: {e.Message}");
         }
     }
 
     // .NET on Linux refuses the extended key usage "any", so ChainRules decides. Elsewhere the flag can also mean that the system restricts a root.
     private static string? CheckSystem(X509Chain chain, ChainRules rules) =>
-        CertificateCause.Of(chain, ignored: OperatingSystem.IsLinux() ? X509ChainStatusFlags.NotValidForUsage : X509ChainStatusFlags.NoError)
+        CertificateErrors.Of(chain, ignored: OperatingSystem.IsLinux() ? X509ChainStatusFlags.NotValidForUsage : X509ChainStatusFlags.NoError)
         ?? rules.Check(PathOf(chain));
 
     private static string? CheckNamed(X509Certificate2 leaf, X509Chain chain, X509Certificate2Collection anchors, ChainRules rules)
@@ -106,13 +106,13 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
             return CheckAnchor(leaf, [], leaf, rules);
 
         X509Certificate2[] sent = [.. chain.ChainPolicy.ExtraStore];
-        string cause = CertificateCause.UnknownAuthority;
+        string cause = CertificateErrors.UnknownAuthority;
         foreach (X509Certificate2 anchor in anchors.Where(a => sent.Append(leaf).Any(c => ChainRules.NamesIssuer(c, a))).Take(CandidatesMax))
         {
             if (CheckAnchor(leaf, sent, anchor, rules) is not { } found)
                 return null;
 
-            cause = cause == CertificateCause.UnknownAuthority ? found : cause;
+            cause = cause == CertificateErrors.UnknownAuthority ? found : cause;
         }
 
         return cause;
@@ -127,13 +127,13 @@ internal sealed class TrustAnchors(X509Certificate2Collection? named)
         X509Certificate2[] path = PathOf(chain);
         int end = Array.FindIndex(path, c => AreSame(c, anchor)) + 1;
         if (end == 0 || (!isValid && chain.ChainStatus.Length == 0))
-            return CertificateCause.UnknownAuthority;
+            return CertificateErrors.UnknownAuthority;
 
         // Whatever the remote side sent above the anchor must not influence the result: build again without it.
         X509Certificate2[] below = [.. sent.Where(s => path.Take(end).Any(c => AreSame(c, s)))];
         return end < path.Length && below.Length < sent.Length
             ? CheckAnchor(leaf, below, anchor, rules)
-            : rules.Check(path[..end]) ?? CertificateCause.Of(chain, ignored: NoRoot);
+            : rules.Check(path[..end]) ?? CertificateErrors.Of(chain, ignored: NoRoot);
     }
 
     private static X509ChainPolicy PolicyFor(X509Certificate2Collection? anchors)

@@ -10,7 +10,7 @@ namespace Aspire.Hosting.Dashboard;
 internal static class ClusterCommands
 {
     /// <summary>A timeout longer than any healthy cluster needs. Snapshots and defragmentation copy the whole database.</summary>
-    public static readonly EtcdCallOptions Patient = new() { Timeout = TimeSpan.FromMinutes(10) };
+    public static readonly EtcdCallOptions LongTimeout = new() { Timeout = TimeSpan.FromMinutes(10) };
 
     public static IResourceBuilder<EtcdClusterResource> WithClusterCommands(this IResourceBuilder<EtcdClusterResource> cluster) => cluster
         .WithDiagnoseButton()
@@ -19,7 +19,7 @@ internal static class ClusterCommands
             string folder = Path.Combine(cluster.ApplicationBuilder.AppHostDirectory, "snapshots");
             GitIgnore.Add(folder, $"/{cluster.Resource.Name}-*.db");
             string file = Path.Combine(folder, string.Create(CultureInfo.InvariantCulture, $"{cluster.Resource.Name}-{DateTime.Now:yyyyMMdd-HHmmss}.db"));
-            await using (EtcdSnapshotStream snapshot = await client.Maintenance.SnapshotAsync(null, Patient, cancellationToken))
+            await using (EtcdSnapshotStream snapshot = await client.Maintenance.SnapshotAsync(null, LongTimeout, cancellationToken))
             await using (FileStream target = File.Create(file))
                 await snapshot.CopyToAsync(target, cancellationToken);
 
@@ -41,5 +41,5 @@ internal static class ClusterCommands
                 EtcdMemberResource added = await services.GetRequiredService<MemberChanges>().AddAsync(cluster.Resource, cancellationToken);
                 return $"{added.Name} is the new member, at {added.Client.Url}";
             },
-            Buttons.IsRunning);
+            DashboardCommands.IsRunning);
 }

@@ -84,7 +84,7 @@ internal sealed class ClusterWatcher(DistributedApplicationModel model, Resource
         (CustomResourceKnownProperties.Source, report.Leader is { } leader ? $"Leader: {leader.Member.Name}" : "No leader"),
         ("Leader", report.Leader?.Member.Name ?? "none"),
         ("Available members", string.Create(CultureInfo.InvariantCulture, $"{report.Serving} of {report.Votes}")),
-        ("Failure tolerance", report.MayBeLost),
+        ("Failure tolerance", report.FailureTolerance),
         ("Why it is unhealthy", report.Failure),
         ("Problems", report.Failure is null && report.Problems.Any() ? string.Join("; ", report.Problems) : null),
         ("Revision", report.Members.Max(static m => m.Status?.Header.Revision)),

@@ -22,7 +22,7 @@ internal static class MemberCommands
             })
             .WithClientButton("defragment", "Defragment", "Wrench", "Defragment this member?", it.Parent, async (client, cancellationToken) =>
             {
-                await client.Maintenance.DefragmentAsync(it.Client.Url, ClusterCommands.Patient, cancellationToken);
+                await client.Maintenance.DefragmentAsync(it.Client.Url, ClusterCommands.LongTimeout, cancellationToken);
                 return $"{it.Name} is defragmented";
             })
             .WithButton(
@@ -35,7 +35,7 @@ internal static class MemberCommands
                     await services.GetRequiredService<MemberChanges>().ReplaceAsync(it, cancellationToken);
                     return $"{it.Name} is a new member, with the data of the others";
                 },
-                Buttons.IsSettled)
+                DashboardCommands.IsSettled)
             .WithButton(
                 "remove",
                 "Remove",
@@ -46,7 +46,7 @@ internal static class MemberCommands
                     await services.GetRequiredService<MemberChanges>().RemoveAsync(it, cancellationToken);
                     return $"{it.Name} is removed; {it.Parent.Name} has {it.Parent.Members.Count} left";
                 },
-                Buttons.IsSettled);
+                DashboardCommands.IsSettled);
         return member.WithPauseCommands();
     }
 
@@ -64,7 +64,7 @@ internal static class MemberCommands
                     await MemberProcess.PauseAsync(it, services.GetRequiredService<ResourceNotificationService>());
                     return $"{it.Name} is paused";
                 },
-                static state => state == MemberProcess.Paused ? ResourceCommandState.Hidden : Buttons.IsRunning(state))
+                static state => state == MemberProcess.Paused ? ResourceCommandState.Hidden : DashboardCommands.IsRunning(state))
             .WithButton(
                 "resume",
                 "Resume",

@@ -7,7 +7,7 @@ namespace Aspire.Hosting.Membership;
 
 /// <summary>Adds members to running clusters, and removes and replaces them. One change is made at a time.</summary>
 internal sealed class MemberChanges(
-    ResourceNotificationService notifications, ResourceCommandService commands, ClusterClients clients, ClusterFolders folders) : IDisposable
+    ResourceNotificationService notifications, ResourceCommandService commands, ClusterClients clients, ClusterDirectories folders) : IDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(250);
 
@@ -23,8 +23,8 @@ internal sealed class MemberChanges(
     public async Task<EtcdMemberResource> AddAsync(EtcdClusterResource cluster, CancellationToken cancellationToken)
     {
         using IDisposable turn = await TakeTurnAsync(cancellationToken);
-        EtcdMemberResource added = cluster.Places.Except(cluster.Members).FirstOrDefault(m => MemberPorts.TryTake(m, folders[cluster].PortClaims))
-            ?? throw new DistributedApplicationException(cluster.Members.Count == cluster.Places.Count
+        EtcdMemberResource added = cluster.MemberSlots.Except(cluster.Members).FirstOrDefault(m => MemberPorts.TryTake(m, folders[cluster].PortClaims))
+            ?? throw new DistributedApplicationException(cluster.Members.Count == cluster.MemberSlots.Count
                 ? $"{cluster.Name} has {cluster.Members.Count} members already, which is the most that this package starts."
                 : "The ports reserved for another member are in use.");
         await JoinAsync(added, cancellationToken);
@@ -188,10 +188,10 @@ internal sealed class MemberChanges(
     private async Task<IDisposable> TakeTurnAsync(CancellationToken cancellationToken)
     {
         await _turn.WaitAsync(cancellationToken);
-        return new Turn(_turn);
+        return new SemaphoreReleaser(_turn);
     }
 
-    private sealed class Turn(SemaphoreSlim semaphore) : IDisposable
+    private sealed class SemaphoreReleaser(SemaphoreSlim semaphore) : IDisposable
     {
         public void Dispose() => semaphore.Release();
     }

@@ -36,7 +36,7 @@ internal sealed record PublishedBrowser(ContainerResource Container, string Publ
         if (signOn?.ClientSecret is { } secret)
             browser.WithEnvironment("ETCD_BROWSER_OIDC_CLIENT_SECRET", secret);
 
-        if (PublishedPeople.CaOf(signOn) is { } ca)
+        if (PublishedSignOn.CaOf(signOn) is { } ca)
             browser.WithEnvironment("ETCD_BROWSER_OIDC_CACERT", ca);
 
         if (signOn is { Scopes.Count: > 0 })

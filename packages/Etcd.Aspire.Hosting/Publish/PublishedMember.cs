@@ -73,7 +73,7 @@ internal static partial class PublishedMember
         { PublishedServer: null } and ({ PublishedTls: not null } or { PublishedBrowser: not null }) =>
             "PublishWithTls and PublishWithBrowser need PublishAsEtcdServer or PublishAsEtcdChart.",
         { PublishedBrowser: not null, PasswordParameter: null } => "PublishWithBrowser needs WithPassword, or every visitor could change all keys.",
-        _ => cluster.PublishedPeople?.FindProblem(cluster),
+        _ => cluster.PublishedSignOn?.FindProblem(cluster),
     };
 
     /// <summary>

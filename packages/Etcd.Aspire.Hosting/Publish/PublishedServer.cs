@@ -22,7 +22,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         // Without compaction, history fills the quota and writes stop.
         arguments.AddAutoCompaction(cluster.AutoCompaction ?? ("periodic", "1h"));
         arguments.AddArchive(cluster.Archive?.InDirectory(static _ => $"{ArchiveVolumePath}/archive"));
-        string[] grants = [.. cluster.Users.SelectMany(static user => user.Grants), .. cluster.PublishedPeople?.Grants(cluster.Services) ?? []];
+        string[] grants = [.. cluster.Users.SelectMany(static user => user.Grants), .. cluster.PublishedSignOn?.Grants(cluster.Services) ?? []];
         if (cluster.PasswordParameter is not null && grants.Length > 0)
             arguments.AddFlag("--managed-users", string.Join(',', grants));
     }
@@ -45,7 +45,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
             member.WithEnvironment(context => context.EnvironmentVariables["ETCD_ISSUING_CA"] = tls.IssuingCa);
         }
 
-        if (member.Resource.Parent.PublishedPeople is { } people)
+        if (member.Resource.Parent.PublishedSignOn is { } people)
         {
             if (declared.ContainsKey("ETCD_AUTH_ISSUERS") || declared.ContainsKey("ETCD_MANAGED_TOKEN_USERS") || declared.ContainsKey("ETCD_MANAGED_USERS"))
                 throw new DistributedApplicationException($"{member.Resource.Name}: EtcdSingleSignOn would replace the issuers or users in its variables.");
@@ -66,7 +66,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
 
             context.EnvironmentVariables["ETCD_INITIAL_ROOT_PASSWORD"] = password;
             // An empty list revokes the last user. The server ignores an empty variable, and a flag would override the AppHost's own list.
-            if (member.Resource.Parent is { Users.Count: 0, PublishedPeople: null })
+            if (member.Resource.Parent is { Users.Count: 0, PublishedSignOn: null })
                 context.EnvironmentVariables.TryAdd("ETCD_MANAGED_USERS", ",");
 
             foreach (ServiceUser user in member.Resource.Parent.Users)

@@ -21,7 +21,7 @@ internal sealed record ClusterReport(IReadOnlyList<MemberReport> Members)
     public int Needed => (Votes / 2) + 1;
 
     /// <summary>How many of the serving members the cluster can lose and still have a quorum.</summary>
-    public int MayBeLost => Math.Max(0, Serving - Needed);
+    public int FailureTolerance => Math.Max(0, Serving - Needed);
 
     /// <summary>The members' problems, whether or not the cluster still has a quorum.</summary>
     public IEnumerable<string> Problems => Members.Where(static m => m.Problem is not null).Select(static m => $"{m.Member.Name} {m.Problem}");

@@ -12,7 +12,7 @@ internal static partial class ClusterStart
 
     /// <exception cref="DistributedApplicationException">A cluster cannot start as declared; the message says why, and what to
     /// do.</exception>
-    public static void Prepare(IReadOnlyList<EtcdClusterResource> clusters, ClusterFolders folders, Func<IResource, ILogger> log)
+    public static void Prepare(IReadOnlyList<EtcdClusterResource> clusters, ClusterDirectories folders, Func<IResource, ILogger> log)
     {
         // Clusters that need certain ports choose first: those with a port or with data.
         foreach (EtcdClusterResource cluster in clusters.OrderBy(static c => c.PortBase is null).ThenBy(static c => !Directory.Exists(c.DataDirectory)))
@@ -21,12 +21,12 @@ internal static partial class ClusterStart
         foreach (EtcdMemberResource member in clusters.SelectMany(static c => c.PendingMembers))
             SetPorts(member, MemberPorts.ChoosePending(member, folders[member.Parent].PortClaims));
 
-        MemberPorts.ChooseLater(clusters.SelectMany(static c => c.Places.Except(c.Members).Except(c.PendingMembers)), SetPorts);
+        MemberPorts.ChooseLater(clusters.SelectMany(static c => c.MemberSlots.Except(c.Members).Except(c.PendingMembers)), SetPorts);
     }
 
-    private static void Prepare(EtcdClusterResource cluster, ClusterFolders folders, ILogger log)
+    private static void Prepare(EtcdClusterResource cluster, ClusterDirectories folders, ILogger log)
     {
-        var folder = ClusterFolder.Take(cluster);
+        var folder = ClusterDirectory.Take(cluster);
         try
         {
             IReadOnlyList<string> stored = cluster.IsFresh ? [] : folder.ReadMembers();
@@ -37,7 +37,7 @@ internal static partial class ClusterStart
             foreach ((EtcdMemberResource member, int port) in cluster.Members.Zip(ports))
                 SetPorts(member, port);
 
-            foreach (EtcdMemberResource member in cluster.Places)
+            foreach (EtcdMemberResource member in cluster.MemberSlots)
                 member.DataDirectory = Path.Combine(folder.Path, member.Name);
 
             string scheme = cluster.HasTls ? "https" : "http";
@@ -93,7 +93,7 @@ internal static partial class ClusterStart
         }
     }
 
-    private static void TakeStoredMembers(EtcdClusterResource cluster, ClusterFolder folder, IReadOnlyList<string> stored)
+    private static void TakeStoredMembers(EtcdClusterResource cluster, ClusterDirectory folder, IReadOnlyList<string> stored)
     {
         // Commands may have added or removed members. Their changes last as long as the declared count stays the same.
         int? declaredBefore = folder.ReadDeclared();
@@ -105,14 +105,14 @@ internal static partial class ClusterStart
         }
 
         string[] names = [.. stored.Select(static m => m.Split('=')[0])];
-        if (names.Except(cluster.Places.Select(static m => m.Name)).Any())
+        if (names.Except(cluster.MemberSlots.Select(static m => m.Name)).Any())
         {
             throw new DistributedApplicationException(
                 $"The etcd data in {folder.Path} belongs to {string.Join(',', names)}, and {cluster.Name} would start without it. Give the cluster its old name, delete the directory, or choose another one.");
         }
 
         cluster.SetMembers(m => names.Contains(m.Name));
-        cluster.PendingMembers = [.. cluster.Places.Except(cluster.Members).Take(missing)];
+        cluster.PendingMembers = [.. cluster.MemberSlots.Except(cluster.Members).Take(missing)];
         cluster.WasReconfigured = declaredBefore is not null;
     }
 

@@ -21,7 +21,7 @@ internal static class MemberPorts
         int count = cluster.Members.Count;
         if (cluster.PortBase is { } first)
         {
-            int[] asked = [.. cluster.Members.Select(m => first + (2 * PlaceOf(m)))];
+            int[] asked = [.. cluster.Members.Select(m => first + (2 * SlotOf(m)))];
             if (recorded is null)
                 return Require(cluster, asked, claims);
 
@@ -44,7 +44,7 @@ internal static class MemberPorts
     /// <summary>Claims the client port of a member that joins at this start: the one it would have in a new cluster, if that is free.</summary>
     public static int ChoosePending(EtcdMemberResource member, Dictionary<int, IDisposable> claims)
     {
-        int wanted = member.Parent.PortBase is { } first ? first + (2 * PlaceOf(member)) : s_usual[PlaceOf(member)];
+        int wanted = member.Parent.PortBase is { } first ? first + (2 * SlotOf(member)) : s_usual[SlotOf(member)];
         return TryTake([wanted], claims) ? wanted : Find(member.Parent, 1, claims)[0];
     }
 
@@ -71,10 +71,10 @@ internal static class MemberPorts
         return claims.ContainsKey(port) ? !PortClaim.IsListenedTo(port) && !PortClaim.IsListenedTo(port + 1) : TryTake([port], claims);
     }
 
-    private static int PlaceOf(EtcdMemberResource member) => member.Parent.Places.IndexOf(member);
+    private static int SlotOf(EtcdMemberResource member) => member.Parent.MemberSlots.IndexOf(member);
 
     /// <summary>Whether a command added the member, beyond those that the AppHost declares.</summary>
-    private static bool IsAdded(EtcdMemberResource member) => PlaceOf(member) >= member.Parent.DeclaredMembers;
+    private static bool IsAdded(EtcdMemberResource member) => SlotOf(member) >= member.Parent.DeclaredMembers;
 
     private static int[] Require(EtcdClusterResource cluster, int[] ports, Dictionary<int, IDisposable> claims)
     {

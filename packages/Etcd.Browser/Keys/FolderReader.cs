@@ -53,7 +53,7 @@ internal sealed class FolderReader(IEtcdKv kv, KeyRanges readable)
                 if (entries.Count > size)
                     return new(entries[..size], entries[size].Path, revision);
 
-                rest = found.More ? Behind(entries[^1], keys) : null;
+                rest = found.More ? After(entries[^1], keys) : null;
                 limit = Math.Min(Math.Max(2 * (entries.Count - before), LimitMin), size + 1);
             }
         }
@@ -79,7 +79,7 @@ internal sealed class FolderReader(IEtcdKv kv, KeyRanges readable)
     }
 
     /// <summary>The part of a range after an entry; null if nothing is left.</summary>
-    private static EtcdRange? Behind(FolderEntry entry, EtcdRange range)
+    private static EtcdRange? After(FolderEntry entry, EtcdRange range)
     {
         if (entry.Item is not null)
             return EtcdRange.Between(entry.Path.Append("\0"), range.End);

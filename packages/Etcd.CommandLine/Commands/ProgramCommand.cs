@@ -22,10 +22,10 @@ public abstract class ProgramCommand : ConsoleCommand
     public IReadOnlyList<CommandGroup> Groups { get; protected init; } = [];
 
     /// <summary>The last line of each help; null for none.</summary>
-    public string? HelpEnd { get; protected init; }
+    public string? HelpFooter { get; protected init; }
 
     /// <summary>Whether a command's help shows only its usage, as in etcdutl.</summary>
-    public bool HelpsByUsage { get; protected init; }
+    public bool ShowsOnlyUsage { get; protected init; }
 
     /// <summary>Whether a usage error is printed again at the end, as in etcdutl.</summary>
     public bool RepeatsErrors { get; protected init; }
@@ -55,9 +55,9 @@ public abstract class ProgramCommand : ConsoleCommand
         ConsoleCommand command = this;
         try
         {
-            if (input is [Proposals.Command or Proposals.CommandWithoutDescriptions, ..])
+            if (input is [ShellCompletions.Command or ShellCompletions.CommandWithoutDescriptions, ..])
             {
-                Proposals.Write(this, [.. input.Skip(1)], terminal, hasDescriptions: input[0] == Proposals.Command);
+                ShellCompletions.Write(this, [.. input.Skip(1)], terminal, hasDescriptions: input[0] == ShellCompletions.Command);
                 return ExitCodes.Success;
             }
 

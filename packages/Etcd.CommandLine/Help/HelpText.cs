@@ -11,8 +11,8 @@ public static class HelpText
     /// <summary>The whole help: what the command does, and how it is used.</summary>
     public static string Of(ConsoleCommand command, ProgramCommand program)
     {
-        string what = program.HelpsByUsage ? "" : (command.Details ?? command.Description)!.TrimEnd() + "\n\n";
-        return $"{what}{UsageOf(command, program)}{(program.HelpEnd is { } end ? end + "\n" : "")}";
+        string what = program.ShowsOnlyUsage ? "" : (command.Details ?? command.Description)!.TrimEnd() + "\n\n";
+        return $"{what}{UsageOf(command, program)}{(program.HelpFooter is { } end ? end + "\n" : "")}";
     }
 
     /// <summary>How the command is used.</summary>

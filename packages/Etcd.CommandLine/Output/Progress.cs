@@ -26,7 +26,7 @@ public sealed class Progress(Action<string> output, TimeProvider clock)
     /// <param name="done">The amount that is done.</param>
     /// <param name="total">The total amount.</param>
     /// <param name="what">The unit that is counted.</param>
-    public void Tell(long done, long total, string what)
+    public void Report(long done, long total, string what)
     {
         if (clock.GetElapsedTime(_last) < Interval)
             return;

@@ -44,7 +44,7 @@ internal sealed class TerminalStream(int descriptor) : Stream
 
             int error = Marshal.GetLastPInvokeError();
             if (error == (OperatingSystem.IsMacOS() ? NoRoomOnMac : NoRoomOnLinux))
-                Descriptor.WaitForRoom(descriptor);
+                FileDescriptorPoll.WaitUntilWritable(descriptor);
             else if (error != Interrupted)
                 throw new IOException(Marshal.GetPInvokeErrorMessage(error));
         }

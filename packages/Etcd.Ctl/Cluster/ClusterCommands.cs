@@ -13,28 +13,28 @@ internal static class ClusterCommands
 {
     public static IEnumerable<ConsoleCommand> All =>
     [
-        new CommandFamily(
+        new ParentCommand(
             "member <subcommand>", "Manages cluster members", CommandGroups.Maintenance,
             new MemberAddCommand(), new MemberRemoveCommand(), new MemberUpdateCommand(), new MemberListCommand(), new MemberPromoteCommand(),
             new MemberShrinkCommand()),
         Endpoint(),
-        new CommandFamily(
+        new ParentCommand(
             "alarm <subcommand>", "Lists and disarms alarms", CommandGroups.Maintenance,
             new AlarmDisarmCommand(), new AlarmListCommand()),
         new DefragCommand(),
-        new CommandFamily(
+        new ParentCommand(
             "snapshot <subcommand>", "Manages snapshots", CommandGroups.Maintenance,
             new SnapshotSaveCommand(), new EtcdutlCommand(new SnapshotStatusCommand()), new EtcdutlCommand(new Utl.Snapshots.SnapshotRestoreCommand())),
         new RestoreCommand(),
         new MoveLeaderCommand(),
-        new CommandFamily(
+        new ParentCommand(
             "downgrade <subcommand>", "Manages cluster downgrades", CommandGroups.Maintenance,
             new DowngradeValidateCommand(), new DowngradeEnableCommand(), new DowngradeCancelCommand()),
     ];
 
-    private static CommandFamily Endpoint()
+    private static ParentCommand Endpoint()
     {
-        var family = new CommandFamily(
+        var family = new ParentCommand(
             "endpoint <subcommand>", "Inspects individual endpoints", CommandGroups.Maintenance,
             new EndpointHealthCommand(), new EndpointStatusCommand(), new EndpointHashKvCommand());
         // The flag may also come before the subcommand, which reads it.

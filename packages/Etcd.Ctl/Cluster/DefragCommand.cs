@@ -35,7 +35,7 @@ internal sealed class DefragCommand : ClientCommand
             catch (EtcdException e)
             {
                 hasFailed = true;
-                call.Terminal.Error.WriteLine($"Failed to defragment etcd member[{endpoint}]. took {Took()}. ({Failures.TextOf(e)})");
+                call.Terminal.Error.WriteLine($"Failed to defragment etcd member[{endpoint}]. took {Took()}. ({ErrorMessages.TextOf(e)})");
             }
         }
 

@@ -20,7 +20,7 @@ internal sealed class MoveLeaderCommand()
         await using var server = ServerConnection.Open(call);
         (Maintenance.MaintenanceClient leader, ulong id) = await FindLeaderAsync(server, cancellation);
         MoveLeaderResponse response = await leader.MoveLeaderAsync(new MoveLeaderRequest { TargetID = target }, cancellationToken: cancellation);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o => o.WriteLine($"Leadership transferred from {GoText.Hex(id)} to {GoText.Hex(target)}"),
             Json = json => json.Object(null, () => HeaderOutput.Member(json, response.Header)),

@@ -39,12 +39,12 @@ internal sealed class ElectCommand : ClientCommand
             throw Refuse("proposal given but -l is set");
 
         await using var server = ServerConnection.Open(call);
-        using var interruption = new Interruption(cancellation);
+        using var interruptHandler = new InterruptHandler(cancellation);
         EtcdKey name = RawText.Encode(call.Arguments[0]);
         if (listens)
-            await ObserveAsync(server, name, interruption.Token);
+            await ObserveAsync(server, name, interruptHandler.Token);
         else
-            await CampaignAsync(server, name, RawText.Encode(call.Arguments[1]), interruption.Token);
+            await CampaignAsync(server, name, RawText.Encode(call.Arguments[1]), interruptHandler.Token);
     }
 
     private static async Task CampaignAsync(ServerConnection server, EtcdKey name, EtcdValue proposal, CancellationToken interrupted)
@@ -55,7 +55,7 @@ internal sealed class ElectCommand : ClientCommand
         if (!SessionKeys.IsHeld(key, session, leadership.FencingRevision))
             throw new CommandFailedException(ExitCodes.Error, "elect: leadership lost on init");
 
-        server.Answer(RangeOutput.Answer(key, server.Style));
+        server.Print(RangeOutput.Answer(key, server.Style));
         if (await SessionKeys.WaitAsync(leadership.LostToken, interrupted))
             throw new CommandFailedException(ExitCodes.Error, "elect: " + await SessionKeys.CauseOfLossAsync(session));
     }
@@ -67,7 +67,7 @@ internal sealed class ElectCommand : ClientCommand
             // This read's header is printed in place of the headers of the later leader updates.
             ResponseHeader header = (await server.Keys.RangeAsync(SessionKeys.RequestOf(name), cancellationToken: interrupted)).Header;
             await foreach (EtcdKeyValue leader in EtcdElection.ObserveAsync(server.Client, name, interrupted))
-                server.Answer(RangeOutput.Answer(ResponseOf(leader, header), server.Style));
+                server.Print(RangeOutput.Answer(ResponseOf(leader, header), server.Style));
         }
         catch (OperationCanceledException) when (interrupted.IsCancellationRequested)
         {

@@ -42,11 +42,11 @@ internal sealed class LockCommand : ClientCommand
             throw new CommandFailedException(ExitCodes.BadArguments, "lock takes a lock name argument and an optional command to execute");
 
         await using var server = ServerConnection.Open(call);
-        using var interruption = new Interruption(cancellation);
+        using var interruptHandler = new InterruptHandler(cancellation);
         long ttl = call.Get(_ttl) > 0 ? call.Get(_ttl) : DefaultOfSessions;
-        await using EtcdSession session = await server.WaitAsync(server.Client.Leases.CreateSessionAsync(TimeSpan.FromSeconds(ttl), interruption.Token));
-        await using EtcdLock held = await server.WaitAsync(new EtcdMutex(session, RawText.Encode(call.Arguments[0])).LockAsync(interruption.Token));
-        RangeResponse key = await server.Keys.RangeAsync(SessionKeys.RequestOf(held.Key), cancellationToken: interruption.Token);
+        await using EtcdSession session = await server.WaitAsync(server.Client.Leases.CreateSessionAsync(TimeSpan.FromSeconds(ttl), interruptHandler.Token));
+        await using EtcdLock held = await server.WaitAsync(new EtcdMutex(session, RawText.Encode(call.Arguments[0])).LockAsync(interruptHandler.Token));
+        RangeResponse key = await server.Keys.RangeAsync(SessionKeys.RequestOf(held.Key), cancellationToken: interruptHandler.Token);
         if (!SessionKeys.IsHeld(key, session, held.FencingRevision))
             throw new CommandFailedException(ExitCodes.Error, "lock lost on init");
 
@@ -60,8 +60,8 @@ internal sealed class LockCommand : ClientCommand
 
         // Scripts expect an empty value, as etcd's etcdctl prints it. "locks list" shows the holder.
         key.Kvs[0].Value = ByteString.Empty;
-        server.Answer(RangeOutput.Answer(key, server.Style));
-        if (await SessionKeys.WaitAsync(held.LostToken, interruption.Token))
+        server.Print(RangeOutput.Answer(key, server.Style));
+        if (await SessionKeys.WaitAsync(held.LostToken, interruptHandler.Token))
             throw new CommandFailedException(ExitCodes.Error, await SessionKeys.CauseOfLossAsync(session));
     }
 
@@ -83,7 +83,7 @@ internal sealed class LockCommand : ClientCommand
         }
         catch (EtcdException e)
         {
-            cause = Failures.MessageOf(e);
+            cause = ErrorMessages.MessageOf(e);
         }
 
         throw new CommandFailedException(

@@ -10,7 +10,7 @@ namespace Etcd.Ctl.Concurrency;
 /// <summary>The <c>locks</c> commands, which etcd's etcdctl does not have.</summary>
 internal static class LocksCommands
 {
-    public static CommandFamily Create() => new(
+    public static ParentCommand Create() => new(
         "locks <subcommand>", "Shows who holds locks and leads elections, and evicts holders", CommandGroups.Concurrency, new ListCommand(), new EvictCommand())
     {
         RejectsUnknownCommands = true,
@@ -49,7 +49,7 @@ internal static class LocksCommands
                     : entry.RequestedAt is { } requested ? new EtcdHoldTime(requested, EtcdHoldTimeBound.AtMost) : null;
             }
 
-            server.Answer(LocksOutput.Of(locks, times, prefix, DateTimeOffset.UtcNow));
+            server.Print(LocksOutput.Of(locks, times, prefix, DateTimeOffset.UtcNow));
             foreach ((EtcdLockInfo info, string clash) in await ElectionClashes.FindAsync(server.Client, locks, cancellation))
                 call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(info.Name)}: {KeyText.Of(clash)}");
         }
@@ -79,7 +79,7 @@ internal static class LocksCommands
             (EtcdKey name, EtcdLockEntry entry) = await FindAsync(inspector, RawText.Encode(typed), cancellation);
             if (!await inspector.EvictAsync(entry, cancellation))
                 throw new CommandFailedException(ExitCodes.Error, $"nobody was evicted: {LocksOutput.OwnerOf(entry)} had already released {KeyText.Of(name)}");
-            server.Answer(new Answer
+            server.Print(new CommandOutput
             {
                 Simple = output => output.WriteLine($"Evicted {LocksOutput.OwnerOf(entry)} from {KeyText.Of(name)}"),
                 Json = json => json.Object(null, () => json.Text("evicted", entry.Key.ToString())),

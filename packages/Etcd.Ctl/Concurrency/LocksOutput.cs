@@ -8,7 +8,7 @@ namespace Etcd.Ctl.Concurrency;
 /// <summary>Prints locks with their holders and waiters.</summary>
 internal static class LocksOutput
 {
-    public static Answer Of(IReadOnlyList<EtcdLockInfo> locks, Dictionary<EtcdLockEntry, EtcdHoldTime?> times, EtcdKey prefix, DateTimeOffset now) => new()
+    public static CommandOutput Of(IReadOnlyList<EtcdLockInfo> locks, Dictionary<EtcdLockEntry, EtcdHoldTime?> times, EtcdKey prefix, DateTimeOffset now) => new()
     {
         Simple = output =>
         {

@@ -20,13 +20,13 @@ internal sealed class ChangeOutput(bool showsSecrets)
             call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(warning)}");
     }
 
-    public Answer Of(PlanReview review) => Of(review, new(review.Plan.Revision, review.Plan.Changes), "would change, compared with");
+    public CommandOutput Of(PlanReview review) => Of(review, new(review.Plan.Revision, review.Plan.Changes), "would change, compared with");
 
-    public Answer Of(PlanReview review, EtcdSettingsResult result) => Of(review, result, "changed at");
+    public CommandOutput Of(PlanReview review, EtcdSettingsResult result) => Of(review, result, "changed at");
 
-    public Answer Of(EtcdSettingsResult result) => Of(null, result, "changed at");
+    public CommandOutput Of(EtcdSettingsResult result) => Of(null, result, "changed at");
 
-    public Answer Of(IReadOnlyList<EtcdSettingsHistoryEntry> history, IReadOnlyList<EtcdRunningRollout> running) => new()
+    public CommandOutput Of(IReadOnlyList<EtcdSettingsHistoryEntry> history, IReadOnlyList<EtcdRunningRollout> running) => new()
     {
         Simple = output =>
         {
@@ -52,7 +52,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
 
     private static string TimeOf(EtcdSettingsHistoryEntry entry) => entry.Time is { } time ? $"{time.UtcDateTime:s}Z" : "";
 
-    private Answer Of(PlanReview? review, EtcdSettingsResult result, string verb) => new()
+    private CommandOutput Of(PlanReview? review, EtcdSettingsResult result, string verb) => new()
     {
         Simple = output =>
         {

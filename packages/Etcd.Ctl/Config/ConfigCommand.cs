@@ -9,7 +9,7 @@ namespace Etcd.Ctl.Config;
 /// <summary>A subcommand of <c>config</c>, which etcd's etcdctl does not have. Its first argument is the prefix of the settings.</summary>
 internal abstract class ConfigCommand(string usage, string summary, int arguments) : ClientCommand(usage, summary)
 {
-    public static CommandFamily CreateFamily() => new(
+    public static ParentCommand CreateFamily() => new(
         "config <subcommand>",
         "Imports, rolls out, exports, compares and reverts application settings",
         CommandGroups.Keys,
@@ -48,7 +48,7 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
         {
             // An export's output is a settings file, which the next command in a pipe would import.
             if (this is not ConfigExportCommand)
-                server.Answer(FailureOutput.Of(e));
+                server.Print(FailureOutput.Of(e));
             if (e is EtcdConfigurationException or EtcdSettingsConflictException)
                 throw new CommandFailedException(ExitCodes.Error, e.Message, e);
             throw;

@@ -33,7 +33,7 @@ internal sealed class ConfigDiffCommand : ConfigCommand
 
         EtcdSettingsPlan plan = await store.PlanImportAsync(settings, prune: !call.Get(_ignoreExtra), cancellationToken: cancellation);
         PlanReview review = await PlanReview.ReadAsync(call, store, plan, needsEdits: false, listsRollouts: true, cancellation);
-        server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of(review));
+        server.Print(new ChangeOutput(call.Get(_showSecrets)).Of(review));
         // A pipeline that imports only on a difference must not leave a candidate to commit.
         if (plan.Changes.Count > 0 || review.Running.Any(plan.Ends))
             throw new CommandFailedException(Different);

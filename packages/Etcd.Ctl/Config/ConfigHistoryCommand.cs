@@ -27,6 +27,6 @@ internal sealed class ConfigHistoryCommand : ConfigCommand
         if (history.Count + running.Count == 0)
             call.Terminal.Error.WriteLine($"Warning: there is no history of {store.Prefix}");
         long limit = call.Get(_limit);
-        server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of([.. history.TakeWhile((_, index) => limit <= 0 || index < limit)], running));
+        server.Print(new ChangeOutput(call.Get(_showSecrets)).Of([.. history.TakeWhile((_, index) => limit <= 0 || index < limit)], running));
     }
 }

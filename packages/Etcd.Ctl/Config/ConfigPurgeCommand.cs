@@ -37,7 +37,7 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
             throw new CommandFailedException(ExitCodes.BadArguments, "--setting needs a name");
 
         EtcdPurgeResult result = await store.PurgeAsync(call.Get(_settings), call.Get(_dryRun), cancellation);
-        server.Answer(AnswerOf(result, call.Get(_dryRun) ? "would be purged" : "purged", call.Get(_dryRun) ? [] : CopiesOf(result, ProgramLine.Of(call))));
+        server.Print(AnswerOf(result, call.Get(_dryRun) ? "would be purged" : "purged", call.Get(_dryRun) ? [] : CopiesOf(result, SuggestedCommandLine.Of(call))));
         if (result.DeniedPrefixes.Count > 0)
         {
             throw new EtcdConfigurationException(
@@ -60,7 +60,7 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
         "exports, and the last known good files of instances that have not loaded the current settings",
     ];
 
-    private static Answer AnswerOf(EtcdPurgeResult result, string verb, string[] copies) => new()
+    private static CommandOutput AnswerOf(EtcdPurgeResult result, string verb, string[] copies) => new()
     {
         Simple = output =>
         {

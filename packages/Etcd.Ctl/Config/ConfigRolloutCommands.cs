@@ -39,7 +39,7 @@ internal sealed class ConfigAbortCommand : ConfigCommand
     {
         if (!await store.AbortRolloutAsync(AuthorOf(call.Get(_author), server), call.Get(_comment), null, cancellation))
             throw ConfigWatchCommand.NoRollout(store);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output => output.WriteLine("Aborted. No setting has changed."),
             Json = json => json.Object(null, () => json.Bool("aborted", true)),
@@ -64,7 +64,7 @@ internal sealed class ConfigPromoteCommand : ConfigCommand
                 : new EtcdConfigurationException("the instances are still validating the candidate, which cannot be skipped") { Failure = EtcdSettingsFailure.Busy };
         }
 
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output => output.WriteLine("Requested. The rollout continues if this stage is healthy; \"config watch\" follows it."),
             Json = json => json.Object(null, () => json.Bool("requested", true)),

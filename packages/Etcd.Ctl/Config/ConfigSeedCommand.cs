@@ -43,6 +43,6 @@ internal sealed class ConfigSeedCommand : ConfigCommand
         ChangeOutput.Warn(call, await store.ReviewSealedSeedAsync(settings, cancellation));
         EtcdSettingsResult result = await store.SeedAsync(settings, AuthorOf(call.Get(_author), server), comment, cancellation);
         ChangeOutput.Warn(call, result.Warnings);
-        server.Answer(new ChangeOutput(call.Get(_showSecrets)).Of(result));
+        server.Print(new ChangeOutput(call.Get(_showSecrets)).Of(result));
     }
 }

@@ -13,7 +13,7 @@ internal sealed class ConfigStatusCommand()
     {
         EtcdRollout rollout = await store.GetRolloutAsync(cancellation);
         IReadOnlyList<EtcdSealingKeyUse> keys = await store.GetSealingKeysAsync(cancellation);
-        server.Answer(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation), keys));
+        server.Print(RolloutOutput.OfStatus(rollout, await store.GetRunningRolloutsAsync(cancellation), keys));
         if (RolloutOutput.FaultOf(rollout, keys) is not null)
             throw new CommandFailedException(ExitCodes.Error);
         if (rollout.Total == 0)

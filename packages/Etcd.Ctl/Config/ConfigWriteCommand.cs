@@ -59,7 +59,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         PlanReview review = await PlanReview.ReadAsync(call, store, plan, KeepsManualEdits(call), listsRollouts: isCheck || call.Get(_dryRun), cancellation);
         if (KeepsManualEdits(call) && review.Overwritten.Count > 0)
         {
-            server.Answer(output.Of(review));
+            server.Print(output.Of(review));
             throw new EtcdConfigurationException("Nothing was written: the file overwrites manual edits. Copy them into the file, or omit --if-no-manual-edits.")
             {
                 Failure = EtcdSettingsFailure.ManualEdits,
@@ -75,7 +75,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             await store.GetInstancesAsync(cancellation);
         if (call.Get(_dryRun))
         {
-            server.Answer(output.Of(review));
+            server.Print(output.Of(review));
             return;
         }
 
@@ -86,14 +86,14 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         {
             result = await store.ApplyAsync(plan, author, comment, cancellation);
             ChangeOutput.Warn(call, result.Warnings.Except(plan.Warnings).Except(sealing));
-            server.Answer(output.Of(review, result));
+            server.Print(output.Of(review, result));
             // Only for people: some pipelines fail on any output to stderr.
             if (result.Changes.Count > 0 && !call.Get(_wait) && call.Terminal.IsOfProcess && !Console.IsErrorRedirected)
-                call.Terminal.Error.WriteLine($"Stored. To see what is in effect: {ProgramLine.Of(call)} config status {ShellWord.Of(store.Prefix)}");
+                call.Terminal.Error.WriteLine($"Stored. To see what is in effect: {SuggestedCommandLine.Of(call)} config status {ShellQuoting.Of(store.Prefix)}");
         }
         else
         {
-            server.Answer(output.Of(review));
+            server.Print(output.Of(review));
             string[] ended = call.Get(_wait) ? [.. (await store.GetRunningRolloutsAsync(cancellation)).Where(plan.Ends).Select(static r => r.Progress.Id)] : [];
             gradual = gradual with { OnProgress = new ProgressOutput(call, server).Show };
             result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes)
@@ -106,7 +106,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             return;
 
         EtcdRollout rollout = await store.WaitForPropagationAsync(result, call.Get(_waitTimeout), cancellation);
-        server.Answer(RolloutOutput.OfWait(rollout));
+        server.Print(RolloutOutput.OfWait(rollout));
         if (!rollout.IsComplete)
             throw new CommandFailedException(ExitCodes.Error, RolloutOutput.FailureOf(rollout) + await UndoHintAsync(call, store, result, rollout, cancellation));
     }
@@ -125,10 +125,10 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     /// <returns>The revision of the commit.</returns>
     private static async Task<long> RollOutAsync(Func<CancellationToken, Task<EtcdRolloutProgress>> run, CancellationToken cancellation)
     {
-        using var interruption = new Interruption(cancellation);
+        using var interruptHandler = new InterruptHandler(cancellation);
         try
         {
-            EtcdRolloutProgress end = await run(interruption.Token);
+            EtcdRolloutProgress end = await run(interruptHandler.Token);
             ProgressOutput.RequireSuccess(end);
             return end.Revision;
         }
@@ -150,7 +150,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             .. (await store.GetHistoryAsync(cancellation)).Where(entry => entry.AbortReason is null).Select(entry => entry.Revision)
                 .Where(revision => revision < result.Revision && rollout.Rejected.Any(report => report.Revision > 0 && report.Revision < revision)),
         ];
-        return $"\n  the change is stored; to undo it: {ProgramLine.Of(call)} config revert {ShellWord.Of(store.Prefix)} {result.Revision}"
+        return $"\n  the change is stored; to undo it: {SuggestedCommandLine.Of(call)} config revert {ShellQuoting.Of(store.Prefix)} {result.Revision}"
             + (earlier.Length == 0 ? "" : $"\n  these earlier changes are not in use either, and may have to be reverted next: {string.Join(", ", earlier)}");
     }
 }

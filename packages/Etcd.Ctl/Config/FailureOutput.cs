@@ -10,7 +10,7 @@ internal static class FailureOutput
     public static void Write(GoJson json, EtcdSettingsFailure? failure) => json.Text("failure", JsonNamingPolicy.SnakeCaseLower.ConvertName($"{failure}"));
 
     /// <summary>For a failure that no other object describes. People get the message on stderr.</summary>
-    public static Answer Of(Exception exception) => new()
+    public static CommandOutput Of(Exception exception) => new()
     {
         Simple = static _ => { },
         Json = json => json.Object(null, () =>

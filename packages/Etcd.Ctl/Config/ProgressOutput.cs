@@ -22,7 +22,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
             return;
 
         (_events, _printedAt) = (Math.Max(_events, progress.Events.Count), TimeProvider.System.GetTimestamp());
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output =>
             {

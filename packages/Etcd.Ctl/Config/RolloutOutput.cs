@@ -9,11 +9,11 @@ internal static class RolloutOutput
 {
     private static readonly ChangeOutput Masked = new(showsSecrets: false);
 
-    public static Answer OfWait(EtcdRollout rollout) => Of(rollout, [], [], listsApplied: false, FaultOf(rollout)
+    public static CommandOutput OfWait(EtcdRollout rollout) => Of(rollout, [], [], listsApplied: false, FaultOf(rollout)
         ?? (rollout.IsComplete ? null : rollout.Total == 0 ? EtcdSettingsFailure.NoInstances
             : rollout.WithoutLayer.Count > 0 ? EtcdSettingsFailure.Other : EtcdSettingsFailure.Timeout));
 
-    public static Answer OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys) =>
+    public static CommandOutput OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys) =>
         Of(rollout, running, keys, listsApplied: true, FaultOf(rollout, keys));
 
     public static EtcdSettingsFailure? FaultOf(EtcdRollout rollout, IReadOnlyList<EtcdSealingKeyUse> keys) =>
@@ -22,7 +22,7 @@ internal static class RolloutOutput
     private static EtcdSettingsFailure? FaultOf(EtcdRollout rollout) =>
         rollout.Failing.Count > 0 ? EtcdSettingsFailure.Unhealthy : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected : null;
 
-    private static Answer Of(
+    private static CommandOutput Of(
         EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys, bool listsApplied, EtcdSettingsFailure? failure) => new()
         {
             Simple = output =>

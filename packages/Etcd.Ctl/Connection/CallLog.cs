@@ -18,7 +18,7 @@ internal sealed class CallLog(ByteOutput error, string endpoints, long requestBy
         if (request is IMessage message && message.CalculateSize() is var size && size > requestBytesMax)
         {
             string text = $"rpc error: code = ResourceExhausted desc = trying to send message larger than max ({size} vs. {requestBytesMax})";
-            Tell(context.Method.FullName, text);
+            LogFailure(context.Method.FullName, text);
             throw new CommandLine.CommandFailedException(CommandLine.ExitCodes.Error, text);
         }
 
@@ -35,7 +35,7 @@ internal sealed class CallLog(ByteOutput error, string endpoints, long requestBy
         }
         catch (EtcdException e)
         {
-            Tell(method, Failures.StatusTextOf(e), e.Limit);
+            LogFailure(method, ErrorMessages.StatusTextOf(e), e.Limit);
             throw;
         }
     }
@@ -44,7 +44,7 @@ internal sealed class CallLog(ByteOutput error, string endpoints, long requestBy
     /// <param name="method">The gRPC method; empty if it is unknown.</param>
     /// <param name="text">The failure as Go prints a gRPC status.</param>
     /// <param name="limit">The limit at which the call was refused, if the member named one.</param>
-    public void Tell(string method, string text, string? limit = null) => ToolLog.Write(error, "warn", "retrying of unary invoker failed", logger: "etcd-client", fields: json =>
+    public void LogFailure(string method, string text, string? limit = null) => ToolLog.Write(error, "warn", "retrying of unary invoker failed", logger: "etcd-client", fields: json =>
     {
         json.Text("target", endpoints);
         json.Text("method", method);

@@ -61,7 +61,7 @@ internal sealed class ConnectionSettings
             MaxReceiveMessageSize = call.Get(flags.MaxReceiveBytes) is > 0 and <= int.MaxValue and var receive ? (int)receive : null,
         };
         Credentials.Apply(call, flags, options);
-        IReadOnlyList<string> endpoints = ServiceRecords.Find(call, flags, cancellation);
+        IReadOnlyList<string> endpoints = SrvDiscovery.Find(call, flags, cancellation);
         endpoints = endpoints.Count > 0 ? endpoints : [.. call.Get(flags.Endpoints).Select(e => e.Trim())];
         // Go dials all endpoints at once. Here, only the client's own timeout would get past a silent one.
         if (call.Get(flags.DialTimeout) > TimeSpan.Zero || endpoints.Count == 1)

@@ -26,7 +26,7 @@ internal sealed class ServerConnection : IAsyncDisposable
         Settings = settings;
         Client = new EtcdClient(settings.Options, DebugLog.Of(call));
         _log = new CallLog(call.Terminal.Error, string.Join(',', settings.Endpoints), settings.RequestBytesMax);
-        Style = new AnswerStyle(call.Get(GlobalFlags.Of(call).WriteOut), call.Get(GlobalFlags.Of(call).Hex));
+        Style = new OutputOptions(call.Get(GlobalFlags.Of(call).WriteOut), call.Get(GlobalFlags.Of(call).Hex));
         if (call.Command is ClientCommand command && command.KeysOf(call).Any(static key => key.Contains("[service]", StringComparison.OrdinalIgnoreCase)))
             call.Terminal.Error.WriteLine("Warning: etcdctl does not replace [service] with the name of a service");
     }
@@ -38,7 +38,7 @@ internal sealed class ServerConnection : IAsyncDisposable
     public EtcdClient Client { get; }
 
     /// <summary>The output options.</summary>
-    public AnswerStyle Style { get; }
+    public OutputOptions Style { get; }
 
     /// <summary>Requests for keys.</summary>
     public KV.KVClient Keys => new(Invoker);
@@ -87,7 +87,7 @@ internal sealed class ServerConnection : IAsyncDisposable
         }
         catch (EtcdException e)
         {
-            _log.Tell("", Failures.StatusTextOf(e), e.Limit);
+            _log.LogFailure("", ErrorMessages.StatusTextOf(e), e.Limit);
             throw;
         }
     }
@@ -114,7 +114,7 @@ internal sealed class ServerConnection : IAsyncDisposable
     }
 
     /// <summary>Writes a command's output in the requested format.</summary>
-    public void Answer(Answer answer) => answer.Write(Style.Format, _call.Terminal.Output);
+    public void Print(CommandOutput commandOutput) => commandOutput.Write(Style.Format, _call.Terminal.Output);
 
     public ValueTask DisposeAsync() => Client.DisposeAsync();
 }

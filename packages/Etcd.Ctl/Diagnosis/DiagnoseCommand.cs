@@ -56,7 +56,7 @@ internal sealed class DiagnoseCommand : ClientCommand
         DiagnosisReport report = call.Get(_security)
             ? await DiagnosisReport.CreateForSecurityAsync(server.Client, server.Settings.Options, cancellation)
             : await DiagnosisReport.CreateAsync(server.Client, server.Settings.Options, cancellation);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output =>
             {

@@ -14,7 +14,7 @@ internal static class DiagnosisBundle
         using (Stream entry = zip.CreateEntry("report.json").Open())
         {
             var output = new ByteOutput(entry);
-            new Answer { Json = json => DiagnosisJson.Write(json, report, hasQuotes: false) }.Write("json", output);
+            new CommandOutput { Json = json => DiagnosisJson.Write(json, report, hasQuotes: false) }.Write("json", output);
             output.Flush();
         }
 

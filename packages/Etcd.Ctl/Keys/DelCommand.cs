@@ -12,7 +12,7 @@ namespace Etcd.Ctl.Keys;
 internal sealed class DelCommand : ClientCommand
 {
     // The pause after the warning: a second key is easily mistaken for another key to delete, rather than the end of a range.
-    private static readonly TimeSpan Doubt = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan RangeWarningDelay = TimeSpan.FromSeconds(2);
 
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "delete all keys that begin with <key>");
     private readonly Flag<bool> _prevKv = Flag.Switch("prev-kv", "also show the deleted key-value pairs");
@@ -58,7 +58,7 @@ internal sealed class DelCommand : ClientCommand
     {
         DeleteRangeRequest request = await RequestOfAsync(call, cancellation);
         await using var server = ServerConnection.Open(call);
-        server.Answer(DeleteOutput.Answer(await server.Keys.DeleteRangeAsync(request, cancellationToken: cancellation), server.Style));
+        server.Print(DeleteOutput.Answer(await server.Keys.DeleteRangeAsync(request, cancellationToken: cancellation), server.Style));
     }
 
     private static Task WarnAsync(Invocation call, CancellationToken cancellation)
@@ -67,7 +67,7 @@ internal sealed class DelCommand : ClientCommand
             $"Warning: Keys between {GoText.Quote(call.Arguments[0])} and {GoText.Quote(call.Arguments[1])} will be deleted. "
             + "Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.");
         call.Terminal.Error.Flush();
-        return Task.Delay(Doubt, cancellation);
+        return Task.Delay(RangeWarningDelay, cancellation);
     }
 
     private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);

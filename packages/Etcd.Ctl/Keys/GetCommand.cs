@@ -94,7 +94,7 @@ internal sealed class GetCommand : ClientCommand
         if (call.Get(_valueOnly) && server.Style.Format != "simple")
             throw Refuse("print-value-only is only for `--write-out=simple`");
 
-        server.Answer(RangeOutput.Answer(response, server.Style with { HasOnlyValues = call.Get(_valueOnly) }));
+        server.Print(RangeOutput.Answer(response, server.Style with { HasOnlyValues = call.Get(_valueOnly) }));
     }
 
     /// <summary>Whether a value of <c>--consistency</c> asks for a serializable read, which a member serves alone.</summary>

@@ -66,7 +66,7 @@ internal sealed class PutCommand : ClientCommand
     {
         PutRequest request = RequestOf(call);
         await using var server = ServerConnection.Open(call);
-        server.Answer(PutOutput.Answer(await server.Keys.PutAsync(request, cancellationToken: cancellation), server.Style));
+        server.Print(PutOutput.Answer(await server.Keys.PutAsync(request, cancellationToken: cancellation), server.Style));
     }
 
     private static ByteString ReadValue(Terminal terminal)

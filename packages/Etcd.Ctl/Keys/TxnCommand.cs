@@ -56,7 +56,7 @@ internal sealed class TxnCommand : ClientCommand
         foreach (string line in ReadPart(call.Terminal))
             request.Failure.Add(await ReadRequestAsync(line, call.Terminal, cancellation));
 
-        server.Answer(TxnOutput.Answer(await server.Keys.TxnAsync(request, cancellationToken: cancellation), server.Style));
+        server.Print(TxnOutput.Answer(await server.Keys.TxnAsync(request, cancellationToken: cancellation), server.Style));
     }
 
     private void Ask(Invocation call, string question)

@@ -7,7 +7,7 @@ namespace Etcd.Ctl.Leases;
 /// <summary>The commands for leases.</summary>
 internal static class LeaseCommands
 {
-    public static CommandFamily Create() => new(
+    public static ParentCommand Create() => new(
         "lease <subcommand>",
         "Manages leases",
         CommandGroups.Keys,

@@ -18,11 +18,11 @@ internal sealed class LeaseGrantCommand() : ClientCommand("grant <ttl>", "Grants
         await using var server = ServerConnection.Open(call);
         try
         {
-            server.Answer(Answer(await server.Leases.LeaseGrantAsync(request, cancellationToken: cancellation), server.Style));
+            server.Print(Answer(await server.Leases.LeaseGrantAsync(request, cancellationToken: cancellation), server.Style));
         }
         catch (EtcdException e)
         {
-            throw Failures.Of(e, wrap: text => $"failed to grant lease ({text})");
+            throw ErrorMessages.Of(e, wrap: text => $"failed to grant lease ({text})");
         }
     }
 
@@ -41,7 +41,7 @@ internal sealed class LeaseGrantCommand() : ClientCommand("grant <ttl>", "Grants
         }
     }
 
-    private static Answer Answer(LeaseGrantResponse response, AnswerStyle style) => new()
+    private static CommandOutput Answer(LeaseGrantResponse response, OutputOptions style) => new()
     {
         Simple = o => o.WriteLine($"lease {GoText.Hex16(response.ID)} granted with TTL({GoText.Number(response.TTL)}s)"),
         Fields = o =>

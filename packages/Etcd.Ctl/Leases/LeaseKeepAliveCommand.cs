@@ -38,7 +38,7 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
         }
         catch (EtcdException e)
         {
-            throw Failures.Of(e, ExitCodes.BadConnection);
+            throw ErrorMessages.Of(e, ExitCodes.BadConnection);
         }
 
         if (!call.Get(_once) && server.Style.Format == "simple")
@@ -49,7 +49,7 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
     {
         using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> stream = server.Leases.LeaseKeepAlive(cancellationToken: cancellation);
         LeaseKeepAliveResponse? response = await RenewAsync(stream, lease, cancellation);
-        server.Answer(response is { TTL: > 0 }
+        server.Print(response is { TTL: > 0 }
             ? LeaseOutput.Renewal(response, server.Style)
             : throw new CommandFailedException(ExitCodes.BadConnection, response is null ? "EOF" : EtcdErrors.LeaseNotFound.Text));
     }
@@ -102,7 +102,7 @@ internal sealed class LeaseKeepAliveCommand : ClientCommand
                     return;
 
                 (left, renewed) = (TimeSpan.FromSeconds(response.TTL), Stopwatch.GetTimestamp());
-                server.Answer(LeaseOutput.Renewal(response, server.Style));
+                server.Print(LeaseOutput.Renewal(response, server.Style));
                 await Task.Delay(Interval(), cancellation);
             }
         }

@@ -16,15 +16,15 @@ internal sealed class LeaseListCommand() : ClientCommand("list", "Lists all leas
         await using var server = ServerConnection.Open(call);
         try
         {
-            server.Answer(Answer(await server.Leases.LeaseLeasesAsync(new LeaseLeasesRequest(), cancellationToken: cancellation), server.Style));
+            server.Print(Answer(await server.Leases.LeaseLeasesAsync(new LeaseLeasesRequest(), cancellationToken: cancellation), server.Style));
         }
         catch (EtcdException e)
         {
-            throw Failures.Of(e, ExitCodes.BadConnection);
+            throw ErrorMessages.Of(e, ExitCodes.BadConnection);
         }
     }
 
-    private static Answer Answer(LeaseLeasesResponse response, AnswerStyle style) => new()
+    private static CommandOutput Answer(LeaseLeasesResponse response, OutputOptions style) => new()
     {
         Simple = o =>
         {

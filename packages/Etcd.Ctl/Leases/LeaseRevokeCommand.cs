@@ -17,11 +17,11 @@ internal sealed class LeaseRevokeCommand() : ClientCommand("revoke <leaseID>", "
         try
         {
             LeaseRevokeResponse response = await server.Leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = lease }, cancellationToken: cancellation);
-            server.Answer(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"lease {GoText.Hex16(lease)} revoked")));
+            server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"lease {GoText.Hex16(lease)} revoked")));
         }
         catch (EtcdException e)
         {
-            throw Failures.Of(e, wrap: text => $"failed to revoke lease ({text})");
+            throw ErrorMessages.Of(e, wrap: text => $"failed to revoke lease ({text})");
         }
     }
 }

@@ -26,15 +26,15 @@ internal sealed class LeaseTimeToLiveCommand : ClientCommand
         try
         {
             var request = new LeaseTimeToLiveRequest { ID = lease, Keys = withKeys };
-            server.Answer(Answer(await server.Leases.LeaseTimeToLiveAsync(request, cancellationToken: cancellation), withKeys, server.Style));
+            server.Print(Answer(await server.Leases.LeaseTimeToLiveAsync(request, cancellationToken: cancellation), withKeys, server.Style));
         }
         catch (EtcdException e)
         {
-            throw Failures.Of(e, ExitCodes.BadConnection);
+            throw ErrorMessages.Of(e, ExitCodes.BadConnection);
         }
     }
 
-    private static Answer Answer(LeaseTimeToLiveResponse response, bool withKeys, AnswerStyle style) => new()
+    private static CommandOutput Answer(LeaseTimeToLiveResponse response, bool withKeys, OutputOptions style) => new()
     {
         Simple = o => Simple(o, response, withKeys),
         Fields = o =>

@@ -6,7 +6,7 @@ namespace Etcd.Ctl.Output;
 /// <summary>The output of del, in each format.</summary>
 internal static class DeleteOutput
 {
-    public static Answer Answer(DeleteRangeResponse response, AnswerStyle style) => new()
+    public static CommandOutput Answer(DeleteRangeResponse response, OutputOptions style) => new()
     {
         Simple = o => Simple(o, response, style),
         Fields = o => Fields(o, response, style),
@@ -14,14 +14,14 @@ internal static class DeleteOutput
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 
-    public static void Simple(ByteOutput output, DeleteRangeResponse response, AnswerStyle style)
+    public static void Simple(ByteOutput output, DeleteRangeResponse response, OutputOptions style)
     {
         output.WriteLine(GoText.Number(response.Deleted));
         foreach (Protocol.Mvccpb.KeyValue pair in response.PrevKvs)
             KeyValueOutput.Simple(output, pair, style);
     }
 
-    public static void Fields(ByteOutput output, DeleteRangeResponse response, AnswerStyle style)
+    public static void Fields(ByteOutput output, DeleteRangeResponse response, OutputOptions style)
     {
         HeaderOutput.Fields(output, response.Header, style.IsHex);
         output.WriteLine($"\"Deleted\" : {GoText.Number(response.Deleted)}");

@@ -8,7 +8,7 @@ namespace Etcd.Ctl.Output;
 internal static class HeaderOutput
 {
     /// <summary>Creates the output of a command whose response has only a header. The caller supplies the simple format.</summary>
-    public static Answer Answer(IMessage message, ResponseHeader header, AnswerStyle style, Action<ByteOutput> simple) => new()
+    public static CommandOutput Answer(IMessage message, ResponseHeader header, OutputOptions style, Action<ByteOutput> simple) => new()
     {
         Simple = simple,
         Fields = o => Fields(o, header, style.IsHex),

@@ -8,7 +8,7 @@ namespace Etcd.Ctl.Output;
 internal static class KeyValueOutput
 {
     /// <summary>A line for the key, and one for the value.</summary>
-    public static void Simple(ByteOutput output, KeyValue pair, AnswerStyle style)
+    public static void Simple(ByteOutput output, KeyValue pair, OutputOptions style)
     {
         if (!style.HasOnlyValues)
             WriteBytes(output, pair.Key.Span, style.IsHex);
@@ -21,7 +21,7 @@ internal static class KeyValueOutput
     /// <param name="pair">The key-value.</param>
     /// <param name="style">The output options.</param>
     /// <param name="prefix">The prefix of the field names: Prev for a previous key-value.</param>
-    public static void Fields(ByteOutput output, KeyValue pair, AnswerStyle style, string prefix = "")
+    public static void Fields(ByteOutput output, KeyValue pair, OutputOptions style, string prefix = "")
     {
         output.WriteLine($"\"{prefix}Key\" : {GoText.Quote(pair.Key.Span)}");
         output.WriteLine($"\"{prefix}CreateRevision\" : {GoText.Number(pair.CreateRevision)}");

@@ -7,11 +7,11 @@ namespace Etcd.Ctl.Output;
 internal static class LeaseOutput
 {
     /// <summary>The line with its id in the fields format.</summary>
-    public static void Field(ByteOutput output, long id, AnswerStyle style) =>
+    public static void Field(ByteOutput output, long id, OutputOptions style) =>
         output.WriteLine($"\"ID\" : {(style.IsHex ? GoText.Hex16(id) : GoText.Number(id))}");
 
     /// <summary>The output for a renewal.</summary>
-    public static Answer Renewal(LeaseKeepAliveResponse response, AnswerStyle style) => new()
+    public static CommandOutput Renewal(LeaseKeepAliveResponse response, OutputOptions style) => new()
     {
         Simple = o => o.WriteLine($"lease {GoText.Hex16(response.ID)} keepalived with TTL({GoText.Number(response.TTL)})"),
         Fields = o =>

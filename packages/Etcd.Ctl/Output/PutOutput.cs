@@ -6,7 +6,7 @@ namespace Etcd.Ctl.Output;
 /// <summary>The output of put, in each format.</summary>
 internal static class PutOutput
 {
-    public static Answer Answer(PutResponse response, AnswerStyle style) => new()
+    public static CommandOutput Answer(PutResponse response, OutputOptions style) => new()
     {
         Simple = o => Simple(o, response, style),
         Fields = o => Fields(o, response, style),
@@ -14,14 +14,14 @@ internal static class PutOutput
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 
-    public static void Simple(ByteOutput output, PutResponse response, AnswerStyle style)
+    public static void Simple(ByteOutput output, PutResponse response, OutputOptions style)
     {
         output.WriteLine("OK");
         if (response.PrevKv is not null)
             KeyValueOutput.Simple(output, response.PrevKv, style);
     }
 
-    public static void Fields(ByteOutput output, PutResponse response, AnswerStyle style)
+    public static void Fields(ByteOutput output, PutResponse response, OutputOptions style)
     {
         HeaderOutput.Fields(output, response.Header, style.IsHex);
         if (response.PrevKv is not null)

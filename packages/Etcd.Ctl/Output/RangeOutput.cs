@@ -6,7 +6,7 @@ namespace Etcd.Ctl.Output;
 /// <summary>The output of get, in each format.</summary>
 internal static class RangeOutput
 {
-    public static Answer Answer(RangeResponse response, AnswerStyle style) => new()
+    public static CommandOutput Answer(RangeResponse response, OutputOptions style) => new()
     {
         Simple = o => Simple(o, response, style),
         Fields = o => Fields(o, response, style),
@@ -14,13 +14,13 @@ internal static class RangeOutput
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 
-    public static void Simple(ByteOutput output, RangeResponse response, AnswerStyle style)
+    public static void Simple(ByteOutput output, RangeResponse response, OutputOptions style)
     {
         foreach (Protocol.Mvccpb.KeyValue pair in response.Kvs)
             KeyValueOutput.Simple(output, pair, style);
     }
 
-    public static void Fields(ByteOutput output, RangeResponse response, AnswerStyle style)
+    public static void Fields(ByteOutput output, RangeResponse response, OutputOptions style)
     {
         HeaderOutput.Fields(output, response.Header, style.IsHex);
         foreach (Protocol.Mvccpb.KeyValue pair in response.Kvs)

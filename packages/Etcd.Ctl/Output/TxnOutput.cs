@@ -6,7 +6,7 @@ namespace Etcd.Ctl.Output;
 /// <summary>The output of txn, in each format: the outcome, and the response to each request that ran.</summary>
 internal static class TxnOutput
 {
-    public static Answer Answer(TxnResponse response, AnswerStyle style) => new()
+    public static CommandOutput Answer(TxnResponse response, OutputOptions style) => new()
     {
         Simple = o => Simple(o, response, style),
         Fields = o => Fields(o, response, style),
@@ -14,7 +14,7 @@ internal static class TxnOutput
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 
-    private static void Simple(ByteOutput output, TxnResponse response, AnswerStyle style)
+    private static void Simple(ByteOutput output, TxnResponse response, OutputOptions style)
     {
         output.WriteLine(response.Succeeded ? "SUCCESS" : "FAILURE");
         foreach (ResponseOp one in response.Responses)
@@ -29,7 +29,7 @@ internal static class TxnOutput
         }
     }
 
-    private static void Fields(ByteOutput output, TxnResponse response, AnswerStyle style)
+    private static void Fields(ByteOutput output, TxnResponse response, OutputOptions style)
     {
         HeaderOutput.Fields(output, response.Header, style.IsHex);
         output.WriteLine($"\"Succeeded\" : {GoText.Bool(response.Succeeded)}");

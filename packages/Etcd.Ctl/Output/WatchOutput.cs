@@ -7,7 +7,7 @@ namespace Etcd.Ctl.Output;
 /// <summary>The output of a watch response, in each format.</summary>
 internal static class WatchOutput
 {
-    public static Answer Answer(WatchResponse response, AnswerStyle style) => new()
+    public static CommandOutput Answer(WatchResponse response, OutputOptions style) => new()
     {
         Simple = o =>
         {

@@ -30,7 +30,7 @@ internal sealed class UserAddCommand : ClientCommand
         var request = new AuthUserAddRequest { Name = user, Password = password, Options = new UserAddOptions { NoPassword = call.Get(_noPassword) } };
         await using var server = ServerConnection.Open(call);
         AuthUserAddResponse response = await server.Auth.UserAddAsync(request, cancellationToken: cancellation);
-        server.Answer(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"User {user} created")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"User {user} created")));
     }
 
     private (string User, string Password) Read(Invocation call, string argument)

@@ -9,14 +9,14 @@ internal static class UserCommands
 {
     public static IEnumerable<ConsoleCommand> All =>
     [
-        new CommandFamily(
+        new ParentCommand(
             "auth <subcommand>", "Enables and disables authentication", CommandGroups.Authentication,
             new AuthEnableCommand(), new AuthDisableCommand(), new AuthStatusCommand()),
-        new CommandFamily(
+        new ParentCommand(
             "user <subcommand>", "Manages users", CommandGroups.Authentication,
             new UserAddCommand(), new UserDeleteCommand(), new UserGetCommand(), new UserListCommand(), new UserPasswordCommand(), new UserGrantRoleCommand(),
             new UserRevokeRoleCommand()),
-        new CommandFamily(
+        new ParentCommand(
             "role <subcommand>", "Manages roles", CommandGroups.Authentication,
             new RoleAddCommand(), new RoleDeleteCommand(), new RoleGetCommand(), new RoleListCommand(), new RoleGrantPermissionCommand(),
             new RoleRevokePermissionCommand()),

@@ -24,7 +24,7 @@ internal sealed class UserGetCommand : ClientCommand
         if (call.Get(_detail))
             await ShowRolesAsync(server, call.Terminal.Output, user, response.Roles, cancellation);
         else
-            server.Answer(Answer(user, response));
+            server.Print(Answer(user, response));
     }
 
     private static async Task ShowRolesAsync(
@@ -34,11 +34,11 @@ internal sealed class UserGetCommand : ClientCommand
         foreach (string role in roles)
         {
             output.WriteLine();
-            server.Answer(RoleOutput.Answer(role, await server.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation), server.Style));
+            server.Print(RoleOutput.Answer(role, await server.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation), server.Style));
         }
     }
 
-    private static Answer Answer(string user, AuthUserGetResponse response) => new()
+    private static CommandOutput Answer(string user, AuthUserGetResponse response) => new()
     {
         Simple = o =>
         {

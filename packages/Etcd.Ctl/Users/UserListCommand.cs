@@ -14,7 +14,7 @@ internal sealed class UserListCommand() : ClientCommand("list", "Lists the users
         call.RequireArguments(0, "user list command requires no arguments");
         await using var server = ServerConnection.Open(call);
         AuthUserListResponse response = await server.Auth.UserListAsync(new AuthUserListRequest(), cancellationToken: cancellation);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o => o.Write(string.Concat(response.Users.Select(u => u + "\n"))),
             Json = json => json.Object(null, () =>

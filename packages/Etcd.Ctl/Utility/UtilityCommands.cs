@@ -12,7 +12,7 @@ internal static class UtilityCommands
     public static IEnumerable<ConsoleCommand> All =>
     [
         new MakeMirrorCommand(),
-        new CommandFamily("check <subcommand>", "Checks cluster performance", CommandGroups.Utility, new CheckPerfCommand(), new CheckDatascaleCommand()),
+        new ParentCommand("check <subcommand>", "Checks cluster performance", CommandGroups.Utility, new CheckPerfCommand(), new CheckDatascaleCommand()),
         new DiagnoseCommand(),
         new TopCommand(),
         new MakeCaCommand(),

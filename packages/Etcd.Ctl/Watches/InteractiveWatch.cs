@@ -6,7 +6,7 @@ using Etcd.Ctl.Connection;
 namespace Etcd.Ctl.Watches;
 
 /// <summary>Reads watch commands from stdin, line by line, and prints the watches' responses in between.</summary>
-internal sealed class InteractiveWatch(ServerConnection server, Terminal terminal, VariableKeys keys)
+internal sealed class InteractiveWatch(ServerConnection server, Terminal terminal, EnvironmentWatchKeys keys)
 {
     private readonly List<KeyWatch> _watches = [];
 
@@ -71,13 +71,13 @@ internal sealed class InteractiveWatch(ServerConnection server, Terminal termina
         }
     }
 
-    private WatchOrder? OrderOf(string line, string[] arguments)
+    private WatchSpec? OrderOf(string line, string[] arguments)
     {
         try
         {
             var command = new WatchCommand();
             Invocation call = command.Read(arguments, terminal);
-            return command.OrderOf(call, keys);
+            return command.SpecOf(call, keys);
         }
         catch (Exception e) when (e is UsageException or CommandFailedException)
         {

@@ -39,7 +39,7 @@ internal sealed class WatchCommand : ClientCommand
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        var keys = VariableKeys.Of(call.Terminal);
+        var keys = EnvironmentWatchKeys.Of(call.Terminal);
         if (call.Get(_interactive))
         {
             await using var interactive = ServerConnection.OpenForWatches(call);
@@ -47,7 +47,7 @@ internal sealed class WatchCommand : ClientCommand
             return;
         }
 
-        WatchOrder order = OrderOf(call, keys);
+        WatchSpec order = SpecOf(call, keys);
         await using var server = ServerConnection.OpenForWatches(call);
         await order.ShowAsync(server, order.Start(server), call.Terminal, cancellation);
         throw new CommandFailedException(ExitCodes.Interrupted, "watch is canceled by the server");
@@ -55,7 +55,7 @@ internal sealed class WatchCommand : ClientCommand
 
     /// <summary>Reads what is to be watched, and what is to run.</summary>
     /// <exception cref="CommandFailedException">The arguments contradict each other.</exception>
-    public WatchOrder OrderOf(Invocation call, VariableKeys keys)
+    public WatchSpec SpecOf(Invocation call, EnvironmentWatchKeys keys)
     {
         string[] arguments = [.. call.Arguments.Take(call.ArgumentsBeforeSeparator)];
         string[] program = [.. call.Arguments.Skip(call.ArgumentsBeforeSeparator)];
@@ -75,7 +75,7 @@ internal sealed class WatchCommand : ClientCommand
         Keys.KeyRange range = arguments.Length == 2 ? Keys.KeyRange.Between(arguments[0], arguments[1])
             : call.Get(_prefix) ? Keys.KeyRange.Prefix(arguments[0])
             : Keys.KeyRange.One(arguments[0]);
-        return new WatchOrder(range, call.Get(_revision), call.Get(_prevKv), call.Get(_progress), program);
+        return new WatchSpec(range, call.Get(_revision), call.Get(_prevKv), call.Get(_progress), program);
     }
 
     private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);

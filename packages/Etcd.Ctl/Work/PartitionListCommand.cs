@@ -18,7 +18,7 @@ internal sealed class PartitionListCommand() : WorkCommand("list [group]", "Show
             ? await server.Client.ListPartitionGroupsAsync(cancellation)
             : [await server.Client.GetPartitionGroupAsync(name, cancellation)
                 ?? throw new CommandFailedException(ExitCodes.Error, $"no instance runs the partitions {name}")];
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output => Write(output, groups),
             Table = () => new TextTable(Columns, groups.SelectMany(static group => group.Partitions, CellsOf)),

@@ -36,7 +36,7 @@ internal sealed class ScheduleCancelCommand : WorkCommand
         if (change.IgnoredBy is not [])
             throw new CommandFailedException(ExitCodes.Error, KeyText.Of(ScheduleText.Ignored("cancellation", change.IgnoredBy)));
 
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output =>
             {

@@ -13,7 +13,7 @@ internal sealed class ScheduleHistoryCommand() : WorkCommand("history <name>", "
     {
         EtcdScheduleStatus status = await server.Client.GetScheduleAsync(name!, cancellation) ?? throw NoSchedule(name!);
         EtcdScheduleRun[] runs = [.. status.Running.Reverse(), .. status.History];
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output =>
             {

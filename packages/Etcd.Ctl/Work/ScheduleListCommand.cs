@@ -18,7 +18,7 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         IReadOnlyList<EtcdScheduleStatus> schedules = name is null
             ? await server.Client.ListSchedulesAsync(cancellation)
             : [await server.Client.GetScheduleAsync(name, cancellation) ?? throw NoSchedule(name)];
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output => Write(output, schedules),
             Table = () => new TextTable(Columns, schedules.Select(CellsOf)),

@@ -24,7 +24,7 @@ internal sealed class SchedulePauseCommand() : WorkCommand("pause <name>", "Skip
         if (change.IgnoredBy is not [])
             throw new CommandFailedException(ExitCodes.Error, KeyText.Of(ScheduleText.Ignored("pause", change.IgnoredBy)));
 
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output => output.WriteLine($"Paused {name}"),
             Json = json => json.Object(null, () => json.Text("paused", name!)),

@@ -12,7 +12,7 @@ internal sealed class ScheduleResumeCommand() : WorkCommand("resume <name>", "En
     {
         RequireSimpleOrJson(server);
         _ = await server.Client.ResumeScheduleAsync(name!, cancellation) ?? throw NoSchedule(name!);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output => output.WriteLine($"Resumed {name}"),
             Json = json => json.Object(null, () => json.Text("resumed", name!)),

@@ -16,7 +16,7 @@ internal sealed class ScheduleTriggerCommand() : WorkCommand("trigger <name>", "
         if (status is null || !await server.Client.TriggerScheduleAsync(name!, cancellation))
             throw NoSchedule(name!);
 
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = output => output.WriteLine($"Requested a run of {name}"),
             Json = json => json.Object(null, () => json.Text("triggered", name!)),

@@ -12,13 +12,13 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
 {
     public static IEnumerable<ConsoleCommand> All =>
     [
-        new CommandFamily(
+        new ParentCommand(
             "schedule <subcommand>", "Shows and controls scheduled jobs", CommandGroups.Concurrency, new ScheduleListCommand(), new ScheduleHistoryCommand(),
             new ScheduleTriggerCommand(), new SchedulePauseCommand(), new ScheduleResumeCommand(), new ScheduleCancelCommand())
         {
             RejectsUnknownCommands = true,
         },
-        new CommandFamily("partition <subcommand>", "Shows who owns which partitions", CommandGroups.Concurrency, new PartitionListCommand())
+        new ParentCommand("partition <subcommand>", "Shows who owns which partitions", CommandGroups.Concurrency, new PartitionListCommand())
         {
             RejectsUnknownCommands = true,
         },

@@ -64,14 +64,14 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
 
     private ArchiveReader Open(Invocation call, string name, CancellationToken cancellation)
     {
-        var place = new ArchivePlace(name, call.Get(Endpoint));
-        place.Check();
-        if (!place.IsS3 && place.S3Endpoint.Length > 0)
+        var location = new ArchiveLocation(name, call.Get(Endpoint));
+        location.Check();
+        if (!location.IsS3 && location.S3Endpoint.Length > 0)
             throw new CommandFailedException(ExitCodes.BadArguments, "--s3-endpoint needs an archive at s3://bucket/prefix");
 
-        if (!place.IsS3 && !Existence.IsDirectory(place.Name))
-            throw new DirectoryNotFoundException($"open {place.Name}: no such file or directory");
+        if (!location.IsS3 && !PathExistence.IsDirectory(location.Name))
+            throw new DirectoryNotFoundException($"open {location.Name}: no such file or directory");
 
-        return new ArchiveReader(place.Open(OsFileSystem.Instance, "reader", cancellation), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
+        return new ArchiveReader(location.Open(OsFileSystem.Instance, "reader", cancellation), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
     }
 }

@@ -20,17 +20,17 @@ internal sealed class ArchiveListCommand : ConsoleCommand
         Row[] rows =
         [
             .. archive.Lineages()
-                .SelectMany(l => l.Timelines.Where(static t => t.States.Count > 0).Select(t => new Row(t, l.Id, archive.Horizon)))
+                .SelectMany(l => l.Timelines.Where(static t => t.States.Count > 0).Select(t => new Row(t, l.Id, archive.LatestPlausibleSecond)))
                 .OrderBy(static row => row.Timeline.Name.Began),
         ];
         UtlCommand.Write(call, AnswerOf(rows));
-        foreach (Timeline timeline in rows.Select(static row => row.Timeline).Where(static t => t.Reach(t.States[0].Index) < t.LastIndex))
+        foreach (Timeline timeline in rows.Select(static row => row.Timeline).Where(static t => t.LastContiguousIndex(t.States[0].Index) < t.LastIndex))
             call.Terminal.Error.WriteLine($"Warning: the log of timeline {timeline.Name} has a gap; \"archive verify\" shows where");
 
         return Task.CompletedTask;
     }
 
-    private static Answer AnswerOf(IReadOnlyList<Row> rows) => new()
+    private static CommandOutput AnswerOf(IReadOnlyList<Row> rows) => new()
     {
         Simple = output =>
         {

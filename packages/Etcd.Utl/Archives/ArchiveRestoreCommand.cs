@@ -38,15 +38,15 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
         RestoredPoint restored = snapshot.Length > 0
             ? SaveSnapshot(call, archive, point, snapshot, cancellation)
             : CreateFolder(call, archive, point, dataDir, cancellation);
-        WarnOfDamage(call, restored);
+        WarnOfCorruption(call, restored);
         call.Terminal.Output.WriteLine($"Restored revision {restored.Revision} of timeline {restored.Timeline} to {snapshot}{dataDir}");
         call.Terminal.Output.WriteLine($"Time reached: {restored.TimeReached}");
         return Task.CompletedTask;
     }
 
-    public static void WarnOfDamage(Invocation call, RestoredPoint restored)
+    public static void WarnOfCorruption(Invocation call, RestoredPoint restored)
     {
-        foreach (string damage in restored.Damage)
+        foreach (string damage in restored.Corruption)
             call.Terminal.Error.WriteLine($"Warning: {damage}; this restore did not need it");
     }
 

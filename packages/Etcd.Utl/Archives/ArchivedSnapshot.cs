@@ -14,7 +14,7 @@ internal sealed class ArchivedSnapshot(ArchivedState state) : IDisposable
     public string TimeReached => state.Point.TimeReached;
 
     /// <summary>Warns about corrupt objects that were found but not needed.</summary>
-    public void WarnOfDamage(Invocation call) => ArchiveRestoreCommand.WarnOfDamage(call, state.Point);
+    public void WarnOfCorruption(Invocation call) => ArchiveRestoreCommand.WarnOfCorruption(call, state.Point);
 
     /// <summary>Saves it as the file for which the state was built.</summary>
     public void Save() => state.Save();

@@ -15,7 +15,7 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
     // The leader marks the time at least every 10 s.
-    private static readonly TimeSpan BriefPatience = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ShortStallTimeout = TimeSpan.FromSeconds(15);
 
     /// <summary>Builds the requested state, from the running cluster's own lineage if the archive has it.</summary>
     /// <param name="path">The path for its snapshot. That directory needs free space for twice the state.</param>
@@ -24,7 +24,7 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
     /// <exception cref="InvalidDataException">The archive is corrupt.</exception>
     public async Task<ArchivedSnapshot> RestoreAsync(string path, CancellationToken cancellation)
     {
-        Lineage? own = await WaitAsync(point.ToString(), HasCaughtUp, BriefPatience, cancellation);
+        Lineage? own = await WaitAsync(point.ToString(), HasCaughtUp, ShortStallTimeout, cancellation);
         if (own is not null && !HasCaughtUp(own))
         {
             throw new IOException(
@@ -55,8 +55,8 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
 
     /// <summary>Reads all objects that the running cluster's newest state needs.</summary>
     /// <returns>What is corrupt or missing; null if nothing is.</returns>
-    public Task<string?> FindDamageAsync(CancellationToken cancellation) => Task.Run(
-        () => FindOwn() is { } own ? reader.FindDamageAtEnd(own.Current, cancellation) : "it has nothing of the running cluster", cancellation);
+    public Task<string?> FindCorruptionAsync(CancellationToken cancellation) => Task.Run(
+        () => FindOwn() is { } own ? reader.FindCorruptionAtEnd(own.Current, cancellation) : "it has nothing of the running cluster", cancellation);
 
     private static ArchiveEnd EndOf(Lineage lineage)
     {
@@ -69,7 +69,7 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
         Timeline last = own.Current;
         return point.Timeline is not null || (point.Revision != 0
             ? last.LastRevision >= Math.Min(point.Revision, cluster.Revision)
-            : last.LastSecondUpTo(reader.Horizon) >= point.Second || (last.IsUnmarked && last.LastRevision >= cluster.Revision));
+            : last.LastSecondUpTo(reader.LatestPlausibleSecond) >= point.Second || (last.IsUnmarked && last.LastRevision >= cluster.Revision));
     }
 
     private Lineage? FindOwn() => reader.Tails.Lineages(cluster.Id)

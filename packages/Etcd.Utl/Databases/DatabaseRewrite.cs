@@ -1,7 +1,7 @@
 using Etcd.CommandLine.Output;
 using Etcd.Server.Bolt;
 using Etcd.Server.Snapshots;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Databases;
 
@@ -16,7 +16,7 @@ internal static class DatabaseRewrite
     /// <returns>The new size.</returns>
     /// <exception cref="InvalidDataException">The database is corrupt.</exception>
     /// <exception cref="IOException">The disk failed or is full.</exception>
-    public static long Run(DataFolder folder, EtcdDatabase database, IEnumerable<BoltBucket> buckets, Progress progress)
+    public static long Run(StoppedDataDirectory folder, EtcdDatabase database, IEnumerable<BoltBucket> buckets, Progress progress)
     {
         if (folder.Database.IsCorruptSinceRestore())
             throw new InvalidDataException($"{folder.Database.FilePath} is corrupt: it does not match its SHA-256");
@@ -25,14 +25,14 @@ internal static class DatabaseRewrite
         // Windows cannot replace an open file, so the old one is closed once it is read.
         IEnumerable<ReadOnlyMemory<byte>> Pieces()
         {
-            foreach (ReadOnlyMemory<byte> piece in writer.Pieces())
+            foreach (ReadOnlyMemory<byte> piece in writer.Chunks())
                 yield return piece;
 
             database.Dispose();
         }
 
         DatabaseFile.Write(
-            folder.Files, folder.Database.FilePath, Pieces(), withHash: false, written => progress.Tell(written, writer.Length, "bytes"));
+            folder.Files, folder.Database.FilePath, Pieces(), withHash: false, written => progress.Report(written, writer.Length, "bytes"));
         return writer.Length;
     }
 }

@@ -5,7 +5,7 @@ using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Times;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Databases;
 

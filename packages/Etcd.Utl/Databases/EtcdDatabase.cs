@@ -2,7 +2,7 @@ using Etcd.Server.Bolt;
 using Etcd.Server.Io;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Snapshots.OfflineRestore;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Databases;
 
@@ -38,7 +38,7 @@ internal sealed class EtcdDatabase : IDatabase
     /// <exception cref="InvalidDataException">It is no database of bbolt.</exception>
     public static EtcdDatabase Open(string path, LockWait wait)
     {
-        if (!Existence.IsFile(path))
+        if (!PathExistence.IsFile(path))
             throw new FileNotFoundException(Directory.Exists(path) ? $"read {path}: is a directory" : $"stat {path}: no such file or directory");
 
         FileStream file = wait.Open(path, () => TryOpen(path));

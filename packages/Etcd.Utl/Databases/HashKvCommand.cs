@@ -2,7 +2,7 @@ using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Storage;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Databases;
 
@@ -10,7 +10,7 @@ namespace Etcd.Utl.Databases;
 internal sealed class HashKvCommand : ConsoleCommand
 {
     private readonly Flag<long> _rev = Flag.Number("rev", "last revision to hash (0 for the latest)");
-    private readonly FolderFlags _folder = new();
+    private readonly DataDirectoryFlags _folder = new();
 
     public HashKvCommand()
         : base("hashkv <filename>", "Prints the key history hash of a snapshot, database or data directory")
@@ -25,14 +25,14 @@ internal sealed class HashKvCommand : ConsoleCommand
         call.RequireArguments(1);
         _ = UtlCommand.FormatOf(call);
         using IDatabase database = _folder.OpenDatabase(call, call.Arguments[0]);
-        UtlCommand.Write(call, AnswerOf(HistoryHashOf.Compute(database, call.Get(_rev))));
+        UtlCommand.Write(call, AnswerOf(OfflineHashKv.Compute(database, call.Get(_rev))));
         return Task.CompletedTask;
     }
 
-    private static Answer AnswerOf(HistoryHash hash)
+    private static CommandOutput AnswerOf(HistoryHash hash)
     {
         string[] cells = [GoText.Number((ulong)hash.Hash), GoText.Number(hash.Revision), GoText.Number(hash.CompactRevision)];
-        return new Answer
+        return new CommandOutput
         {
             Simple = output => output.WriteLine(string.Join(", ", cells)),
             Table = () => new TextTable(["hash", "hash revision", "compact revision"], [cells]),

@@ -1,14 +1,14 @@
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Defragmentation;
 
 /// <summary><c>defrag --data-dir DIR</c>: gives the space that compactions have freed back to the disk.</summary>
 internal sealed class DefragCommand : ConsoleCommand
 {
-    private readonly FolderFlags _folder = new();
+    private readonly DataDirectoryFlags _folder = new();
 
     public DefragCommand()
         : base("defrag", "Reclaims unused space in a data directory")
@@ -22,7 +22,7 @@ internal sealed class DefragCommand : ConsoleCommand
         var progress = Progress.Of(call);
         try
         {
-            using DataFolder folder = _folder.Open(call);
+            using StoppedDataDirectory folder = _folder.Open(call);
             (long before, long after) = folder.IsEtcds ? EtcdDefragmentation.Run(folder, progress, UtlCommand.WaitOf(call)) : StoreDefragmentation.Run(folder);
             call.Terminal.Error.WriteLine(
                 $"finished defragmenting directory {call.Get(_folder.DataDir)}: {GoText.Size((ulong)before)} before, {GoText.Size((ulong)after)} now");

@@ -1,6 +1,6 @@
 using Etcd.CommandLine.Output;
 using Etcd.Utl.Databases;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Defragmentation;
 
@@ -9,7 +9,7 @@ internal static class EtcdDefragmentation
 {
     /// <summary>Rewrites the database.</summary>
     /// <returns>Its size before and after.</returns>
-    public static (long Before, long After) Run(DataFolder folder, Progress progress, LockWait wait)
+    public static (long Before, long After) Run(StoppedDataDirectory folder, Progress progress, LockWait wait)
     {
         using var database = EtcdDatabase.Open(folder.Database.FilePath, wait);
         long before = new FileInfo(folder.Database.FilePath).Length;

@@ -4,7 +4,7 @@ using Etcd.Server.Lease;
 using Etcd.Server.Membership;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Defragmentation;
 
@@ -14,7 +14,7 @@ internal static class StoreDefragmentation
     /// <summary>Finishes a compaction that was under way, and copies the files that have dead data.</summary>
     /// <returns>The size of the store before and after.</returns>
     /// <exception cref="IOException">The store is corrupt, or the disk is full. The store is as it was.</exception>
-    public static (long Before, long After) Run(DataFolder folder)
+    public static (long Before, long After) Run(StoppedDataDirectory folder)
     {
         using var store = StoreFolder.Open(folder.Files, folder.Folders.Store);
         if (store.Owner is not { } owner)

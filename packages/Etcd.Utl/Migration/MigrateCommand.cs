@@ -3,7 +3,7 @@ using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Membership;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Migration;
 
@@ -16,7 +16,7 @@ internal sealed class MigrateCommand : ConsoleCommand
     private static readonly Version Lowest = new(3, 5);
     private static readonly Version Highest = new(3, 7);
 
-    private readonly FolderFlags _folder = new();
+    private readonly DataDirectoryFlags _folder = new();
     private readonly Flag<string> _target = Flag.Text("target-version", "Required. Target etcd version, such as 3.6 (minimum 3.5)");
     private readonly Flag<string> _output = Flag.Text("output-dir", "data directory to create for etcd, if --data-dir was written by Etcd.Server");
     private readonly Flag<bool> _force = Flag.Switch("force", "set the version of an etcd data directory even if that may make it unreadable");
@@ -35,7 +35,7 @@ internal sealed class MigrateCommand : ConsoleCommand
     {
         call.RequireFlags(_folder.DataDir, _target);
         Version target = ParseTarget(call.Get(_target));
-        using DataFolder folder = _folder.Open(call);
+        using StoppedDataDirectory folder = _folder.Open(call);
         if (folder.IsEtcds)
             ChangeEtcds(call, folder, target);
         else
@@ -63,7 +63,7 @@ internal sealed class MigrateCommand : ConsoleCommand
         }
     }
 
-    private void ChangeEtcds(Invocation call, DataFolder folder, Version target)
+    private void ChangeEtcds(Invocation call, StoppedDataDirectory folder, Version target)
     {
         if (call.Has(_output))
             throw new CommandFailedException(ExitCodes.BadArguments, "--output-dir is only for Etcd.Server data directories; an etcd data directory is migrated in place");
@@ -72,7 +72,7 @@ internal sealed class MigrateCommand : ConsoleCommand
         call.Terminal.Error.WriteLine(before == target ? $"storage version up-to-date: {target}" : $"updated storage version: {before} before, {target} now");
     }
 
-    private void MakeEtcds(Invocation call, DataFolder folder, Version target)
+    private void MakeEtcds(Invocation call, StoppedDataDirectory folder, Version target)
     {
         string output = call.Get(_output);
         if (output.Length == 0)
@@ -87,7 +87,7 @@ internal sealed class MigrateCommand : ConsoleCommand
         var progress = Progress.Of(call);
         using var state = MemberState.Load(folder, progress);
         string? clusterVersion = state.Members.Version;
-        EtcdFolder.Write(folder.Files, output, state, target, progress);
+        EtcdDataDirectoryWriter.Write(folder.Files, output, state, target, progress);
         ByteOutput to = call.Terminal.Output;
         to.WriteLine($"{output} has the member's data up to revision {state.Revision}, for etcd {target}.");
         if (state.Uncommitted is { } writes)

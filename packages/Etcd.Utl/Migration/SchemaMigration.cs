@@ -6,7 +6,7 @@ using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Wal;
 using Etcd.Utl.Databases;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Migration;
 
@@ -31,7 +31,7 @@ internal static class SchemaMigration
     /// <param name="progress">Receives the amount written.</param>
     /// <returns>The version that it had.</returns>
     /// <exception cref="InvalidDataException">The version cannot be changed.</exception>
-    public static Version Run(DataFolder folder, Version target, bool isForced, LockWait wait, Progress progress)
+    public static Version Run(StoppedDataDirectory folder, Version target, bool isForced, LockWait wait, Progress progress)
     {
         using var database = EtcdDatabase.Open(folder.Database.FilePath, wait);
         BoltBucket meta = database.Buckets.FirstOrDefault(b => b.Name == StateBuckets.Meta)
@@ -75,7 +75,7 @@ internal static class SchemaMigration
             : throw new InvalidDataException("missing term information");
     }
 
-    private static void Check(DataFolder folder, Version current, Version target)
+    private static void Check(StoppedDataDirectory folder, Version current, Version target)
     {
         if (current.Major != target.Major)
             throw new InvalidDataException("cannot create migration plan: changing major storage version is not supported");
@@ -94,7 +94,7 @@ internal static class SchemaMigration
     }
 
     /// <summary>The version that the entries after the last snapshot need; null if any will do.</summary>
-    private static Version? NeededBy(DataFolder folder)
+    private static Version? NeededBy(StoppedDataDirectory folder)
     {
         IReadOnlyList<WalSnapshotMark> marks = WriteAheadLog.ValidSnapshots(folder.Files, folder.Folders.Wal);
         WalSnapshotMark mark = marks.Count > 0 ? marks[^1] : WalSnapshotMark.Beginning;

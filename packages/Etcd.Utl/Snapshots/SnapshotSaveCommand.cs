@@ -5,14 +5,14 @@ using Etcd.CommandLine.Parsing;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Snapshots;
 using Etcd.Server.Snapshots.OfflineRestore;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Snapshots;
 
 /// <summary><c>snapshot save FILE --data-dir DIR</c>: saves a snapshot of a stopped member, including the entries in its log.</summary>
 internal sealed class SnapshotSaveCommand : ConsoleCommand
 {
-    private readonly FolderFlags _folder = new();
+    private readonly DataDirectoryFlags _folder = new();
     private readonly Flag<bool> _skipDamaged = Flag.Switch("skip-damaged", "save the intact data and list what is corrupt");
 
     public SnapshotSaveCommand()
@@ -46,7 +46,7 @@ internal sealed class SnapshotSaveCommand : ConsoleCommand
     {
         bool? includes = _folder.IncludesUncommitted(call);
         var progress = Progress.Of(call);
-        using DataFolder folder = _folder.Open(call);
+        using StoppedDataDirectory folder = _folder.Open(call);
         using var to = DatabaseFile.Begin(folder.Files, Path.GetFullPath(file), replaces: false);
         using var state = MemberState.Load(folder, progress, includesUncommitted: includes ?? false);
         if (state.Uncommitted is { } writes)
@@ -63,7 +63,7 @@ internal sealed class SnapshotSaveCommand : ConsoleCommand
         }
 
         long total = state.Bytes;
-        to.Write(state.Export.Pieces(), withHash: true, written => progress.Tell(written, total, "bytes"));
+        to.Write(state.Export.Chunks(), withHash: true, written => progress.Report(written, total, "bytes"));
         call.Terminal.Error.WriteLine($"Saved revision {state.Revision}");
     }
 

@@ -2,14 +2,14 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Utl.Databases;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Utl.Snapshots;
 
 /// <summary><c>snapshot status FILE</c>: checks a snapshot, and says what is in it.</summary>
 internal sealed class SnapshotStatusCommand : ConsoleCommand
 {
-    private readonly FolderFlags _folder = new();
+    private readonly DataDirectoryFlags _folder = new();
 
     public SnapshotStatusCommand()
         : base("status <filename>", "Verifies a snapshot, database or data directory and shows its status")
@@ -29,13 +29,13 @@ internal sealed class SnapshotStatusCommand : ConsoleCommand
         return Task.CompletedTask;
     }
 
-    internal static Answer AnswerOf(DatabaseStatus status)
+    internal static CommandOutput AnswerOf(DatabaseStatus status)
     {
         string[] cells =
         [
             GoText.Hex(status.Hash), GoText.Number(status.Revision), GoText.Number(status.TotalKey), GoText.Size((ulong)status.TotalSize), status.Version,
         ];
-        return new Answer
+        return new CommandOutput
         {
             Simple = output => output.WriteLine(string.Join(", ", cells)),
             Table = () => new TextTable(["hash", "revision", "total keys", "total size", "version"], [cells]),

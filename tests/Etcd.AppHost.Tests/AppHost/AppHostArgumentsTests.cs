@@ -7,7 +7,7 @@ namespace Etcd.AppHost.Tests.AppHost;
 public sealed class AppHostArgumentsTests
 {
     [Fact]
-    public void Nothing_means_the_default_cluster_on_etcds_ports()
+    public void No_arguments_select_the_default_cluster_on_etcds_ports()
     {
         var parsed = AppHostArguments.Parse([]);
 
@@ -16,7 +16,7 @@ public sealed class AppHostArgumentsTests
         Assert.Equal("etcd", parsed.Cluster);
         Assert.False(parsed.Fresh);
         Assert.True(parsed.Samples);
-        Assert.Null(parsed.Answer);
+        Assert.Null(parsed.ExitMessage);
     }
 
     [Fact]
@@ -25,7 +25,7 @@ public sealed class AppHostArgumentsTests
     [Theory]
     [InlineData("--port-base", "5000")]
     [InlineData("--port-base=5000")]
-    public void A_value_stands_after_a_space_or_an_equals_sign(params string[] args) =>
+    public void Option_value_follows_a_space_or_an_equals_sign(params string[] args) =>
         Assert.Equal(5000, AppHostArguments.Parse(args).PortBase);
 
     [Theory]
@@ -61,12 +61,12 @@ public sealed class AppHostArgumentsTests
         ["--operation", "publish", "--output-path", "out"], AppHostArguments.Parse(["--operation", "publish", "--output-path=out"]).HostArguments);
 
     [Fact]
-    public void Help_is_no_error()
+    public void Help_exits_with_code_zero()
     {
-        Answer? answer = AppHostArguments.Parse(["--port-base", "5000", "--help"]).Answer;
+        ExitMessage? exitMessage = AppHostArguments.Parse(["--port-base", "5000", "--help"]).ExitMessage;
 
-        Assert.Equal(0, answer!.ExitCode);
-        Assert.Contains("--port-base", answer.Text, StringComparison.Ordinal);
+        Assert.Equal(0, exitMessage!.ExitCode);
+        Assert.Contains("--port-base", exitMessage.Text, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -81,11 +81,11 @@ public sealed class AppHostArgumentsTests
     [InlineData("--members takes 1, 3 or 5, not '4'", "--members", "4")]
     [InlineData("--members takes 1, 3 or 5, not ''", "--members")]
     [InlineData("--cluster must be a name of letters, digits, '-' and '_', not '../x'", "--cluster", "../x")]
-    public void What_is_wrong_is_said_and_refused(string message, params string[] args)
+    public void Invalid_arguments_are_rejected_with_a_reason(string message, params string[] args)
     {
-        Answer? answer = AppHostArguments.Parse(args).Answer;
+        ExitMessage? exitMessage = AppHostArguments.Parse(args).ExitMessage;
 
-        Assert.Equal(2, answer!.ExitCode);
-        Assert.Contains(message, answer.Text, StringComparison.Ordinal);
+        Assert.Equal(2, exitMessage!.ExitCode);
+        Assert.Contains(message, exitMessage.Text, StringComparison.Ordinal);
     }
 }

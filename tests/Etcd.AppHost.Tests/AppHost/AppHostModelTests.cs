@@ -35,7 +35,7 @@ public sealed class AppHostModelTests
     }
 
     [Fact]
-    public async Task The_page_of_keys_listens_on_this_machine_alone()
+    public async Task Key_browser_listens_on_loopback_only()
     {
         await using IDistributedApplicationTestingBuilder builder = await CreateAsync(["--no-samples"]);
 

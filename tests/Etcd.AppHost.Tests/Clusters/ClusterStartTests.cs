@@ -11,20 +11,20 @@ namespace Etcd.AppHost.Tests.Clusters;
 public sealed class ClusterStartTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("apphost-").FullName;
-    private readonly Dictionary<EtcdClusterResource, ClusterFolders> _folders = [];
+    private readonly Dictionary<EtcdClusterResource, ClusterDirectories> _folders = [];
 
     private string Data => Path.Combine(_directory, "etcd");
 
     public void Dispose()
     {
-        foreach (ClusterFolders folders in _folders.Values)
+        foreach (ClusterDirectories folders in _folders.Values)
             folders.Dispose();
 
         Directory.Delete(_directory, recursive: true);
     }
 
     [Fact]
-    public void From_a_port_on_each_member_has_the_next_two_and_a_folder_of_its_own()
+    public void Each_member_gets_two_consecutive_ports_and_its_own_data_directory()
     {
         int port = FreePorts.TakeRow(6);
 
@@ -65,7 +65,7 @@ public sealed class ClusterStartTests : IDisposable
     }
 
     [Fact]
-    public void What_is_set_aside_for_later_members_is_not_next_to_the_others()
+    public void Ports_reserved_for_later_members_are_not_adjacent_to_the_others()
     {
         int port = FreePorts.TakeRow(4);
         EtcdClusterResource first = Create(1, port, Data, isFresh: false, places: 2);
@@ -74,7 +74,7 @@ public sealed class ClusterStartTests : IDisposable
         EtcdClusterResource second = Start(1, port + 2, Path.Combine(_directory, "other"));
 
         Assert.Equal([port + 2], ClientPorts(second));
-        Assert.NotEqual(port + 2, first.Places[1].Endpoint("client").Port);
+        Assert.NotEqual(port + 2, first.MemberSlots[1].Endpoint("client").Port);
     }
 
     [Fact]
@@ -200,7 +200,7 @@ public sealed class ClusterStartTests : IDisposable
     {
         int port = FreePorts.TakeRow(10);
         EtcdClusterResource first = Store(Start(3, port));
-        ClusterFolder folder = FoldersOf(first)[first];
+        ClusterDirectory folder = FoldersOf(first)[first];
         folder.RecordChange(folder.ReadMembers(), declared: 5);
         Stop(first);
 
@@ -225,7 +225,7 @@ public sealed class ClusterStartTests : IDisposable
         int port = FreePorts.TakeRow(8);
         int added = FreePorts.TakeRow(2);
         EtcdClusterResource first = Store(Start(3, port));
-        ClusterFolder folder = FoldersOf(first)[first];
+        ClusterDirectory folder = FoldersOf(first)[first];
         folder.RecordChange([.. folder.ReadMembers(), $"etcd-3=http://localhost:{added + 1}"], declared: 3);
         Stop(first);
 
@@ -288,7 +288,7 @@ public sealed class ClusterStartTests : IDisposable
     }
 
     [Fact]
-    public void Without_a_folder_data_are_gone_with_the_application()
+    public void Data_is_temporary_without_a_data_directory()
     {
         EtcdClusterResource cluster = Create(1, FreePorts.TakeRow(2), null, isFresh: false);
         ClusterStart.Prepare([cluster], FoldersOf(cluster), static _ => NullLogger.Instance);
@@ -314,8 +314,8 @@ public sealed class ClusterStartTests : IDisposable
 
     private void Stop(EtcdClusterResource cluster) => FoldersOf(cluster).Dispose();
 
-    private ClusterFolders FoldersOf(EtcdClusterResource cluster) =>
-        _folders.TryGetValue(cluster, out ClusterFolders? known) ? known : _folders[cluster] = new ClusterFolders();
+    private ClusterDirectories FoldersOf(EtcdClusterResource cluster) =>
+        _folders.TryGetValue(cluster, out ClusterDirectories? known) ? known : _folders[cluster] = new ClusterDirectories();
 
     private string Refusal(int members, int? port, bool isFresh = false) =>
         Assert.Throws<DistributedApplicationException>(() => Start(members, port, isFresh: isFresh)).Message;
@@ -331,8 +331,8 @@ public sealed class ClusterStartTests : IDisposable
     {
         IDistributedApplicationBuilder builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { AssemblyName = "AppHost", DisableDashboard = true });
         IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd(name, port).WithMembers(members);
-        while (etcd.Resource.Places.Count < places)
-            builder.AddPlace(etcd.Resource, static _ => { });
+        while (etcd.Resource.MemberSlots.Count < places)
+            builder.AddMemberSlot(etcd.Resource, static _ => { });
 
         return (data is null ? etcd : etcd.WithDataDirectory(data, isFresh)).Resource;
     }

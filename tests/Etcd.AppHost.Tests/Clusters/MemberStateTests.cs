@@ -27,7 +27,7 @@ public sealed class MemberStateTests
     }
 
     [Fact]
-    public void An_election_a_stop_and_a_start_are_no_faults()
+    public void Election_stop_and_start_are_not_shown_as_faults()
     {
         Assert.Equal("Running", StateAfter(Healthy, Leaderless, Healthy, Leaderless));
 

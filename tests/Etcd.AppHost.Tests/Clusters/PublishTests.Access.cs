@@ -151,7 +151,7 @@ public sealed partial class PublishTests
             return etcd;
         });
 
-        Issued ca = CertificateShapes.Ca(null);
+        IssuedCertificate ca = CertificateShapes.Ca(null);
         (string withKey, string other) = (ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem(), CertificateShapes.Ca(null).Pem);
         await RefusedAsync("has a private key", b => WithCa(b, ca.Pem, withKey));
         await RefusedAsync("private key does not match", b => WithCa(b, ca.Pem, ca.Pem));

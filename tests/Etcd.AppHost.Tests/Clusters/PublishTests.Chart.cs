@@ -97,7 +97,7 @@ public sealed partial class PublishTests
     [Theory]
     [MemberData(nameof(Inexpressible))]
     [Trait("Category", "CI")]
-    public async Task What_the_chart_cannot_express_is_refused_before_a_file_is_written(string error)
+    public async Task Settings_that_the_chart_cannot_express_are_rejected_before_any_file_is_written(string error)
     {
         Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishChartAsync(etcd => s_inexpressible[error](etcd, AddShop(etcd))));
 
@@ -106,9 +106,9 @@ public sealed partial class PublishTests
     }
 
     [Fact]
-    public async Task What_the_chart_leaves_out_or_needs_is_reported()
+    public async Task Chart_omissions_and_prerequisites_are_reported()
     {
-        Issued ca = CertificateShapes.Ca(null);
+        IssuedCertificate ca = CertificateShapes.Ca(null);
         Dictionary<string, string> files = await PublishChartAsync(etcd =>
         {
             AddShop(etcd).WithSealedSettings(etcd, "config/shop/", ("Db", Parameter(etcd, "db")));

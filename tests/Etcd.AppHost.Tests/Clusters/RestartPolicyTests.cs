@@ -8,7 +8,7 @@ public sealed class RestartPolicyTests
     private static readonly DateTimeOffset s_start = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     [Fact]
-    public void Deaths_in_a_row_wait_twice_as_long_each_up_to_the_limit()
+    public void Consecutive_crashes_double_the_backoff_up_to_the_limit()
     {
         var policy = new RestartPolicy();
         TimeSpan[] delays = Enumerable.Range(0, 12).Select(_ =>
@@ -25,7 +25,7 @@ public sealed class RestartPolicyTests
     }
 
     [Fact]
-    public void A_long_run_is_a_new_beginning()
+    public void Long_run_resets_the_backoff()
     {
         var policy = new RestartPolicy();
         policy.Started(s_start);

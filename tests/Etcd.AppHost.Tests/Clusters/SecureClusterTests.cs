@@ -46,7 +46,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
     }
 
     [Fact]
-    public async Task Others_trust_the_authority_and_nobody_does_without_it()
+    public async Task Clients_connect_only_if_they_trust_the_CA()
     {
         var address = new Uri($"{clusters.SecureCluster.Members[0].Client.Url}/health");
         using var trusting = new HttpClient(Handler(clusters.SecureCluster.Certificates!.CaFile));
@@ -84,7 +84,7 @@ public sealed class SecureClusterTests(RunningClusters clusters)
 
     [Fact]
     [Needs("chromium")]
-    public async Task Its_page_has_the_password_and_trusts_the_authority()
+    public async Task Key_browser_gets_the_password_and_trusts_the_CA()
     {
         await using EtcdClient client = await clusters.ConnectAsync(clusters.SecureCluster);
         await client.Kv.PutAsync("shown/on/the/page", "1", cancellationToken: Cancel);

@@ -21,7 +21,7 @@ public sealed class StartProgressTests
         using var limit = new CancellationTokenSource(2 * Patience);
         var log = new FakeLogCollector();
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
-        builder.Services.AddSingleton(log.Factory.CreateLogger<MemberKeeper>());
+        builder.Services.AddSingleton(log.Factory.CreateLogger<MemberSupervisor>());
         builder.AddEtcd("etcd", FreePorts.TakeRow(2)).WithMemberArgs("--no-such-flag");
         await using DistributedApplication application = await builder.BuildAsync(limit.Token);
         await application.StartAsync(limit.Token);

@@ -37,7 +37,7 @@ public sealed class TakenPortTests : IAsyncLifetime
             $"--listen-client-urls={Url}", $"--advertise-client-urls={Url}",
             $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}");
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
-        builder.Services.AddSingleton(_log.Factory.CreateLogger<MemberKeeper>());
+        builder.Services.AddSingleton(_log.Factory.CreateLogger<MemberSupervisor>());
         EtcdClusterResource cluster = builder.AddEtcd("etcd", _port).WithSettings(_folder.Write("seed.env", "COLOR=blue\n")).Resource;
         var takePorts = new Lazy<Task>(() => _other.StartAsync("ready to serve client requests", _limit.Token));
         builder.Eventing.Subscribe<BeforeResourceStartedEvent>(cluster.Members[0], (_, _) => takePorts.Value);

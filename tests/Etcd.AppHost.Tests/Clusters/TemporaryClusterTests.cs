@@ -27,7 +27,7 @@ public sealed class TemporaryClusterTests : IDisposable
         await using (await test.PrepareAsync())
         {
             Assert.Equal(3, temporary.Members.Count);
-            Assert.All(temporary.Places, member => Assert.DoesNotContain(_directory, member.DataDirectory, StringComparison.Ordinal));
+            Assert.All(temporary.MemberSlots, member => Assert.DoesNotContain(_directory, member.DataDirectory, StringComparison.Ordinal));
             Assert.Empty(Ports(test).Intersect(Ports(developer)));
             Assert.Null(temporary.Archive);
         }

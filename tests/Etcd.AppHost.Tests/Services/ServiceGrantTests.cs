@@ -82,7 +82,7 @@ public sealed class ServiceGrantTests : IDisposable
             .WithEnvironment("DOTNET_ENVIRONMENT", "Local");
         _builder.AddExecutable("shop", "shop", _directory).WithEtcdService(_etcd, "Shop", readWrite: ["ü:$(A)"])
             .WithEnvironment("DOTNET_ENVIRONMENT", "Production");
-        var people = PublishedPeople.Of(new EtcdSingleSignOn
+        var people = PublishedSignOn.Of(new EtcdSingleSignOn
         {
             Issuer = "https://login.example",
             ClientId = "browser",

@@ -96,7 +96,7 @@ public sealed partial class ServiceDefaultsTests
     [InlineData("Etcd.Client")]
     [InlineData("Etcd.Configuration")]
     [InlineData("Etcd.Server")]
-    public async Task Etcds_own_spans_and_figures_are_collected(string name)
+    public async Task Etcd_spans_and_metrics_are_collected(string name)
     {
         await using OtlpReceiver receiver = await OtlpReceiver.StartAsync();
         await using WebApplication app = await StartAsync(new()
@@ -136,7 +136,7 @@ public sealed partial class ServiceDefaultsTests
     }
 
     [Fact]
-    public async Task A_request_that_failed_for_now_is_sent_again()
+    public async Task Transient_request_failure_is_retried()
     {
         int requests = 0;
         await using WebApplication orders = await StartAsync([], app => app.MapGet("/count", (HttpResponse response) =>

@@ -7,7 +7,7 @@ namespace Etcd.Behaviour.Asking;
 
 /// <summary>
 /// A sequence of requests to one server, which it has to itself. It begins without keys and without leases, at a revision below
-/// which everything is compacted. Answers have the session's own revisions (<see cref="Relative"/>), and what depends on the run
+/// which everything is compacted. Answers have the session's own revisions (<see cref="RelativeRevisions"/>), and what depends on the run
 /// and not on the server's behaviour is evened out. The reference's answers are lifted to 3.7.1's by <see cref="KnownDifferences"/>.
 /// One caller at a time, but for <see cref="AskAsync"/> where nobody looks at <see cref="Revision"/>.
 /// </summary>
@@ -17,18 +17,18 @@ internal sealed class Session : IAsyncDisposable
 
     private static readonly ByteString Zero = ByteString.CopyFrom(0);
 
-    private readonly Asked _asked;
+    private readonly ServerUnderTest _serverUnderTest;
     private readonly KV.KVClient _kv;
     private readonly Lease.LeaseClient _leases;
-    private readonly List<WatchLine> _lines = [];
+    private readonly List<CheckedWatchStream> _lines = [];
     private readonly CancellationToken _cancellation;
 
-    private Session(Asked asked, CancellationToken cancellation)
+    private Session(ServerUnderTest serverUnderTest, CancellationToken cancellation)
     {
-        _asked = asked;
+        _serverUnderTest = serverUnderTest;
         _cancellation = cancellation;
-        _kv = new KV.KVClient(asked.Channel);
-        _leases = new Lease.LeaseClient(asked.Channel);
+        _kv = new KV.KVClient(serverUnderTest.Channel);
+        _leases = new Lease.LeaseClient(serverUnderTest.Channel);
     }
 
     /// <summary>The server's revision when the session began.</summary>
@@ -44,12 +44,12 @@ internal sealed class Session : IAsyncDisposable
     public HashSet<string> Differences { get; } = [];
 
     /// <summary>Whether the server is the real etcd 3.5.16.</summary>
-    public bool IsReference => _asked.IsReference;
+    public bool IsReference => _serverUnderTest.IsReference;
 
     /// <summary>Empties the server.</summary>
-    public static async Task<Session> BeginAsync(Asked asked, CancellationToken cancellation)
+    public static async Task<Session> BeginAsync(ServerUnderTest serverUnderTest, CancellationToken cancellation)
     {
-        var session = new Session(asked, cancellation);
+        var session = new Session(serverUnderTest, cancellation);
         LeaseLeasesResponse leases = await session._leases.LeaseLeasesAsync(new LeaseLeasesRequest(), session.Options());
         foreach (LeaseStatus lease in leases.Leases)
             await session.RevokeAsync(lease.ID);
@@ -72,7 +72,7 @@ internal sealed class Session : IAsyncDisposable
         try
         {
             IMessage response = await SendAsync(ToServer(request));
-            Relative.FromServer(response, Begin);
+            RelativeRevisions.FromServer(response, Begin);
             Note(request, response);
             reply = Reply.Of(EvenOut(request, response));
         }
@@ -82,10 +82,10 @@ internal sealed class Session : IAsyncDisposable
         }
         catch (Exception e) when (e is TimeoutException or IOException)
         {
-            throw new InvalidOperationException($"{request.Descriptor.Name} {Text.Line(request)}\n{_asked.Log}", e);
+            throw new InvalidOperationException($"{request.Descriptor.Name} {Text.Line(request)}\n{_serverUnderTest.Log}", e);
         }
 
-        return _asked.IsReference ? KnownDifferences.Lift(request, reply, Differences) : reply;
+        return _serverUnderTest.IsReference ? KnownDifferences.Lift(request, reply, Differences) : reply;
     }
 
     /// <summary>
@@ -96,16 +96,16 @@ internal sealed class Session : IAsyncDisposable
     {
         // Where no key is left, etcd's hash has in it what a compaction has not dropped yet.
         await CompactWhollyAsync(Begin + Compacted);
-        HashKVResponse hash = await new Maintenance.MaintenanceClient(_asked.Channel).HashKVAsync(new HashKVRequest(), Options());
+        HashKVResponse hash = await new Maintenance.MaintenanceClient(_serverUnderTest.Channel).HashKVAsync(new HashKVRequest(), Options());
         return $"hash {hash.Hash:x8} at {hash.Header.Revision}, compacted at {hash.CompactRevision}, begun at {Begin}";
     }
 
     /// <summary>Opens a watch stream.</summary>
-    public WatchLine OpenLine(Metadata? headers = null)
+    public CheckedWatchStream OpenLine(Metadata? headers = null)
     {
-        var line = new WatchLine(this, new Watch.WatchClient(_asked.Channel).Watch(headers, cancellationToken: _cancellation), _cancellation);
-        _lines.Add(line);
-        return line;
+        var stream = new CheckedWatchStream(this, new Watch.WatchClient(_serverUnderTest.Channel).Watch(headers, cancellationToken: _cancellation), _cancellation);
+        _lines.Add(stream);
+        return stream;
     }
 
     /// <summary>The same request with the server's revisions.</summary>
@@ -114,15 +114,15 @@ internal sealed class Session : IAsyncDisposable
     {
         // Not by way of its bytes: parsers end at a depth that transactions may have.
         var copy = (T)request.GetType().GetMethod("Clone")!.Invoke(request, null)!;
-        Relative.ToServer(copy, Begin);
+        RelativeRevisions.ToServer(copy, Begin);
         return copy;
     }
 
     /// <summary>Ends the watch streams.</summary>
     public async ValueTask DisposeAsync()
     {
-        foreach (WatchLine line in _lines)
-            await line.DisposeAsync();
+        foreach (CheckedWatchStream stream in _lines)
+            await stream.DisposeAsync();
     }
 
     private async Task RevokeAsync(long lease)
@@ -181,10 +181,10 @@ internal sealed class Session : IAsyncDisposable
     private void Note(IMessage request, IMessage response)
     {
         if (response.Descriptor.FindFieldByName("header")?.Accessor.GetValue(response) is ResponseHeader header)
-            Revision = Math.Max(Revision, header.Revision - Relative.Origin);
+            Revision = Math.Max(Revision, header.Revision - RelativeRevisions.Origin);
 
-        if (request is CompactionRequest compaction && Relative.IsOne(compaction.Revision))
-            Compacted = compaction.Revision - Relative.Origin;
+        if (request is CompactionRequest compaction && RelativeRevisions.IsOne(compaction.Revision))
+            Compacted = compaction.Revision - RelativeRevisions.Origin;
     }
 
     /// <summary>Time that is left is a matter of the run; keys and leases come in no order, but from a leader.</summary>

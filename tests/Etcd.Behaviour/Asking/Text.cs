@@ -66,8 +66,8 @@ internal static class Text
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
-    private static string Number(long number) => Relative.IsOne(number)
-        ? "@" + (number - Relative.Origin).ToString(CultureInfo.InvariantCulture)
+    private static string Number(long number) => RelativeRevisions.IsOne(number)
+        ? "@" + (number - RelativeRevisions.Origin).ToString(CultureInfo.InvariantCulture)
         : number.ToString(CultureInfo.InvariantCulture);
 
     private static string Quote(ReadOnlySpan<byte> bytes)

@@ -8,7 +8,7 @@ namespace Etcd.Behaviour.Cases;
 /// </summary>
 /// <param name="Name">Its name, and its file's.</param>
 /// <param name="RunAsync">Asks.</param>
-internal sealed record Case(string Name, Func<Talk, Task> RunAsync)
+internal sealed record Case(string Name, Func<CaseRecorder, Task> RunAsync)
 {
     /// <summary>Whether it is for a server with small limits; see <see cref="Runner"/>.</summary>
     public bool IsTight { get; init; }

@@ -10,7 +10,7 @@ namespace Etcd.Behaviour.Cases;
 internal static class Requests
 {
     /// <summary>A revision of the session.</summary>
-    public static long At(long offset) => Relative.At(offset);
+    public static long At(long offset) => RelativeRevisions.At(offset);
 
     public static ByteString B(string text) => ByteString.CopyFrom(Encoding.Latin1.GetBytes(text));
 

@@ -13,12 +13,12 @@ public abstract class Runner : IAsyncDisposable
     public static readonly IReadOnlyList<string> TightFlags =
         ["--max-request-bytes=2000", "--max-txn-ops=8", "--watch-progress-notify-interval=100ms"];
 
-    private readonly Dictionary<bool, Task<Asked>> _servers = [];
+    private readonly Dictionary<bool, Task<ServerUnderTest>> _servers = [];
 
-    internal Task<Asked> ServerFor(Case it)
+    internal Task<ServerUnderTest> ServerFor(Case it)
     {
         // One that did not start fails its own case, and not those behind it.
-        if (!_servers.TryGetValue(it.IsTight, out Task<Asked>? server) || server.IsFaulted || server.IsCanceled)
+        if (!_servers.TryGetValue(it.IsTight, out Task<ServerUnderTest>? server) || server.IsFaulted || server.IsCanceled)
             _servers[it.IsTight] = server = StartAsync(it.IsTight ? TightFlags : [], TestContext.Current.CancellationToken);
 
         return server;
@@ -26,7 +26,7 @@ public abstract class Runner : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (Task<Asked> server in _servers.Values)
+        foreach (Task<ServerUnderTest> server in _servers.Values)
         {
             if (server.IsCompletedSuccessfully)
                 await (await server).DisposeAsync();
@@ -35,26 +35,26 @@ public abstract class Runner : IAsyncDisposable
         GC.SuppressFinalize(this);
     }
 
-    private protected abstract Task<Asked> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation);
+    private protected abstract Task<ServerUnderTest> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation);
 }
 
 /// <summary>One member of this project's server.</summary>
 public sealed class OneMember : Runner
 {
-    private protected override Task<Asked> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation) =>
-        Asked.OneAsync(ServerProgram.Ours, flags, cancellation);
+    private protected override Task<ServerUnderTest> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation) =>
+        ServerUnderTest.OneAsync(ServerProgram.Ours, flags, cancellation);
 }
 
 /// <summary>Three members of this project's server; one that follows is asked.</summary>
 public sealed class ThreeMembers : Runner
 {
-    private protected override Task<Asked> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation) =>
-        Asked.ThreeAsync(ServerProgram.Ours, flags, cancellation);
+    private protected override Task<ServerUnderTest> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation) =>
+        ServerUnderTest.ThreeAsync(ServerProgram.Ours, flags, cancellation);
 }
 
 /// <summary>The real etcd 3.5.16.</summary>
 public sealed class RealMember : Runner
 {
-    private protected override Task<Asked> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation) =>
-        Asked.OneAsync(ServerProgram.Real, flags, cancellation);
+    private protected override Task<ServerUnderTest> StartAsync(IReadOnlyList<string> flags, CancellationToken cancellation) =>
+        ServerUnderTest.OneAsync(ServerProgram.Real, flags, cancellation);
 }

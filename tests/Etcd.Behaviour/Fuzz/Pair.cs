@@ -5,7 +5,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Behaviour.Fuzz;
 
 /// <summary>The real etcd and this project's server, both asked the same. One caller at a time.</summary>
-internal sealed class Pair(Asked reference, Asked tested) : IAsyncDisposable
+internal sealed class Pair(ServerUnderTest reference, ServerUnderTest tested) : IAsyncDisposable
 {
     /// <summary>Starts both.</summary>
     /// <param name="kind">What ours is, and what limits both have.</param>
@@ -13,10 +13,10 @@ internal sealed class Pair(Asked reference, Asked tested) : IAsyncDisposable
     public static async Task<Pair> StartAsync(PairKind kind, CancellationToken cancellation)
     {
         IReadOnlyList<string> flags = kind.IsTight ? Runner.TightFlags : [];
-        Task<Asked> reference = Asked.OneAsync(ServerProgram.Real, flags, cancellation);
-        Asked tested = kind.IsThree
-            ? await Asked.ThreeAsync(ServerProgram.Tested, flags, cancellation)
-            : await Asked.OneAsync(ServerProgram.Tested, flags, cancellation);
+        Task<ServerUnderTest> reference = ServerUnderTest.OneAsync(ServerProgram.Real, flags, cancellation);
+        ServerUnderTest tested = kind.IsThree
+            ? await ServerUnderTest.ThreeAsync(ServerProgram.Tested, flags, cancellation)
+            : await ServerUnderTest.OneAsync(ServerProgram.Tested, flags, cancellation);
         return new Pair(await reference, tested);
     }
 
@@ -64,7 +64,7 @@ internal sealed class Pair(Asked reference, Asked tested) : IAsyncDisposable
             while (shrunk && verdict.Steps[at] is Ask { Request: Protocol.Etcdserverpb.TxnRequest txn })
             {
                 shrunk = false;
-                foreach (Protocol.Etcdserverpb.TxnRequest smaller in SmallerTransactions.Of(txn))
+                foreach (Protocol.Etcdserverpb.TxnRequest smaller in TransactionShrinker.Of(txn))
                 {
                     Step[] steps = [.. verdict.Steps.Take(at), new Ask(smaller), .. verdict.Steps.Skip(at + 1)];
                     Verdict next = await RunAsync(steps, cancellation);

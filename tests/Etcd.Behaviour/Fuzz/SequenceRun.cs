@@ -20,7 +20,7 @@ internal sealed class SequenceRun
     private static readonly TimeSpan AskAgain = TimeSpan.FromMilliseconds(40);
 
     private readonly Session _session;
-    private readonly WatchLine _logLine;
+    private readonly CheckedWatchStream _logLine;
     private readonly List<Event> _log = [];
     private readonly SortedDictionary<int, Stream> _streams = [];
 
@@ -32,7 +32,7 @@ internal sealed class SequenceRun
 
     /// <summary>Runs it on a server that nobody else uses.</summary>
     /// <returns>What came of each step, and at the end; a failure is the last line.</returns>
-    public static async Task<IReadOnlyList<string>> RunAsync(Asked server, IReadOnlyList<Step> steps, CancellationToken cancellation)
+    public static async Task<IReadOnlyList<string>> RunAsync(ServerUnderTest server, IReadOnlyList<Step> steps, CancellationToken cancellation)
     {
         var said = new List<string>();
         try
@@ -121,12 +121,12 @@ internal sealed class SequenceRun
 
     private async Task CreateAsync(CreateWatch step, List<string> said)
     {
-        long start = step.Request.StartRevision == 0 ? 0 : step.Request.StartRevision - Relative.Origin;
+        long start = step.Request.StartRevision == 0 ? 0 : step.Request.StartRevision - RelativeRevisions.Origin;
         bool isFuture = start > _session.Revision;
         bool isCompacted = step.Request.StartRevision != 0 && start < _session.Compacted;
         Stream stream = StreamOf(isFuture || isCompacted ? OddStreams + step.Stream : step.Stream);
         long revision = _session.Revision;
-        await stream.Line.CreateAsync(step.Request);
+        await stream.Stream.CreateAsync(step.Request);
         WatchResponse created = await stream.NextAsync(r => r.Created);
         said.Add(Text.Line(created));
         if (created.Canceled)
@@ -144,7 +144,7 @@ internal sealed class SequenceRun
         if (!_streams.TryGetValue(step.Stream, out Stream? stream))
             return;
 
-        await stream.Line.CancelAsync(step.Id);
+        await stream.Stream.CancelAsync(step.Id);
         if (stream.Watches.Remove(step.Id))
             said.Add(Text.Line(await stream.NextAsync(r => r.Canceled)));
     }
@@ -152,7 +152,7 @@ internal sealed class SequenceRun
     /// <summary>Waits until every watch has what the log says that it must get, and says what that was.</summary>
     private async Task SettleAsync(List<string> said)
     {
-        while (_session.Revision > 0 && (_log.Count == 0 || _log[^1].Kv.ModRevision - Relative.Origin < _session.Revision))
+        while (_session.Revision > 0 && (_log.Count == 0 || _log[^1].Kv.ModRevision - RelativeRevisions.Origin < _session.Revision))
             _log.AddRange((await _logLine.NextAsync()).Events);
 
         foreach ((int name, Stream stream) in _streams)
@@ -187,11 +187,11 @@ internal sealed class SequenceRun
     {
         while (true)
         {
-            await stream.Line.AskProgressAsync();
+            await stream.Stream.AskProgressAsync();
             // Answers to questions that were asked again are still on their way: only one with this revision counts.
-            while (await stream.Line.NextAsync(AskAgain) is { } response)
+            while (await stream.Stream.NextAsync(AskAgain) is { } response)
             {
-                if (response.WatchId == -1 && response.Header.Revision - Relative.Origin >= _session.Revision)
+                if (response.WatchId == -1 && response.Header.Revision - RelativeRevisions.Origin >= _session.Revision)
                 {
                     stream.IsBehind = false;
                     return Text.Line(response);
@@ -210,9 +210,9 @@ internal sealed class SequenceRun
         return stream;
     }
 
-    private sealed class Stream(WatchLine line)
+    private sealed class Stream(CheckedWatchStream stream)
     {
-        public WatchLine Line => line;
+        public CheckedWatchStream Stream => stream;
 
         public Dictionary<long, Watch> Watches { get; } = [];
 
@@ -224,7 +224,7 @@ internal sealed class SequenceRun
         {
             while (true)
             {
-                WatchResponse response = await line.NextAsync();
+                WatchResponse response = await stream.NextAsync();
                 Take(response);
                 if (isIt(response))
                     return response;
@@ -256,7 +256,7 @@ internal sealed class SequenceRun
                 ? key.SequenceEqual(_key)
                 : key.SequenceCompareTo(_key) >= 0 && (_end is [0] || key.SequenceCompareTo(_end) < 0);
             WatchCreateRequest.Types.FilterType filter = e.Type == Event.Types.EventType.Put ? WatchCreateRequest.Types.FilterType.Noput : WatchCreateRequest.Types.FilterType.Nodelete;
-            return !IsCompacted && isIn && e.Kv.ModRevision - Relative.Origin >= from && !request.Filters.Contains(filter);
+            return !IsCompacted && isIn && e.Kv.ModRevision - RelativeRevisions.Origin >= from && !request.Filters.Contains(filter);
         }
     }
 }

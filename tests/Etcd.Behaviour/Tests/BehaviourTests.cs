@@ -22,10 +22,10 @@ public abstract class BehaviourTests(Runner runner)
     [Theory]
     [MemberData(nameof(Names))]
     [Trait("Category", "CI")]
-    public async Task Answers_are_as_written_down(string name)
+    public async Task Responses_match_the_golden_files(string name)
     {
         Case it = AllCases.List.Single(c => c.Name == name);
-        Asked server = await runner.ServerFor(it);
+        ServerUnderTest server = await runner.ServerFor(it);
         for (int run = 1; ; run++)
         {
             ulong term = await server.TermAsync(TestContext.Current.CancellationToken);
@@ -38,23 +38,23 @@ public abstract class BehaviourTests(Runner runner)
         }
     }
 
-    private async Task CheckAsync(Asked server, Case it)
+    private async Task CheckAsync(ServerUnderTest server, Case it)
     {
         await using Session session = await Session.BeginAsync(server, TestContext.Current.CancellationToken);
-        var talk = new Talk(session);
+        var caseRecorder = new CaseRecorder(session);
         try
         {
-            await it.RunAsync(talk);
+            await it.RunAsync(caseRecorder);
         }
         catch (Exception e)
         {
-            Assert.Fail($"after:\n{string.Join('\n', talk.Lines)}\n{e}\nlog:\n{server.Log}");
+            Assert.Fail($"after:\n{string.Join('\n', caseRecorder.Lines)}\n{e}\nlog:\n{server.Log}");
         }
 
         if (runner is RealMember)
             Assert.Equal(it.Shows.Select(d => d.Name).Order(StringComparer.Ordinal), session.Differences.Order(StringComparer.Ordinal));
 
-        Golden.Check(it.Name + ".txt", talk.Lines, mayWrite: runner is RealMember);
+        Golden.Check(it.Name + ".txt", caseRecorder.Lines, mayWrite: runner is RealMember);
     }
 }
 
@@ -73,10 +73,10 @@ public sealed class OneMemberTests(OneMember runner) : BehaviourTests(runner), I
             Directory.EnumerateFiles(Golden.Folder, "*.txt").Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal));
 
     [Fact]
-    public void The_original_has_confirmed_what_is_written_down() =>
+    public void Golden_files_are_confirmed_by_upstream_etcd() =>
         Assert.True(
-            Golden.Confirmations.Missing() is [],
-            $"changed since the original was asked: {string.Join(", ", Golden.Confirmations.Missing())}; docs/internals/testing.md has the command that asks it");
+            Golden.GoldenConfirmations.Missing() is [],
+            $"changed since the original was asked: {string.Join(", ", Golden.GoldenConfirmations.Missing())}; docs/internals/testing.md has the command that asks it");
 }
 
 [Trait("Category", "CI")]
@@ -92,7 +92,7 @@ internal static class Golden
     public static string Folder { get; } = Path.Combine(AppContext.BaseDirectory, "testdata");
 
     /// <summary>Those files that the original has confirmed.</summary>
-    public static Confirmations Confirmations { get; } = new(
+    public static GoldenConfirmations GoldenConfirmations { get; } = new(
         Source(), AllCases.List.Select(static c => c.Name + ".txt"), static file => File.ReadAllText(Path.Combine(Source(), file)).ReplaceLineEndings("\n"));
 
     /// <summary>Compares, or writes down if that is asked for and allowed.</summary>
@@ -102,7 +102,7 @@ internal static class Golden
         if (mayWrite && Environment.GetEnvironmentVariable("UPDATE_GOLDEN") == "1")
         {
             File.WriteAllText(Path.Combine(Source(), file), actual);
-            Confirmations.Add(file);
+            GoldenConfirmations.Add(file);
             return;
         }
 

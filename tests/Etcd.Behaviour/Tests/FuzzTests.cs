@@ -17,7 +17,7 @@ public sealed class FuzzTests
     private static readonly PairKind Kind = new(IsThree: false, IsTight: false);
 
     [Fact]
-    public async Task Sequences_are_answered_as_etcd_answers_them()
+    public async Task Random_request_sequences_get_the_same_responses_as_from_etcd()
     {
         await using Pair pair = await Pair.StartAsync(Kind, TestContext.Current.CancellationToken);
         await Seeded.EachAsync(Sequences, seed => CheckAsync(pair, (ulong)seed));

@@ -12,7 +12,7 @@ public sealed class ChangeFeedTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_flood_of_changes_makes_the_page_read_again_and_then_go_on()
+    public async Task Flood_of_changes_triggers_a_reload_and_the_feed_continues()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();

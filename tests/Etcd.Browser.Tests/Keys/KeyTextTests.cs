@@ -7,7 +7,7 @@ public sealed class KeyTextTests
     [Theory]
     [InlineData(new byte[] { (byte)'a', (byte)'/', 0xc3, 0xa9 }, "a/é")]
     [InlineData(new byte[] { (byte)'a', 0, 0xff, (byte)'b' }, "a\\x00\\xffb")]
-    public void Bytes_that_are_no_text_are_shown_as_numbers(byte[] key, string shown) => Assert.Equal(shown, KeyText.Show(key));
+    public void Non_text_bytes_are_shown_as_numbers(byte[] key, string shown) => Assert.Equal(shown, KeyText.Show(key));
 
     [Theory]
     [InlineData("a b/c", "a b/c")]

@@ -13,7 +13,7 @@ public sealed class KeyTreeTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public Task It_follows_changes() => Seeded.EachAsync(1, async seed =>
+    public Task Tree_follows_changes() => Seeded.EachAsync(1, async seed =>
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();
@@ -50,7 +50,7 @@ public sealed class KeyTreeTests
     });
 
     [Fact]
-    public async Task It_shows_an_earlier_revision_with_the_same_folders_open()
+    public async Task Tree_shows_an_earlier_revision_with_the_same_folders_open()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();
@@ -73,7 +73,7 @@ public sealed class KeyTreeTests
 
     /// <summary>A transaction may write into several ranges, and each is watched for itself.</summary>
     [Fact]
-    public async Task It_takes_changes_of_several_ranges_in_any_order()
+    public async Task Tree_accepts_changes_of_several_ranges_in_any_order()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();
@@ -94,7 +94,7 @@ public sealed class KeyTreeTests
     /// <summary>However many keys there are, no answer has more than a page of them.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task It_reads_a_page_at_a_time_of_a_million_keys()
+    public async Task Tree_pages_through_a_million_keys()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
         await using EtcdClient client = etcd.CreateClient();

@@ -5,7 +5,7 @@ using Etcd.Configuration;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Overview;
 

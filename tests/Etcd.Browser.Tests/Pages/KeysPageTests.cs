@@ -1,14 +1,14 @@
 using Etcd.Client;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Pages;
 
 /// <summary>What people do with keys, in a real browser.</summary>
 [Trait("Category", "CI")]
 [Needs("chromium")]
-public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
+public sealed class KeysPageTests(KeyBrowserFixture store) : IClassFixture<KeyBrowserFixture>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -36,7 +36,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     }
 
     [Fact]
-    public async Task Of_two_who_edit_a_key_the_second_sees_both_values()
+    public async Task Concurrent_edit_shows_both_values_to_the_second_editor()
     {
         await PutAsync("edit/color", "blue");
         IPage page = await store.OpenAsync("?key=edit/color");
@@ -186,7 +186,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     }
 
     [Fact]
-    public async Task Who_looks_at_the_past_sees_what_others_change_now()
+    public async Task Historical_view_counts_concurrent_changes()
     {
         await PutAsync("since/key", "old");
         IPage page = await store.OpenAsync("?folder=since/");
@@ -203,7 +203,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     }
 
     [Fact]
-    public async Task A_mistake_is_told_until_it_is_mended()
+    public async Task Validation_error_is_shown_until_it_is_fixed()
     {
         await PutAsync("mistake/json", "{}");
         IPage page = await store.OpenAsync("?key=mistake/json");
@@ -221,7 +221,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
 
     /// <summary>Whatever was stored is text, in keys and in values.</summary>
     [Fact]
-    public async Task Nothing_stored_is_run()
+    public async Task Stored_content_is_never_executed()
     {
         const string image = "<img src=x onerror=\"document.title='run'\">";
         const string script = $"{image}<script>document.title='run'</script>";
@@ -242,7 +242,7 @@ public sealed class KeysPageTests(ShownStore store) : IClassFixture<ShownStore>
     }
 
     [Fact]
-    public async Task It_is_used_with_the_keyboard_alone()
+    public async Task Page_is_usable_with_the_keyboard_alone()
     {
         await PutAsync("keyboard/a/1", "one");
         await PutAsync("keyboard/b", "two");

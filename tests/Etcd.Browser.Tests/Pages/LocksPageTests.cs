@@ -1,14 +1,14 @@
 using Etcd.Client;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Pages;
 
 /// <summary>The locks page in a real browser, with real holders.</summary>
 [Trait("Category", "CI")]
 [Needs("chromium")]
-public sealed class LocksPageTests(ShownStore store) : IClassFixture<ShownStore>
+public sealed class LocksPageTests(KeyBrowserFixture store) : IClassFixture<KeyBrowserFixture>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

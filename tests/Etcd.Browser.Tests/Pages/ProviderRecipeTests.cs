@@ -4,7 +4,7 @@ using Etcd.Client;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 using static Etcd.TestKit.FakeIdentityProvider;
 
 namespace Etcd.Browser.Tests.Pages;
@@ -34,7 +34,7 @@ public sealed class ProviderRecipeTests
         string issuers = JsonSerializer.Serialize(new { issuers = new[] { new { issuer, audience = row[3], rules } } });
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Ours, [.. provider.ServerFlags[..^1], $"--auth-issuers={issuers}"], Cancel);
         await using var root = new EtcdClient($"Endpoints={etcd.ClientUrl};Username=root;Password=secret");
-        await using var shown = new ShownStore();
+        await using var shown = new KeyBrowserFixture();
         Dictionary<string, string> variables = new(provider.BrowserVariables) { ["ETCD_BROWSER_PUBLIC_URL"] = shown.Address, ["ETCD_BROWSER_OIDC_PARAMETER"] = "" };
         foreach (Match option in Regex.Matches(row[5], "--oidc-([a-z]+) ([^ ]+)"))
         {

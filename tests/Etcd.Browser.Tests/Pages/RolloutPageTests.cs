@@ -5,14 +5,14 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Pages;
 
 /// <summary>Rollouts and the flag editor in a real browser, with real providers. The AppHost's tests cover a rollback under load.</summary>
 [Trait("Category", "CI")]
 [Needs("chromium")]
-public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStore>, IAsyncDisposable
+public sealed class RolloutPageTests(KeyBrowserFixture store) : IClassFixture<KeyBrowserFixture>, IAsyncDisposable
 {
     private const string Markup = "<u>text";
 
@@ -121,7 +121,7 @@ public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStor
     [Fact]
     public async Task A_reader_can_only_watch_and_a_rollout_has_the_permissions_of_who_started_it()
     {
-        await using ShownStore secured = await WithUsersAsync("root-secret");
+        await using KeyBrowserFixture secured = await WithUsersAsync("root-secret");
         await secured.Client.Kv.PutAsync("config/Limit", "10", null, Cancel);
         await secured.Etcd.AddUserAsync("ann", "secret", EtcdRange.Prefix("config"), EtcdPermissionType.Read, Cancel);
         await StartInstancesAsync(secured, "config/", "a");
@@ -161,14 +161,14 @@ public sealed class RolloutPageTests(ShownStore store) : IClassFixture<ShownStor
 
     private static ILocator Rollout(IPage page) => page.GetByRole(AriaRole.Region, new() { Name = "Rollout" });
 
-    private static async Task<EtcdRolloutProgress> RollOutAsync(ShownStore shown, string prefix)
+    private static async Task<EtcdRolloutProgress> RollOutAsync(KeyBrowserFixture shown, string prefix)
     {
         var settings = new EtcdSettingsStore(shown.Client, prefix);
         EtcdSettingsPlan plan = await settings.PlanEditAsync(new Dictionary<string, string?> { [Markup] = Markup, ["Password"] = "hunter" }, Cancel);
         return await settings.RollOutAsync(plan, Markup, Markup, new() { Bake = TimeSpan.FromHours(1) }, Cancel);
     }
 
-    private async Task StartInstancesAsync(ShownStore shown, string layer, params string[] names)
+    private async Task StartInstancesAsync(KeyBrowserFixture shown, string layer, params string[] names)
     {
         foreach (string name in names)
         {

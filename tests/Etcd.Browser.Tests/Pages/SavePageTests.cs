@@ -6,14 +6,14 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Pages;
 
 /// <summary>Saving in a real browser, with a real provider: the check before, batches, and the effects after.</summary>
 [Trait("Category", "CI")]
 [Needs("chromium")]
-public sealed class SavePageTests(ShownStore store) : IClassFixture<ShownStore>, IAsyncDisposable
+public sealed class SavePageTests(KeyBrowserFixture store) : IClassFixture<KeyBrowserFixture>, IAsyncDisposable
 {
     private readonly string _layer = $"{Guid.NewGuid():N}/";
     private IHost? _host;

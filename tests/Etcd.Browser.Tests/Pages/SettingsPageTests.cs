@@ -3,14 +3,14 @@ using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Pages;
 
 /// <summary>The Settings page in a real browser. The AppHost's tests cover it with running services.</summary>
 [Trait("Category", "CI")]
 [Needs("chromium")]
-public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownStore>
+public sealed class SettingsPageTests(KeyBrowserFixture store) : IClassFixture<KeyBrowserFixture>
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -183,7 +183,7 @@ public sealed class SettingsPageTests(ShownStore store) : IClassFixture<ShownSto
     [Trait("Category", "Slow")]
     public async Task A_user_sees_only_what_the_permissions_allow_and_is_the_author()
     {
-        await using ShownStore secured = await WithUsersAsync("root-secret");
+        await using KeyBrowserFixture secured = await WithUsersAsync("root-secret");
         await secured.Client.Kv.PutAsync("config/cart/Limit", "10", null, Cancel);
         await secured.Etcd.AddUserAsync("ann", "secret", EtcdRange.Prefix("config/cart/"), EtcdPermissionType.ReadWrite, Cancel);
         IPage page = await secured.OpenAsync("sign-in");

@@ -1,7 +1,7 @@
 using Etcd.Client;
 using Etcd.TestKit.Processes;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Pages;
 
@@ -15,7 +15,7 @@ public sealed class SignInTests
     [Fact]
     public async Task People_see_and_change_what_they_may()
     {
-        await using ShownStore store = await WithUsersAsync("secret");
+        await using KeyBrowserFixture store = await WithUsersAsync("secret");
         await store.Client.Kv.PutAsync("hers/color", "blue", cancellationToken: Cancel);
         await store.Client.Kv.PutAsync("his/color", "red", cancellationToken: Cancel);
         await store.Etcd.AddUserAsync("ann", "pass word;", EtcdRange.Prefix("hers/"), EtcdPermissionType.Read, Cancel);
@@ -50,7 +50,7 @@ public sealed class SignInTests
     [Fact]
     public async Task A_second_sign_in_and_an_expired_form_lose_neither_an_edit_nor_the_target()
     {
-        await using ShownStore store = await WithUsersAsync("secret");
+        await using KeyBrowserFixture store = await WithUsersAsync("secret");
         await store.Client.Kv.PutAsync("color", "blue", cancellationToken: Cancel);
         IPage first = await store.OpenAsync("?key=color");
         IPage second = await first.Context.NewPageAsync();
@@ -74,7 +74,7 @@ public sealed class SignInTests
     [Fact]
     public async Task An_open_page_gets_no_values_once_its_access_has_ended()
     {
-        await using ShownStore store = await WithUsersAsync("secret");
+        await using KeyBrowserFixture store = await WithUsersAsync("secret");
         EtcdClient root = store.Client;
         await root.Kv.PutAsync("hers/color", "blue", cancellationToken: Cancel);
         await store.Etcd.AddUserAsync("ann", "secret", EtcdRange.Prefix("hers/"), EtcdPermissionType.Read, Cancel);

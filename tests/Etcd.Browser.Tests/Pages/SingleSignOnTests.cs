@@ -5,7 +5,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 using static Etcd.TestKit.FakeIdentityProvider;
 
 namespace Etcd.Browser.Tests.Pages;
@@ -15,7 +15,7 @@ namespace Etcd.Browser.Tests.Pages;
 [Needs("chromium")]
 public sealed class SingleSignOnTests : IAsyncLifetime
 {
-    private readonly ShownStore _shown = new();
+    private readonly KeyBrowserFixture _shown = new();
     private FakeIdentityProvider _provider = null!;
     private ServerProcess _etcd = null!;
     private EtcdClient _root = null!;

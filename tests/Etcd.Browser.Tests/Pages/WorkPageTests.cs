@@ -4,7 +4,7 @@ using Etcd.TestKit.Processes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Pages;
 
@@ -18,7 +18,7 @@ public sealed class WorkPageTests
     [Fact]
     public async Task An_operator_controls_a_schedule_and_a_reader_only_sees_its_own()
     {
-        await using ShownStore store = await WithUsersAsync("secret");
+        await using KeyBrowserFixture store = await WithUsersAsync("secret");
         using IHost orders = await StartAsync(store, "Orders");
         using IHost billing = await StartAsync(store, "Billing");
 
@@ -73,7 +73,7 @@ public sealed class WorkPageTests
 
     private static ILocator Rows(IPage page, string name) => page.Locator("tbody").Filter(new() { HasText = name });
 
-    private static async Task<IPage> OpenAsAsync(ShownStore store, string user)
+    private static async Task<IPage> OpenAsAsync(KeyBrowserFixture store, string user)
     {
         IPage page = await store.OpenAsync("sign-in");
         await page.SignInAsync(user, "secret");
@@ -81,7 +81,7 @@ public sealed class WorkPageTests
         return page;
     }
 
-    private static async Task<IHost> StartAsync(ShownStore store, string service)
+    private static async Task<IHost> StartAsync(KeyBrowserFixture store, string service)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = service });
         builder.Services.AddSingleton<IEtcdClient>(store.Client);

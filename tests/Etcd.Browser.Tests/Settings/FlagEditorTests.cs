@@ -190,7 +190,7 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
     [InlineData("FeatureManagement/Beta/EnabledFor/0/Parameters/Value", "5")]
     [InlineData("Mail", """{"enabled":true}""")]
     [InlineData("Template", "{name}")]
-    public async Task What_the_editor_cannot_change_stays_a_setting(string key, string value)
+    public async Task Flag_that_the_editor_cannot_change_is_listed_as_a_plain_setting(string key, string value)
     {
         await _client.Kv.PutAsync(_layer + key, value, null, Cancel);
 

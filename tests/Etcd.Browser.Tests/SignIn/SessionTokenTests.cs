@@ -18,7 +18,7 @@ public sealed class SessionTokenTests
     }, _clock);
 
     [Fact]
-    public async Task It_is_renewed_at_half_life_with_the_latest_refresh_token()
+    public async Task Token_is_renewed_at_half_life_with_the_latest_refresh_token()
     {
         Assert.Equal("first", await GetAfterAsync(4));
         foreach ((string token, string? refreshToken) in ((string, string?)[])[("second", "r2"), ("third", null), ("fourth", null)])

@@ -6,7 +6,7 @@ using Etcd.Browser.Tests.Pages;
 using Etcd.TestKit.Processes;
 using Microsoft.AspNetCore.Components;
 using Microsoft.Playwright;
-using static Etcd.Browser.Tests.Pages.ShownStore;
+using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
 
 namespace Etcd.Browser.Tests.Teams;
 

@@ -31,7 +31,7 @@ internal sealed class SharedCluster : IAsyncDisposable
     private FakeIdentityProvider _provider = null!;
     private ServerProcess _etcd = null!;
 
-    public ShownStore Shown { get; } = new();
+    public KeyBrowserFixture Shown { get; } = new();
 
     public EtcdClient Root { get; private set; } = null!;
 
@@ -76,7 +76,7 @@ internal sealed class SharedCluster : IAsyncDisposable
         _provider.Groups = groups ?? [];
         IPage page = await Shown.OpenAsync(path);
         await (groups is null ? page.SignInAsync("root", "secret") : page.GetByText("Continue with single sign-on").ClickAsync());
-        await ShownStore.Expect(page.Locator(".person")).ToBeVisibleAsync();
+        await KeyBrowserFixture.Expect(page.Locator(".person")).ToBeVisibleAsync();
         return page;
     }
 

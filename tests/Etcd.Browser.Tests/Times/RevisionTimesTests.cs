@@ -49,7 +49,7 @@ public sealed class RevisionTimesTests
     }
 
     [Fact]
-    public async Task What_the_store_does_not_know_has_no_time()
+    public async Task Revision_unknown_to_the_store_has_no_timestamp()
     {
         var times = new RevisionTimes(AskAsync);
         _oldest = _written[100];

@@ -65,7 +65,7 @@ public sealed class ValueTextTests
     [InlineData(ValueFormat.Bytes, "6", "The last byte is missing a digit.")]
     [InlineData(ValueFormat.Bytes, "6x", "'x' is not a hexadecimal digit.")]
     [InlineData(ValueFormat.Json, "{\n  \"a\": }", "Invalid JSON: line 2, column 8.")]
-    public void What_cannot_be_read_says_why(ValueFormat format, string typed, string why)
+    public void Unparsable_input_reports_the_reason(ValueFormat format, string typed, string why)
     {
         Assert.False(ValueText.TryRead(typed, format, "{}", out _, out string? problem));
         Assert.Equal(why, problem);

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Client.Tests.Hosting;
 
 /// <summary>Goal: the instances of an application read what the others have protected, however they start.</summary>
-public sealed class DataProtectionTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class DataProtectionTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     private const int Hosts = 3;
 

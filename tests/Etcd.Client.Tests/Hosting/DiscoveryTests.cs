@@ -18,7 +18,7 @@ using Microsoft.Extensions.ServiceDiscovery;
 namespace Etcd.Client.Tests.Hosting;
 
 /// <summary>Goal: .NET's service discovery finds the endpoints that are in etcd, and those that come and go.</summary>
-public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class DiscoveryTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     private readonly string _service = $"orders{Guid.NewGuid():n}";
 
@@ -61,7 +61,7 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
     }
 
     [Fact]
-    public async Task Names_of_dns_are_not_looked_for_and_the_configuration_counts_first()
+    public async Task DNS_names_are_not_looked_up_and_configuration_takes_precedence()
     {
         await Manager.AddAsync("1", new EtcdServiceEndpoint("127.0.0.1:81"), cancellationToken: Token);
         await new EtcdEndpointManager(NewClient(), "services/a.example").AddAsync("1", new EtcdServiceEndpoint("127.0.0.1:82"), cancellationToken: Token);
@@ -74,7 +74,7 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
     }
 
     [Fact]
-    public async Task What_is_known_stays_while_etcd_is_away()
+    public async Task Known_endpoints_are_kept_during_an_outage()
     {
         InProcessMember mortal = Keep(await InProcessMember.StartAsync());
         FaultProxy proxy = Keep(FaultProxy.Start(mortal.Url));
@@ -94,7 +94,7 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
     }
 
     [Fact]
-    public async Task What_is_known_outlasts_the_providers_that_discovery_disposes_of()
+    public async Task Known_endpoints_outlive_a_disposed_provider()
     {
         FaultProxy proxy = NewProxy();
         await Manager.AddAsync("1", new EtcdServiceEndpoint("127.0.0.1:81"), cancellationToken: Token);
@@ -118,7 +118,7 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
     [InlineData("localhost")]
     [InlineData("LOCALHOST")]
     [InlineData("[::1]")]
-    public void This_machine_is_not_looked_for(string host) => Assert.False(new EtcdServiceDiscoveryOptions().Handles(host));
+    public void Local_host_names_are_not_looked_up(string host) => Assert.False(new EtcdServiceDiscoveryOptions().Handles(host));
 
     [Fact]
     public async Task An_endpoint_name_selects_its_address()
@@ -140,7 +140,7 @@ public sealed class DiscoveryTests(OurMember member) : ClientSuite, IClassFixtur
     }
 
     [Fact]
-    public async Task A_name_does_not_cost_a_request_its_TLS()
+    public async Task Endpoint_names_do_not_downgrade_a_request_from_TLS()
     {
         foreach ((string name, string address) in new[] { ("Http", "http://a:1/"), ("HttpsInlineCertFile", "https://a:2/") })
             await Manager.AddAsync(name, new EtcdServiceEndpoint(address, System.Text.Json.JsonElement.Parse($$"""{"name":"{{name}}"}""")), cancellationToken: Token);

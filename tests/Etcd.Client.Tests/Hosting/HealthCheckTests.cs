@@ -8,7 +8,7 @@ using Microsoft.Extensions.Hosting;
 namespace Etcd.Client.Tests.Hosting;
 
 /// <summary>Goal: in an outage, the health check responds by itself, as its user has chosen. Method: the client's own calls would never end.</summary>
-public sealed class HealthCheckTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class HealthCheckTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 

@@ -15,7 +15,7 @@ using OpenTelemetry.Trace;
 namespace Etcd.Client.Tests.Hosting;
 
 /// <summary>Goal: applications get clients as the conventions of .NET and Aspire have it.</summary>
-public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFixture<OurMember>
+public sealed class RegistrationTests(ClientServerFixture member) : ClientSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 
@@ -123,7 +123,7 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
     }
 
     [Fact]
-    public async Task Keyed_clients_are_apart()
+    public async Task Keyed_clients_are_independent()
     {
         HostApplicationBuilder builder = NewBuilder(("ConnectionStrings:one", $"Endpoints={Url};Namespace={Prefix}1/"), ("ConnectionStrings:two", $"Endpoints={Url};Namespace={Prefix}2/"));
         builder.AddKeyedEtcdClient("one");
@@ -240,7 +240,7 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
     [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 0)]
-    public async Task Spans_are_collected_but_where_that_is_disabled(bool disabled, int expected)
+    public async Task Spans_are_collected_unless_disabled(bool disabled, int expected)
     {
         var spans = new List<Activity>();
         HostApplicationBuilder builder = NewBuilder(("ConnectionStrings:etcd", Url));
@@ -263,7 +263,7 @@ public sealed class RegistrationTests(OurMember member) : ClientSuite, IClassFix
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Measurements_are_collected_but_where_that_is_disabled(bool disabled)
+    public async Task Metrics_are_collected_unless_disabled(bool disabled)
     {
         var reader = new NameReader();
         HostApplicationBuilder builder = NewBuilder(("ConnectionStrings:etcd", Url));

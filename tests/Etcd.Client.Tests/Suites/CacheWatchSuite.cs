@@ -7,7 +7,7 @@ public abstract class CacheWatchSuite : CoordinationSuite
 
     /// <summary>Method: many readers begin at different moments of the present and the past while transactions are written; all must hear the same.</summary>
     [Fact]
-    public async Task Watches_of_a_cache_tell_what_a_watch_of_the_cluster_tells()
+    public async Task Cache_watches_deliver_the_same_events_as_a_cluster_watch()
     {
         const int Writes = 300;
         const int Readers = 20;
@@ -44,7 +44,7 @@ public abstract class CacheWatchSuite : CoordinationSuite
 
     /// <summary>Method: a reader makes a copy of a view and what comes behind it; the copy is the cache's next view each time.</summary>
     [Fact]
-    public async Task A_view_and_what_is_told_from_behind_it_make_the_next_views()
+    public async Task A_view_plus_the_later_events_equals_the_current_view()
     {
         await using EtcdCache cache = await EtcdCache.StartAsync(Client, EtcdRange.Prefix(Prefix), Token);
         long last = 0;
@@ -90,7 +90,7 @@ public abstract class CacheWatchSuite : CoordinationSuite
     [InlineData(10, long.MaxValue)]
     [InlineData(1000, 1000)]
     [Trait("Category", "CI")]
-    public async Task The_past_goes_as_far_back_as_the_history(int revisions, long bytes)
+    public async Task A_cache_watch_can_start_only_within_the_retained_history(int revisions, long bytes)
     {
         var kept = new EtcdCacheOptions { HistoryRevisions = revisions, HistoryBytes = bytes };
         await using EtcdCache cache = await EtcdCache.StartAsync(Client, EtcdRange.Prefix(Prefix), kept, Token);
@@ -131,7 +131,7 @@ public abstract class CacheWatchSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_slow_reader_holds_up_nobody_and_hears_that_it_was_too_slow()
+    public async Task A_slow_cache_watcher_fails_without_blocking_others()
     {
         await using EtcdCache cache = await EtcdCache.StartAsync(
             Client, EtcdRange.Prefix(Prefix), new EtcdCacheOptions { HistoryRevisions = 20 }, Token);
@@ -165,7 +165,7 @@ public abstract class CacheWatchSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Filters_and_ranges_leave_out_what_is_not_wanted()
+    public async Task Filters_and_ranges_exclude_other_events()
     {
         await using EtcdCache cache = await EtcdCache.StartAsync(Client, EtcdRange.Prefix(Prefix), Token);
         long start = cache.Current.Revision + 1;
@@ -191,7 +191,7 @@ public abstract class CacheWatchSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Watchers_of_a_cache_that_ends_are_told()
+    public async Task Watchers_are_notified_when_their_cache_stops()
     {
         EtcdCache cache = await EtcdCache.StartAsync(Client, EtcdRange.Prefix(Prefix), Token);
         await using IAsyncEnumerator<EtcdWatchBatch> batches = cache.WatchAsync(EtcdRange.All, null, Token).GetAsyncEnumerator(Token);

@@ -137,7 +137,7 @@ public abstract class DistributedLockSuite : ClientSuite
     }
 
     [Fact]
-    public async Task A_semaphore_has_its_places()
+    public async Task A_semaphore_admits_holders_up_to_its_capacity()
     {
         IDistributedSemaphore name = NewProvider().CreateSemaphore(Name, 3);
 

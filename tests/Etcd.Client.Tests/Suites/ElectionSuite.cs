@@ -28,7 +28,7 @@ public abstract class ElectionSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Observers_hear_of_each_leader_and_of_what_it_says()
+    public async Task Observers_see_each_leader_and_its_proclamations()
     {
         var election = new EtcdElection(await NewSessionAsync(), Name);
         await using IAsyncEnumerator<EtcdKeyValue> observer = EtcdElection.ObserveAsync(Client, Name, Token).GetAsyncEnumerator(Token);
@@ -51,7 +51,7 @@ public abstract class ElectionSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_leader_that_comes_back_with_its_lease_leads_on()
+    public async Task A_leader_that_resumes_its_lease_stays_leader()
     {
         EtcdSession session = await NewSessionAsync();
         EtcdLeadership before = await new EtcdElection(session, Name).CampaignAsync("before", Token);
@@ -69,7 +69,7 @@ public abstract class ElectionSuite : CoordinationSuite
 
     /// <summary>As a proclamation that was cancelled and came through all the same.</summary>
     [Fact]
-    public async Task A_leader_whose_key_was_written_to_speaks_on()
+    public async Task A_leader_can_proclaim_after_its_key_was_overwritten()
     {
         EtcdSession session = await NewSessionAsync();
         await using EtcdLeadership leader = await new EtcdElection(session, Name).CampaignAsync("one", Token);

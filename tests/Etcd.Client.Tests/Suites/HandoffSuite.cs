@@ -53,7 +53,7 @@ public abstract class HandoffSuite : CoordinationSuite
     [InlineData(3)]
     [Trait("Category", "Random")]
     [Trait("Category", "CI")]
-    public async Task Places_go_in_order_while_connections_break_and_waiters_give_up(int places)
+    public async Task Locks_are_granted_in_order_while_connections_break_and_waiters_give_up(int places)
     {
         FaultProxy proxy = NewProxy();
         EtcdClient[] clients = [NewClient(proxy.Url), NewClient()];

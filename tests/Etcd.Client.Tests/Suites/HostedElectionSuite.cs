@@ -130,7 +130,7 @@ public abstract class HostedElectionSuite : ClientSuite
     [InlineData(12, 2)]
     [InlineData(30, 5)]
     [InlineData(6, 1)]
-    public void One_setting_moves_the_others(int timeToLive, int stopTimeout)
+    public void The_stop_timeout_follows_the_TTL_unless_it_is_set(int timeToLive, int stopTimeout)
     {
         var options = new EtcdLeaderElectionOptions { TimeToLive = TimeSpan.FromSeconds(timeToLive) };
 

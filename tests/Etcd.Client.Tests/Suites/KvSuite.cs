@@ -33,7 +33,7 @@ public abstract partial class KvSuite : ClientSuite
     }
 
     [Fact]
-    public async Task A_put_keeps_value_or_lease_where_asked()
+    public async Task A_put_keeps_value_or_lease_on_request()
     {
         EtcdClient client = NewClient();
         string key = Prefix + "kept";
@@ -105,7 +105,7 @@ public abstract partial class KvSuite : ClientSuite
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_listing_goes_on_over_lost_connections_without_a_key_twice()
+    public async Task A_listing_continues_over_lost_connections_without_a_key_twice()
     {
         FaultProxy proxy = NewProxy();
         IEtcdKv direct = NewClient().Kv;
@@ -247,7 +247,7 @@ public abstract partial class KvSuite : ClientSuite
     }
 
     [Fact]
-    public async Task Members_and_status_are_told()
+    public async Task Member_list_and_status_are_returned()
     {
         EtcdClient client = NewClient();
 

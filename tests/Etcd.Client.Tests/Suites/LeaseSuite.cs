@@ -8,7 +8,7 @@ namespace Etcd.Client.Tests.Suites;
 public abstract class LeaseSuite : ClientSuite
 {
     [Fact]
-    public async Task A_lease_is_granted_told_renewed_and_revoked()
+    public async Task A_lease_is_granted_queried_renewed_and_revoked()
     {
         EtcdClient client = NewClient();
         EtcdLeaseGrant grant = await client.Leases.GrantAsync(TimeSpan.FromSeconds(99.5), cancellationToken: Token);

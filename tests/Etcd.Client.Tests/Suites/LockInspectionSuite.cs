@@ -83,7 +83,7 @@ public abstract class LockInspectionSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task An_evicted_holder_is_told_and_a_later_acquisition_is_safe_from_the_same_eviction()
+    public async Task An_evicted_holder_is_notified_and_a_later_acquisition_is_safe_from_the_same_eviction()
     {
         EtcdLocks locks = NewLocks();
         EtcdLock held = await locks.AcquireAsync("report", Token);

@@ -42,7 +42,7 @@ public abstract class LockSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_try_takes_what_is_free_and_leaves_no_trace_of_itself_where_it_is_not()
+    public async Task A_try_acquires_a_free_lock_and_leaves_no_key_at_a_held_one()
     {
         var one = new EtcdMutex(await NewSessionAsync(), Name);
         var other = new EtcdMutex(await NewSessionAsync(), Name);
@@ -80,7 +80,7 @@ public abstract class LockSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_waiter_that_gives_up_is_out_of_the_line()
+    public async Task A_waiter_that_gives_up_leaves_the_wait_queue()
     {
         EtcdLock held = await new EtcdMutex(await NewSessionAsync(), Name).LockAsync(Token);
         using var giveUp = new CancellationTokenSource();
@@ -141,7 +141,7 @@ public abstract class LockSuite : CoordinationSuite
 
     /// <summary>The answer to the request that made the key is lost with its connection.</summary>
     [Fact]
-    public async Task A_lock_whose_answer_was_lost_is_found_again()
+    public async Task A_lock_whose_response_was_lost_is_found_again()
     {
         FaultProxy proxy = NewProxy();
         EtcdClient client = NewPlainClient(proxy.Url);
@@ -160,7 +160,7 @@ public abstract class LockSuite : CoordinationSuite
 
     /// <summary>The disposal returns; the key goes as soon as there is somebody to ask.</summary>
     [Fact]
-    public async Task A_release_that_nobody_hears_is_repeated()
+    public async Task A_release_is_retried_after_a_connection_failure()
     {
         FaultProxy proxy = NewProxy();
         EtcdClient client = NewClient(proxy.Url);
@@ -184,7 +184,7 @@ public abstract class LockSuite : CoordinationSuite
     /// <summary>Nothing answers, and no call ends by itself: the try ends all the same, and what comes of its request is taken away.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_try_that_nobody_answers_ends_and_leaves_no_key()
+    public async Task A_try_without_a_response_ends_and_leaves_no_key()
     {
         // The time of the try must not be over before its request was sent.
         var time = new FakeTimeProvider();
@@ -279,7 +279,7 @@ public abstract class LockSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_semaphore_has_so_many_holders_and_no_more()
+    public async Task A_semaphore_never_exceeds_its_capacity()
     {
         const int Places = 3;
         const int Users = 12;
@@ -302,7 +302,7 @@ public abstract class LockSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_place_of_a_semaphore_goes_to_who_waited_longest()
+    public async Task A_semaphore_slot_goes_to_the_longest_waiter()
     {
         var semaphore = new EtcdSemaphore(await NewSessionAsync(), Name, 2);
         EtcdLock one = await semaphore.AcquireAsync(Token);

@@ -26,7 +26,7 @@ public abstract class MaintenanceSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_snapshot_comes_as_a_stream_with_its_hash_behind_it()
+    public async Task A_snapshot_stream_ends_with_its_hash()
     {
         await Client.Kv.PutAsync(Prefix + "k", new byte[100_000], cancellationToken: Token);
         using var whole = new MemoryStream();
@@ -69,7 +69,7 @@ public abstract class MaintenanceSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task No_alarm_is_raised_and_a_leader_that_is_alone_stays()
+    public async Task No_alarms_are_listed_and_a_transfer_to_an_unknown_member_is_refused()
     {
         Assert.Empty(await Client.Maintenance.ListAlarmsAsync(cancellationToken: Token));
 

@@ -78,7 +78,7 @@ public abstract class NamedLockSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Readers_share_a_writer_does_not_and_a_semaphore_has_its_places()
+    public async Task Read_locks_are_shared_write_locks_exclusive_and_semaphores_bounded()
     {
         EtcdLocks locks = NewLocks();
         EtcdLocks others = NewLocks();
@@ -134,7 +134,7 @@ public abstract class NamedLockSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_waiter_that_is_cancelled_leaves_the_line()
+    public async Task A_cancelled_waiter_leaves_the_wait_queue()
     {
         await using EtcdLock held = await NewLocks().AcquireAsync(Name, Token);
         EtcdLocks locks = NewLocks();
@@ -254,7 +254,7 @@ public abstract class NamedLockSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Disposal_ends_a_wait_for_a_cluster_that_does_not_answer()
+    public async Task Disposal_ends_a_wait_for_a_cluster_that_does_not_respond()
     {
         FaultProxy proxy = NewProxy();
         proxy.Hold(ProxyDirection.ToClient);

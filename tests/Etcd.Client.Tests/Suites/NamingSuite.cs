@@ -26,7 +26,7 @@ public abstract class NamingSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Endpoints_of_others_are_read_and_what_is_none_is_passed_over()
+    public async Task Foreign_endpoints_are_read_and_invalid_entries_are_skipped()
     {
         await Client.Kv.PutAsync(Target + "/go", """{"Op":0,"Addr":"10.0.0.7:8080","Metadata":"v1"}""", cancellationToken: Token);
         await Client.Kv.PutAsync(Target + "/lower", """{"addr":"10.0.0.8:8080"}""", cancellationToken: Token);
@@ -46,7 +46,7 @@ public abstract class NamingSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Who_follows_knows_the_endpoints_after_each_revision()
+    public async Task Following_yields_the_endpoint_set_after_each_revision()
     {
         var manager = new EtcdEndpointManager(Client, Target);
         await manager.AddAsync("1", new EtcdServiceEndpoint("a:1"), cancellationToken: Token);

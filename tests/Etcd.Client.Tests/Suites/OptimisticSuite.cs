@@ -72,7 +72,7 @@ public abstract class OptimisticSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Parts_of_a_listing_are_of_one_revision()
+    public async Task Pages_of_a_listing_have_the_same_revision()
     {
         for (int i = 0; i < 25; i++)
             await Client.Kv.PutAsync(Prefix + $"{i:d2}", "old", cancellationToken: Token);

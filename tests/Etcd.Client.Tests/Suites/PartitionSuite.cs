@@ -131,7 +131,7 @@ public abstract class PartitionSuite : WorkSuite
     }
 
     [Fact]
-    public async Task The_partitions_of_a_crashed_instance_move_when_its_lease_ends()
+    public async Task The_partitions_of_a_crashed_instance_move_when_its_lease_expires()
     {
         WorkInstance first = await JoinAsync(6);
         await JoinAsync(6);
@@ -145,7 +145,7 @@ public abstract class PartitionSuite : WorkSuite
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task An_evicted_owner_is_told_and_claims_again_with_a_higher_fence(bool revokes)
+    public async Task An_evicted_owner_is_notified_and_claims_again_with_a_higher_fence(bool revokes)
     {
         WorkInstance instance = await JoinAsync(1);
         await BalancedAsync(1);

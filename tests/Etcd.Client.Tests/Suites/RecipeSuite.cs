@@ -4,7 +4,7 @@ namespace Etcd.Client.Tests.Suites;
 public abstract class RecipeSuite : CoordinationSuite
 {
     [Fact]
-    public async Task A_barrier_holds_those_who_come_until_it_is_taken_down()
+    public async Task A_barrier_blocks_waiters_until_it_is_released()
     {
         var barrier = new EtcdBarrier(Client, Prefix + "barrier");
         await barrier.WaitAsync(Token);
@@ -22,7 +22,7 @@ public abstract class RecipeSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task A_barrier_of_a_session_goes_with_it()
+    public async Task A_barrier_is_released_when_its_session_ends()
     {
         var barrier = new EtcdBarrier(Client, Prefix + "barrier");
         EtcdSession session = await NewSessionAsync();

@@ -68,7 +68,7 @@ public abstract class RollbackSuite : ClientSuite
     /// <summary>Many small values in a row make pages long, so the next page has many large ones.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Large_values_between_small_ones_suit_a_client_that_takes_short_answers()
+    public async Task Large_values_between_small_ones_suit_a_client_that_takes_short_responses()
     {
         EtcdClient client = NewClient(configure: static options => options.MaxReceiveMessageSize = 1_500_000);
         string large = new('x', 700_000);
@@ -84,7 +84,7 @@ public abstract class RollbackSuite : ClientSuite
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task What_others_write_meanwhile_is_kept_and_reported()
+    public async Task Concurrent_writes_are_kept_and_reported()
     {
         EtcdClient client = NewClient();
         EtcdClient other = NewClient();
@@ -117,7 +117,7 @@ public abstract class RollbackSuite : ClientSuite
     [InlineData(true, "delete")]
     [InlineData(false, "nothing")]
     [InlineData(false, "restore and delete")]
-    public async Task After_a_lost_answer_no_key_is_created_that_somebody_has_deleted(bool isCarriedOut, string others)
+    public async Task After_a_lost_response_no_key_is_created_that_somebody_has_deleted(bool isCarriedOut, string others)
     {
         EtcdClient client = NewClient();
         foreach (string name in new[] { "a", "b", "c" })
@@ -128,8 +128,8 @@ public abstract class RollbackSuite : ClientSuite
         // The first transaction only asks whether the others are allowed.
         int transactions = 0;
         FaultProxy proxy = NewProxy();
-        IEtcdClient losing = BetweenKv.Create(NewPlainClient(proxy.Url), (name, _, go) =>
-            name == nameof(IEtcdKv.CommitAsync) && ++transactions == 2 ? Between.Answer(LoseAsync(go)) : go());
+        IEtcdClient losing = KvInterceptor.Create(NewPlainClient(proxy.Url), (name, _, go) =>
+            name == nameof(IEtcdKv.CommitAsync) && ++transactions == 2 ? InterceptingProxy.Answer(LoseAsync(go)) : go());
         EtcdRollbackResult result = await losing.RollbackAsync(EtcdRange.Prefix(Prefix), EtcdPointInTime.AtRevision(then), cancellationToken: Token);
 
         Assert.Equal(isCarriedOut ? ["b=old", "c=old"] : ["a=old", "b=old", "c=old"], await ContentAsync(client, 0));
@@ -153,7 +153,7 @@ public abstract class RollbackSuite : ClientSuite
     }
 
     [Fact]
-    public async Task A_key_gets_its_lease_back_if_that_lives_and_stays_away_if_not()
+    public async Task A_leased_key_is_restored_only_if_its_lease_is_alive()
     {
         EtcdClient client = NewClient();
         EtcdLeaseId living = (await client.Leases.GrantAsync(TimeSpan.FromMinutes(5), cancellationToken: Token)).Id;
@@ -177,7 +177,7 @@ public abstract class RollbackSuite : ClientSuite
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Keys_whose_lease_ends_during_the_rollback_stay_away()
+    public async Task Keys_whose_lease_expires_during_the_rollback_are_not_restored()
     {
         EtcdClient client = NewClient();
         EtcdLeaseId lease = (await client.Leases.GrantAsync(TimeSpan.FromMinutes(5), cancellationToken: Token)).Id;

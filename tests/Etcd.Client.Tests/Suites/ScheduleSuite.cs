@@ -261,7 +261,7 @@ public abstract partial class ScheduleSuite : WorkSuite
     }
 
     [Fact]
-    public async Task An_evicted_run_is_told_and_cannot_write_its_result()
+    public async Task An_evicted_run_is_notified_and_cannot_write_its_result()
     {
         var released = new TaskCompletionSource();
         _job = _ => released.Task;

@@ -53,7 +53,7 @@ public abstract class StmSuite : CoordinationSuite
     [InlineData(EtcdIsolation.Serializable, 2)]
     [InlineData(EtcdIsolation.RepeatableReads, 2)]
     [InlineData(EtcdIsolation.ReadCommitted, 1)]
-    public async Task What_was_read_and_has_changed_makes_another_attempt_but_where_that_is_allowed(EtcdIsolation isolation, int attempts)
+    public async Task A_changed_read_causes_a_retry_unless_the_isolation_level_allows_it(EtcdIsolation isolation, int attempts)
     {
         await Client.Kv.PutAsync(A, "old", cancellationToken: Token);
         int attempt = 0;
@@ -81,7 +81,7 @@ public abstract class StmSuite : CoordinationSuite
     [InlineData(EtcdIsolation.Serializable, 1)]
     [InlineData(EtcdIsolation.RepeatableReads, 1)]
     [InlineData(EtcdIsolation.ReadCommitted, 1)]
-    public async Task What_is_written_without_being_read_conflicts_in_a_snapshot_only(EtcdIsolation isolation, int attempts)
+    public async Task A_blind_write_conflicts_only_under_snapshot_isolation(EtcdIsolation isolation, int attempts)
     {
         await Client.Kv.PutAsync(A, "1", cancellationToken: Token);
         int attempt = 0;
@@ -173,7 +173,7 @@ public abstract class StmSuite : CoordinationSuite
     }
 
     [Fact]
-    public async Task Attempts_are_limited_where_asked()
+    public async Task Attempts_are_limited_on_request()
     {
         int attempt = 0;
         EtcdException conflict = await Assert.ThrowsAsync<EtcdException>(async () => await Client.Kv.RunStmAsync(
@@ -193,7 +193,7 @@ public abstract class StmSuite : CoordinationSuite
 
     /// <summary>Keys that are named before are read in one request, all at one revision.</summary>
     [Fact]
-    public async Task Keys_are_read_before_where_asked()
+    public async Task Prefetched_keys_are_read_before_the_function_runs()
     {
         await Client.Kv.PutAsync(A, "1", cancellationToken: Token);
         int attempt = 0;
@@ -215,7 +215,7 @@ public abstract class StmSuite : CoordinationSuite
 
     /// <summary>The revision of the first read is compacted before the second: a new attempt reads at a new one.</summary>
     [Fact]
-    public async Task A_compaction_during_an_attempt_makes_another()
+    public async Task A_compaction_during_an_attempt_causes_a_retry()
     {
         await Client.Kv.PutAsync(A, "1", cancellationToken: Token);
         int attempt = 0;

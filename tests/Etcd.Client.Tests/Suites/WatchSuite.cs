@@ -161,7 +161,7 @@ public abstract class WatchSuite : ClientSuite
     }
 
     [Fact]
-    public async Task A_compacted_start_is_told_with_the_compact_revision()
+    public async Task A_compacted_start_revision_fails_with_the_compact_revision()
     {
         EtcdClient client = NewClient();
         long first = (await client.Kv.PutAsync(Prefix + "k", "1", cancellationToken: Token)).Revision;
@@ -177,7 +177,7 @@ public abstract class WatchSuite : ClientSuite
     }
 
     [Fact]
-    public async Task A_watch_lists_again_after_a_compaction_where_asked()
+    public async Task A_watch_lists_again_after_a_compaction_on_request()
     {
         EtcdClient client = NewClient();
         long first = (await client.Kv.PutAsync(Prefix + "gone", "1", cancellationToken: Token)).Revision;
@@ -265,7 +265,7 @@ public abstract class WatchSuite : ClientSuite
     }
 
     [Fact]
-    public async Task Progress_tells_up_to_where_all_was_told()
+    public async Task A_progress_notification_reports_the_delivered_revision()
     {
         EtcdClient client = NewClient();
         var options = new EtcdWatchOptions { ReportProgress = true };
@@ -286,7 +286,7 @@ public abstract class WatchSuite : ClientSuite
     }
 
     [Fact]
-    public async Task A_new_connection_is_told_before_what_comes_by_it()
+    public async Task A_reconnect_is_reported_before_its_events()
     {
         FaultProxy proxy = NewProxy();
         EtcdClient writer = NewClient();

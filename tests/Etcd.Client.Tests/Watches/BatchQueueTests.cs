@@ -9,7 +9,7 @@ public sealed class BatchQueueTests
     public async Task Batches_come_once_and_in_order_however_fast_the_reader_is()
     {
         const int Batches = 100_000;
-        var wakes = new ReaderWakes(TimeProvider.System);
+        var wakes = new WatchReaderScheduler(TimeProvider.System);
         var queue = new BatchQueue(int.MaxValue, long.MaxValue, wakes);
         var adding = Task.Run(
             () =>
@@ -36,9 +36,9 @@ public sealed class BatchQueueTests
     }
 
     [Fact]
-    public async Task Readers_go_on_when_all_that_came_is_added()
+    public async Task Readers_resume_only_when_the_scheduler_starts_them()
     {
-        var wakes = new ReaderWakes(TimeProvider.System);
+        var wakes = new WatchReaderScheduler(TimeProvider.System);
         var queue = new BatchQueue(10, 1000, wakes);
         ValueTask<EtcdWatchBatch?> waiting = queue.ReadAsync(out _);
 
@@ -52,9 +52,9 @@ public sealed class BatchQueueTests
     }
 
     [Fact]
-    public async Task The_end_comes_behind_what_is_there_and_stays()
+    public async Task Completion_follows_the_queued_batches_and_is_permanent()
     {
-        var queue = new BatchQueue(10, 1000, new ReaderWakes(TimeProvider.System));
+        var queue = new BatchQueue(10, 1000, new WatchReaderScheduler(TimeProvider.System));
         queue.Add(Batch(1));
         queue.End(new InvalidOperationException("over"));
         queue.Add(Batch(2));
@@ -67,7 +67,7 @@ public sealed class BatchQueueTests
     [Fact]
     public async Task A_wait_ends_with_the_end_of_the_watch()
     {
-        var queue = new BatchQueue(10, 1000, new ReaderWakes(TimeProvider.System));
+        var queue = new BatchQueue(10, 1000, new WatchReaderScheduler(TimeProvider.System));
         ValueTask<EtcdWatchBatch?> waiting = queue.ReadAsync(out _);
         Assert.False(waiting.IsCompleted);
 
@@ -81,7 +81,7 @@ public sealed class BatchQueueTests
     public async Task A_reader_that_gives_up_gets_nothing_more()
     {
         using var giveUp = new CancellationTokenSource();
-        var queue = new BatchQueue(10, 1000, new ReaderWakes(TimeProvider.System));
+        var queue = new BatchQueue(10, 1000, new WatchReaderScheduler(TimeProvider.System));
         ValueTask<EtcdWatchBatch?> waiting = queue.ReadAsync(out _);
 
         queue.CancelRead(giveUp.Token);
@@ -95,7 +95,7 @@ public sealed class BatchQueueTests
     [Fact]
     public async Task A_full_queue_is_paused_until_half_of_it_is_taken()
     {
-        var queue = new BatchQueue(4, 1000, new ReaderWakes(TimeProvider.System));
+        var queue = new BatchQueue(4, 1000, new WatchReaderScheduler(TimeProvider.System));
         for (int revision = 1; revision <= 4; revision++)
         {
             Assert.True(queue.HasRoom());
@@ -114,7 +114,7 @@ public sealed class BatchQueueTests
     public async Task A_reader_that_blocks_its_thread_does_not_hold_up_the_others()
     {
         const int Readers = 200;
-        var wakes = new ReaderWakes(TimeProvider.System);
+        var wakes = new WatchReaderScheduler(TimeProvider.System);
         BatchQueue[] queues = [.. Enumerable.Range(0, Readers).Select(_ => new BatchQueue(10, 1000, wakes))];
         using var others = new CountdownEvent(Readers - 1);
         Task[] reading = [.. queues.Select(async (queue, i) =>

@@ -25,7 +25,7 @@ public sealed class EarlyProgressTests : ClientSuite, IAsyncLifetime
     public async ValueTask InitializeAsync() => _server = Keep(await ScriptedServer.StartAsync(_watches, Token));
 
     [Fact]
-    public async Task A_change_that_comes_behind_the_progress_is_told()
+    public async Task An_event_after_an_early_progress_notification_is_delivered()
     {
         await using IAsyncEnumerator<EtcdWatchBatch> batches = NewClient().Watch.WatchAsync(EtcdRange.Single("k"), Progress, Token).GetAsyncEnumerator(Token);
         Task<EtcdWatchBatch> next = NextAsync(batches);
@@ -43,7 +43,7 @@ public sealed class EarlyProgressTests : ClientSuite, IAsyncLifetime
     [Theory]
     [InlineData(true, 6)]
     [InlineData(false, 11)]
-    public async Task Another_connection_goes_on_where_all_was_told_for_certain(bool ofAllWatches, long expected)
+    public async Task A_reconnect_resumes_from_the_last_reliable_progress_revision(bool ofAllWatches, long expected)
     {
         await using IAsyncEnumerator<EtcdWatchBatch> batches = NewClient().Watch.WatchAsync(EtcdRange.Single("k"), Progress, Token).GetAsyncEnumerator(Token);
         Task<EtcdWatchBatch> next = NextAsync(batches);

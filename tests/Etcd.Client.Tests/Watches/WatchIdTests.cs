@@ -97,7 +97,7 @@ public sealed class WatchIdTests : ClientSuite, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_refusal_that_answers_nothing_ends_the_watches()
+    public async Task A_refusal_that_matches_no_request_ends_the_watches()
     {
         EtcdClient client = NewClient();
         Task<EtcdWatcher> first = StartAsync(client, "a");

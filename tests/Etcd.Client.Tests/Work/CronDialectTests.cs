@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.Client.Tests.Work;
 
 /// <summary>Goal: days are those of Unix cron, and an expression that means other days in Quartz is warned of.</summary>
-public sealed class CronDialectTests(OurMember member) : IClassFixture<OurMember>
+public sealed class CronDialectTests(ClientServerFixture member) : IClassFixture<ClientServerFixture>
 {
     [Theory]
     [InlineData("0 0 12 ? * 2", "Tuesday", "MON")]

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Client.Tests.Work;
 
 /// <summary>Goal: mistakes in schedules and partitions fail at startup with their cause, and the fakes behave as claims do.</summary>
-public sealed class WorkRegistrationTests(OurMember member) : WorkSuite, IClassFixture<OurMember>
+public sealed class WorkRegistrationTests(ClientServerFixture member) : WorkSuite, IClassFixture<ClientServerFixture>
 {
     protected override string Url => member.Url;
 

@@ -6,9 +6,9 @@ namespace Etcd.CommandLine.Tests.Cluster;
 /// <summary>Goal: the commands for members do what etcdctl 3.5.16 does not have; the rest is in the transcripts of Etcd.Interop.Tests. Method: a member in this process.</summary>
 public sealed class ClusterCommandTests : IAsyncLifetime
 {
-    private AskedMember _member = null!;
+    private CtlTestMember _member = null!;
 
-    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
+    public async ValueTask InitializeAsync() => _member = await CtlTestMember.StartAsync();
 
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 
@@ -59,7 +59,7 @@ public sealed class ClusterCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task What_a_killed_command_has_left_of_a_snapshot_is_deleted_by_the_next()
+    public async Task Snapshot_save_deletes_partial_files_left_by_a_killed_command()
     {
         DirectoryInfo folder = Directory.CreateTempSubdirectory("snapshot-");
         string file = Path.Combine(folder.FullName, "saved.db");

@@ -19,7 +19,7 @@ public sealed class CompletionTests
     [InlineData("completion |", "bash\nzsh\nfish\npowershell\n:4\n")]
     [InlineData("get |", ":0\n")]
     [InlineData("nothing |x", ":0\n")]
-    public async Task What_may_stand_at_the_cursor_is_proposed(string line, string expected)
+    public async Task Completions_match_the_cursor_position(string line, string expected)
     {
         int begun = line.Contains('|', StringComparison.Ordinal) ? line.IndexOf('|', StringComparison.Ordinal) : line.LastIndexOf(' ') + 1;
         string[] words = [.. line[..begun].Split(' ', StringSplitOptions.RemoveEmptyEntries), line[begun..].TrimStart('|')];

@@ -7,11 +7,11 @@ public sealed class ConfigCommandTests : IAsyncLifetime
 {
     private const string Import = "config import app - --format env";
 
-    private AskedMember _member = null!;
+    private CtlTestMember _member = null!;
 
     public async ValueTask InitializeAsync()
     {
-        _member = await AskedMember.StartAsync();
+        _member = await CtlTestMember.StartAsync();
         using var folder = new TempFolder();
         await _member.AskAsync("config", "import", "app", folder.Write("a.json", """{"Limit": 1, "Db": {"Password": "x y"}}"""), "--author=ann");
     }

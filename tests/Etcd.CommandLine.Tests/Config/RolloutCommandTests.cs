@@ -11,9 +11,9 @@ public sealed class RolloutCommandTests : IAsyncLifetime
 {
     private const string Import = "config import app - --format env --author ann";
 
-    private AskedMember _member = null!;
+    private CtlTestMember _member = null!;
 
-    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
+    public async ValueTask InitializeAsync() => _member = await CtlTestMember.StartAsync();
 
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 

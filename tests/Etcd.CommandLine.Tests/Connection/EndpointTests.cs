@@ -18,7 +18,7 @@ public sealed class EndpointTests
     [InlineData("127.0.0.1:PORT, :PORT")]
     public async Task Without_a_host_it_is_this_machine(string form)
     {
-        await using AskedMember member = await AskedMember.StartAsync();
+        await using CtlTestMember member = await CtlTestMember.StartAsync();
         string endpoints = form.Replace("PORT", member.Endpoint.Split(':')[1], StringComparison.Ordinal);
         Assert.Equal(new CommandResult(0, "OK\n", ""), await Ctl.RunAsync("--endpoints", endpoints, "put", "a", "1"));
     }
@@ -30,7 +30,7 @@ public sealed class EndpointTests
     [InlineData("lease list --command-timeout=0", 0)]
     public async Task Zero_means_what_it_does_in_etcd(string command, int exitCode)
     {
-        await using AskedMember member = await AskedMember.StartAsync();
+        await using CtlTestMember member = await CtlTestMember.StartAsync();
         CommandResult result = await Ctl.RunAsync(["--endpoints", member.Endpoint, .. command.Split(' ')]);
         Assert.True(result.ExitCode == exitCode, result.ToString());
     }
@@ -41,17 +41,17 @@ public sealed class EndpointTests
     {
         using var silent = new TcpListener(IPAddress.Loopback, 0);
         silent.Start();
-        await using AskedMember member = await AskedMember.StartAsync();
+        await using CtlTestMember member = await CtlTestMember.StartAsync();
         CommandResult result = await Ctl.RunAsync(
             $"--endpoints={silent.LocalEndpoint},{member.Endpoint}", "--dial-timeout=0", "--command-timeout=1m", "put", "a", "1");
         Assert.True(result.ExitCode == 0, result.ToString());
     }
 
     [Fact]
-    public async Task A_certificate_of_another_authority_is_refused_with_the_flag_that_names_authorities()
+    public async Task Untrusted_server_certificate_is_rejected_with_a_hint_to_use_cacert()
     {
-        using var authority = new TestAuthority();
-        using var other = new TestAuthority();
+        using var authority = new TestCa();
+        using var other = new TestCa();
         TestCertificate certificate = authority.Issue("member", ["127.0.0.1"]);
         await using InProcessMember member = await InProcessMember.StartAsync(
             "https://127.0.0.1:0", options => options with { CertFile = certificate.File, KeyFile = certificate.Key });
@@ -66,7 +66,7 @@ public sealed class EndpointTests
     public async Task A_certificate_may_come_from_a_pipe()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "needs Linux's /dev/fd");
-        using var authority = new TestAuthority();
+        using var authority = new TestCa();
         TestCertificate certificate = authority.Issue("member", ["127.0.0.1"]);
         await using InProcessMember member = await InProcessMember.StartAsync(
             "https://127.0.0.1:0", options => options with { CertFile = certificate.File, KeyFile = certificate.Key });
@@ -87,7 +87,7 @@ public sealed class EndpointTests
     [InlineData("open missing.pem: no such file or directory (--dest-cacert)", "make-mirror", "127.0.0.1:PORT", "--dest-cacert", "missing.pem")]
     public async Task A_certificate_that_is_missing_is_named_with_its_flag(string cause, params string[] arguments)
     {
-        await using AskedMember member = await AskedMember.StartAsync();
+        await using CtlTestMember member = await CtlTestMember.StartAsync();
         string Fill(string text) => text.Replace("127.0.0.1:PORT", member.Endpoint, StringComparison.Ordinal).Replace("OTHER", typeof(Ctl).Assembly.Location, StringComparison.Ordinal);
         string[] words = [.. arguments.Select(Fill), .. arguments[0] == "make-mirror" ? [] : new[] { "get", "a" }];
         Assert.Equal(new CommandResult(128, "", $"Error: {Fill(cause)}\n"), await member.RunAsync(words));

@@ -49,7 +49,7 @@ public sealed class FailOverTests
     [Trait("Category", "CI")]
     public async Task A_keep_alive_leaves_a_silent_member()
     {
-        await using AskedMember member = await AskedMember.StartAsync();
+        await using CtlTestMember member = await CtlTestMember.StartAsync();
         await using var one = FaultProxy.Start("http://" + member.Endpoint);
         await using var other = FaultProxy.Start("http://" + member.Endpoint);
         string lease = (await member.AskAsync("lease", "grant", "600")).Split(' ')[1];

@@ -21,7 +21,7 @@ public sealed class GoTextTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_text_survive()
+    public void Invalid_UTF8_bytes_round_trip()
     {
         byte[] bytes = [0x6b, 0xff, 0xc3, 0x28, 0xe2, 0x82, 0xac, 0x80];
         string text = RawText.Decode(bytes);
@@ -38,7 +38,7 @@ public sealed class GoTextTests
     [InlineData("\"\\x1\"")]
     [InlineData("\"\\400\"")]
     [InlineData("\"\\ud800\"")]
-    public void What_is_no_quoted_text_is_not_taken(string text) => Assert.Equal(0, GoQuoted.Take(text, out _));
+    public void Invalid_quoted_string_is_rejected(string text) => Assert.Equal(0, GoQuoted.Take(text, out _));
 
     [Theory]
     [InlineData(0, "0 B")]

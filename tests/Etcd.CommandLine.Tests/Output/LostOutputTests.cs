@@ -8,11 +8,11 @@ public sealed class LostOutputTests : IAsyncLifetime
 {
     private const string Bash = "/bin/bash";
 
-    private AskedMember _member = null!;
+    private CtlTestMember _member = null!;
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
-    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
+    public async ValueTask InitializeAsync() => _member = await CtlTestMember.StartAsync();
 
     public ValueTask DisposeAsync() => _member?.DisposeAsync() ?? default;
 
@@ -36,7 +36,7 @@ public sealed class LostOutputTests : IAsyncLifetime
     [InlineData("version")]
     [InlineData("help get")]
     [InlineData("member list")]
-    public async Task A_full_disk_is_told_of(string command)
+    public async Task Full_disk_is_reported(string command)
     {
         Assert.SkipUnless(File.Exists("/dev/full"), "this machine has no /dev/full");
         string line = $"""ETCDCTL_ENDPOINTS="$1" "$0" {command} > /dev/full""";

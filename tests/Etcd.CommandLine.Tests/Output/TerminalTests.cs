@@ -28,10 +28,10 @@ public sealed class TerminalTests
     /// <summary>Programs that share a terminal share this setting, and some leave it behind.</summary>
     [Fact]
     [Needs(Perl)]
-    public async Task A_terminal_that_does_not_block_gets_a_long_answer_whole()
+    public async Task Nonblocking_terminal_receives_long_output_completely()
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "script has other options elsewhere");
-        await using AskedMember member = await AskedMember.StartAsync();
+        await using CtlTestMember member = await CtlTestMember.StartAsync();
         string value = new('v', 100_000);
         await member.RunAsync(["put", "k", value]);
         string record = Path.GetTempFileName();

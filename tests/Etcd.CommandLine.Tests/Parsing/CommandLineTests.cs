@@ -47,7 +47,7 @@ public sealed class CommandLineTests
     [InlineData("show --timeout=5", "invalid argument \"5\" for \"--timeout\" flag: time: missing unit in duration \"5\"")]
     [InlineData("show --timeout=", "invalid argument \"\" for \"--timeout\" flag: time: invalid duration \"\"")]
     [InlineData("show --limit=x --nothing", "invalid argument \"x\" for \"--limit\" flag: strconv.ParseInt: parsing \"x\": invalid syntax")]
-    public async Task What_cannot_be_read_is_named_and_the_usage_follows(string line, string cause)
+    public async Task Parse_error_is_reported_with_the_usage(string line, string cause)
     {
         CommandResult result = await Ctl.RunAsync(new SampleProgram(), line.Split(' '));
         Assert.Equal((1, ""), (result.ExitCode, result.Stdout));

@@ -25,7 +25,7 @@ public sealed class VariableTests
     [Theory]
     [InlineData("SAMPLE_TIMEOUT", "7", "missing unit in duration")]
     [InlineData("SAMPLE_TIMEOUTS", "7s", "unrecognized environment variable")]
-    public async Task A_variable_that_has_no_effect_is_told_of(string name, string value, string cause)
+    public async Task Ignored_variable_is_reported(string name, string value, string cause)
     {
         CommandResult result = await RunAsync(["show"], (name, value));
         Assert.Contains("timeout=5s", result.Stdout, StringComparison.Ordinal);

@@ -32,7 +32,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     {
         _member = await InProcessMember.StartAsync(configure: options => options with
         {
-            Archive = new ArchivePlace(Archive, ""),
+            Archive = new ArchiveLocation(Archive, ""),
             ArchivePace = new ArchiveOptions { Interval = TimeSpan.FromMilliseconds(20) },
         });
         // It has nothing from before its first state.
@@ -214,7 +214,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_drill_with_the_same_ids_in_the_same_archive_is_never_restored_by_accident()
     {
-        await using (InProcessMember drill = await InProcessMember.StartAsync(configure: options => options with { Archive = new ArchivePlace(Archive, "") }))
+        await using (InProcessMember drill = await InProcessMember.StartAsync(configure: options => options with { Archive = new ArchiveLocation(Archive, "") }))
         {
             await using var client = new EtcdClient(drill.Url);
             for (int i = 0; i < 9; i++)
@@ -229,7 +229,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_archive_is_not_trusted_with_the_present_state()
+    public async Task Corrupt_archive_is_rejected_as_the_pre_restore_backup()
     {
         foreach (string piece in Directory.EnumerateFiles(Archive, "*-*-4-*.wal.gz", SearchOption.AllDirectories))
             await File.WriteAllTextAsync(piece, "damaged", TestContext.Current.CancellationToken);
@@ -279,7 +279,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_damaged_snapshot_is_refused_before_anything_is_saved(bool isDryRun)
+    public async Task Corrupt_snapshot_is_rejected_before_anything_is_saved(bool isDryRun)
     {
         byte[] content = await File.ReadAllBytesAsync(_temp.File("old.db"), TestContext.Current.CancellationToken);
         content[content.Length / 2] ^= 1;
@@ -335,7 +335,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     }
 
     private IReadOnlyList<Timeline> Timelines() => new ArchiveReader(
-        new FolderTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work)).List();
+        new DirectoryArchiveTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work)).List();
 
     private Task UntilArchivedAsync(long revision) => UntilAsync(() => Timelines().Any(timeline => timeline.LastRevision >= revision));
 

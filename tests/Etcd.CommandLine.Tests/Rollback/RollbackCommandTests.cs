@@ -47,7 +47,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Answers_have_the_formats_of_other_commands()
+    public async Task Output_supports_the_standard_formats()
     {
         Assert.Equal(
             """{"revision":4,"changes":[{"action":"restore","key":"b3RoZXI=","now":{"mod_revision":8,"value":"Mg=="},"then":{"mod_revision":4,"value":"MQ=="}}]}""" + "\n",
@@ -81,7 +81,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("config/", true)]
     [InlineData("other", false)]
-    public async Task Who_forgets_that_a_folder_is_no_key_is_told(string key, bool isTold)
+    public async Task Rollback_of_a_prefix_as_a_single_key_gets_a_hint(string key, bool isTold)
     {
         await SucceedAsync("rollback", "other", "--to", "4");
         foreach (string[] flags in (string[][])[[], ["--dry-run"]])

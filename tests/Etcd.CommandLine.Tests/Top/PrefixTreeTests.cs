@@ -11,7 +11,7 @@ public sealed class PrefixTreeTests
     private const int Lines = 10;
 
     [Fact]
-    public void A_prefix_counts_without_those_below_it_that_are_told()
+    public void Prefix_weight_excludes_its_reported_children()
     {
         var tree = new PrefixTree((byte)'/', Lines);
         Add(tree, "/pods/default/", 20, 10);
@@ -26,7 +26,7 @@ public sealed class PrefixTreeTests
     }
 
     [Fact]
-    public void A_heavy_key_is_told_by_itself()
+    public void Heavy_key_is_reported_separately()
     {
         var tree = new PrefixTree((byte)'/', Lines);
         Add(tree, "config/", 10, 1);
@@ -37,7 +37,7 @@ public sealed class PrefixTreeTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void What_was_forgotten_would_not_have_been_told() => Seeded.Each(3, seed =>
+    public void Pruned_prefixes_would_not_have_been_reported() => Seeded.Each(3, seed =>
     {
         var random = new Random(seed);
         EtcdKey[] keys = [.. Enumerable.Range(0, 5000).Select(_ => RandomKey(random)).Distinct().Order()];

@@ -5,14 +5,14 @@ namespace Etcd.CommandLine.Tests.Top;
 /// <summary>Goal: <c>top --once</c> tells what fills the store, and what was written last. Method: a member in this process.</summary>
 public sealed class TopCommandTests : IAsyncLifetime
 {
-    private AskedMember _member = null!;
+    private CtlTestMember _member = null!;
 
-    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
+    public async ValueTask InitializeAsync() => _member = await CtlTestMember.StartAsync();
 
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 
     [Fact]
-    public async Task A_small_store_is_told_exactly()
+    public async Task Small_store_is_reported_exactly()
     {
         await _member.AskAsync("put", "config/big", new string('x', 5000));
         await _member.AskAsync("put", "config/small", "1");
@@ -67,7 +67,7 @@ public sealed class TopCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task After_a_compaction_the_writes_since_then_are_told()
+    public async Task Writes_since_the_last_compaction_are_reported()
     {
         foreach (int i in Enumerable.Range(0, 8))
             await _member.AskAsync("put", $"k{i}", "1");

@@ -9,7 +9,7 @@ public sealed class DeniedLoadTests
     [Fact]
     public async Task Denied_writes_are_one_error()
     {
-        await using AskedMember member = await AskedMember.StartAsync();
+        await using CtlTestMember member = await CtlTestMember.StartAsync();
         await member.AskAsync("user", "add", "root:secret");
         await member.AskAsync("user", "add", "ann:secret");
         await member.AskAsync("auth", "enable");

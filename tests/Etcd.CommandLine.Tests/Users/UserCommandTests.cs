@@ -5,9 +5,9 @@ namespace Etcd.CommandLine.Tests.Users;
 /// <summary>Goal: passwords are asked for, and taken as they are. The rest is in the transcripts of Etcd.Interop.Tests. Method: a member in this process.</summary>
 public sealed class UserCommandTests : IAsyncLifetime
 {
-    private AskedMember _member = null!;
+    private CtlTestMember _member = null!;
 
-    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
+    public async ValueTask InitializeAsync() => _member = await CtlTestMember.StartAsync();
 
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 

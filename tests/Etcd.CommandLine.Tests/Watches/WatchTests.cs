@@ -25,7 +25,7 @@ public sealed class WatchTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_watch_continues_behind_what_it_has_shown()
+    public async Task Watch_resumes_after_the_last_printed_event()
     {
         await PutAsync("a", "0");
         await using var watch = new RunningCommand("--endpoints", _proxy.Url, "watch", "a", "--rev=2");
@@ -87,7 +87,7 @@ public sealed class WatchTests : IAsyncLifetime
     [InlineData("watch a b c", "bad number of arguments")]
     [InlineData("watch a --", "bad number of arguments (found separator --, but no commands)")]
     [InlineData("watch -- echo", "bad number of arguments")]
-    public async Task Arguments_that_make_no_watch_are_refused(string line, string cause) =>
+    public async Task Invalid_watch_arguments_are_rejected(string line, string cause) =>
         Assert.Equal(new TestKit.Processes.CommandResult(128, "", $"Error: {cause}\n"), await Ctl.RunAsync(line.Split(' ')));
 
     private async Task PutAsync(string key, string value) =>

@@ -13,9 +13,9 @@ public sealed class WorkCommandTests : IAsyncLifetime
     // The fields that a member of 0.2.0 lacks.
     private const string Current = ""","version":1,"joined":"2130-01-01T00:00:00Z" """;
 
-    private AskedMember _member = null!;
+    private CtlTestMember _member = null!;
 
-    public async ValueTask InitializeAsync() => _member = await AskedMember.StartAsync();
+    public async ValueTask InitializeAsync() => _member = await CtlTestMember.StartAsync();
 
     public ValueTask DisposeAsync() => _member.DisposeAsync();
 

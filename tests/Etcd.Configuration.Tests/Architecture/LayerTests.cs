@@ -14,20 +14,20 @@ public sealed partial class LayerTests
 {
     private const string Root = "";
 
-    private static readonly string[] Shared = ["Model", "Diagnostics", "Values", "Formats", "Mapping"];
-    private static readonly string[] Core = [.. Shared, "Reading", "Core"];
+    private static readonly string[] Shared = ["Model", "Diagnostics", "Parsing", "Formats", "Mapping"];
+    private static readonly string[] Core = [.. Shared, "Reading", "Reloading"];
 
     /// <summary>Each folder may use only those of earlier lines, which rules out cycles.</summary>
     private static readonly (string Folder, string[] Uses)[] Layers =
     [
         ("Model", []),
         ("Diagnostics", ["Model"]),
-        ("Values", ["Model"]),
-        ("Formats", ["Model", "Values"]),
-        ("Mapping", ["Model", "Diagnostics", "Values", "Formats"]),
+        ("Parsing", ["Model"]),
+        ("Formats", ["Model", "Parsing"]),
+        ("Mapping", ["Model", "Diagnostics", "Parsing", "Formats"]),
         ("Management", Shared),
         ("Reading", Shared),
-        ("Core", [.. Shared, "Reading"]),
+        ("Reloading", [.. Shared, "Reading"]),
         ("Sealing", Core),
         ("Validation", Core),
         ("LastKnownGood", [.. Core, "Sealing", "Validation"]),
@@ -72,7 +72,7 @@ public sealed partial class LayerTests
     /// <summary>The formats of features are below the core, because management shares them.</summary>
     [Fact]
     public void The_core_knows_no_format_of_a_feature() => Assert.Equal(
-        ["BookkeepingKeys"], References().Where(static r => Folders[r.From] is "Core" or "Reading" && Folders[r.To] == "Formats").Select(static r => r.To).Distinct());
+        ["BookkeepingKeys"], References().Where(static r => Folders[r.From] is "Reloading" or "Reading" && Folders[r.To] == "Formats").Select(static r => r.To).Distinct());
 
     private static IEnumerable<(string From, string To)> References() => (
         from type in Package.GetTypes()

@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Tests.Libraries;
 /// Goal: with real libraries, "in effect", a passed check and a committed rollout are true. Method: the <see cref="Oracle"/> runs each
 /// change of each case. The runs mostly wait, so a test has many at a time. Its output has what each run saw.
 /// </summary>
-public sealed class LibraryTests(OurEtcd etcd) : ConfigurationSuite, IClassFixture<OurEtcd>
+public sealed class LibraryTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
 {
     private const int ConcurrentRunsMax = 20;
 

@@ -6,7 +6,7 @@ using static Etcd.Configuration.Tests.Suites.RolloutSuite;
 namespace Etcd.Configuration.Tests.Rollouts;
 
 /// <summary>Goal: a check does not change what an instance runs, even if a validator hangs on its values.</summary>
-public sealed class HangingCheckTests(OurEtcd etcd) : ApplicationSuite(etcd)
+public sealed class HangingCheckTests(ConfigurationServerFixture etcd) : ApplicationSuite(etcd)
 {
     private EtcdSettingsStore Store => new(Client, Prefix);
 

@@ -107,16 +107,16 @@ public sealed class StageJudgeTests
     {
         var judge = new SignalJudge();
 
-        Assert.Null(judge.Add(new Calls(500, 500), default, new Calls(500, 0)));
-        Assert.NotNull(judge.Conclude(new Calls(500, 0)));
+        Assert.Null(judge.Add(new CallCounts(500, 500), default, new CallCounts(500, 0)));
+        Assert.NotNull(judge.Conclude(new CallCounts(500, 0)));
     }
 
     [Fact]
     public void Only_requests_that_do_not_end_in_time_are_slow()
     {
         var clock = new FakeTimeProvider();
-        Calls sum = default;
-        var requests = new SlowRequests(calls => sum += calls, clock);
+        CallCounts sum = default;
+        var requests = new SlowRequests(callCounts => sum += callCounts, clock);
         SlowRequests.Request earlier = requests.Start();
         requests.Start();
         requests.Restart();
@@ -135,7 +135,7 @@ public sealed class StageJudgeTests
 
         clock.Advance(TimeSpan.FromSeconds(7));
         requests.Flush();
-        Assert.Equal(new Calls(90, 10), sum);
+        Assert.Equal(new CallCounts(90, 10), sum);
     }
 
     [Fact]
@@ -196,15 +196,15 @@ public sealed class StageJudgeTests
                 instance.Spike = Episode(instance.Spike, 3);
                 int total = (int)((2 * traffic * random.NextDouble()) + random.NextDouble()), strays = scan > 0 ? random.Next(5) : 0;
                 int failed = Some(total, Math.Max(outage > 0 ? 0.8 : random.Next(300) == 0 ? 0.5 : instance.Rate, Harm("errors")));
-                instance.Add(SignalNames.Http, new Calls(total + strays, failed));
+                instance.Add(SignalNames.Http, new CallCounts(total + strays, failed));
                 int refused = Some(total - failed, Math.Max(usual[1], Harm("4xx")));
-                instance.Add(SignalNames.Refused, new Calls(0, strays + refused));
+                instance.Add(SignalNames.Refused, new CallCounts(0, strays + refused));
                 bool isSlow = sharedSpike + instance.Spike + Harm("latency") > 0;
                 int slow = isSlow ? total : Some(total, 3 * usual[2]);
                 instance.Symptoms?.Second(total, failed, refused, isSlow ? 1 : 0.2 * usual[2], isOutage: outage > 0, instance.IsCanary);
                 foreach (string name in SignalNames.SlowerThan.Select(static limit => limit.Name))
                 {
-                    instance.Add(name, new Calls(0, slow));
+                    instance.Add(name, new CallCounts(0, slow));
                     slow = isSlow ? slow : Some(slow, 0.4);
                 }
 
@@ -263,10 +263,10 @@ public sealed class StageJudgeTests
 
         public SymptomSource? Symptoms { get; set; }
 
-        public void Add(string signal, Calls calls)
+        public void Add(string signal, CallCounts callCounts)
         {
             SignalReport sum = _calls.GetValueOrDefault(signal);
-            _calls[signal] = IsCanary ? sum with { Candidate = sum.Candidate + calls } : sum with { Current = sum.Current + calls };
+            _calls[signal] = IsCanary ? sum with { Candidate = sum.Candidate + callCounts } : sum with { Current = sum.Current + callCounts };
         }
 
         public void Sample(bool isUnhealthy) => (_isUnhealthy, _samples) = (isUnhealthy, _samples + 1);

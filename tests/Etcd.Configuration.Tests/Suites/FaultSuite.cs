@@ -61,7 +61,7 @@ public abstract class FaultSuite : ConfigurationSuite
     }
 
     [Fact]
-    public void A_failed_load_can_be_let_pass_by_the_application()
+    public void The_application_can_ignore_a_failed_load()
     {
         IConfigurationRoot root = Build(
             source =>
@@ -105,7 +105,7 @@ public abstract class FaultSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_prefix_with_one_slash_too_few_is_said()
+    public async Task A_prefix_without_its_leading_slash_is_reported()
     {
         await Client.Kv.PutAsync("/" + Prefix + "Color", "blue", null, Token);
         var log = new FakeLogCollector();
@@ -151,7 +151,7 @@ public abstract class FaultSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_compaction_while_nobody_listens_leads_to_the_new_settings_and_never_to_none()
+    public async Task A_compaction_while_disconnected_reloads_without_emptying_the_settings()
     {
         await PutTogetherAsync(("a", "1"), ("b", "1"), ("gone", "1"));
         await using FaultProxy proxy = NewProxy();
@@ -202,7 +202,7 @@ public abstract class FaultSuite : ConfigurationSuite
 
     /// <summary>Method: the connection is there and says nothing. The silence must be noticed, told, and got over.</summary>
     [Fact]
-    public async Task A_silent_connection_is_given_up_and_the_watch_goes_on()
+    public async Task A_silent_connection_is_given_up_and_the_watch_continues()
     {
         await PutAsync("a", "1");
         await using FaultProxy proxy = NewProxy();

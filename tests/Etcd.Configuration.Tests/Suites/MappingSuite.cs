@@ -22,7 +22,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task The_later_prefix_counts()
+    public async Task A_later_prefix_overrides_an_earlier_one()
     {
         await PutAsync("common/Color", "blue");
         await PutAsync("common/Size", "1");
@@ -59,7 +59,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_section_is_put_above()
+    public async Task A_section_name_is_prepended_to_the_settings()
     {
         await PutAsync("flags/Beta", "true");
 
@@ -85,7 +85,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task The_end_of_a_key_can_say_what_the_value_is()
+    public async Task A_key_extension_can_select_the_value_format()
     {
         await PutAsync("Window.json", """{ "Width": 800 }""");
         await PutAsync("Paint.yml", "Color: blue\nShades: [1, 2]");
@@ -97,7 +97,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task Of_two_keys_that_are_one_setting_the_newer_counts_and_it_is_said()
+    public async Task The_newer_of_two_keys_for_one_setting_wins_and_is_reported()
     {
         await PutAsync("color", "new by name, old by revision");
         await PutAsync("Color", "blue");
@@ -148,7 +148,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task What_echo_puts_is_a_number_and_a_text()
+    public async Task A_trailing_newline_is_trimmed_from_a_value()
     {
         await PutAsync("Limit", "5\n");
         await PutAsync("Name", "blue\r\n");
@@ -159,7 +159,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_file_below_a_name_may_be_a_list_and_no_single_value()
+    public async Task A_named_document_may_be_a_list_but_not_a_scalar()
     {
         await PutAsync("Hosts.json", """["a", "b"]""");
         IConfigurationRoot root = Build(source => source
@@ -194,7 +194,7 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_parser_of_ones_own_reads_values()
+    public async Task A_custom_parser_reads_values()
     {
         await PutAsync("Db", "host=a;port=1");
 
@@ -208,7 +208,7 @@ public abstract class MappingSuite : ConfigurationSuite
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task More_keys_than_a_page_has_are_settings()
+    public async Task Keys_beyond_the_first_page_are_loaded()
     {
         const int Count = 2500;
         for (int i = 0; i < Count; i += 100)

@@ -27,7 +27,7 @@ public abstract class ReloadSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task Puts_and_deletes_show_and_are_told()
+    public async Task Puts_and_deletes_are_applied_and_signaled()
     {
         await PutAsync("Color", "blue");
         IConfigurationRoot root = Follow();
@@ -103,16 +103,16 @@ public abstract class ReloadSuite : ConfigurationSuite
 
     /// <summary>Etcd before 3.4.25 and 3.5.8 may say that all was told when it has still something to send.</summary>
     [Fact]
-    public async Task A_change_shows_though_the_store_has_said_already_that_all_was_told()
+    public async Task An_event_after_an_early_progress_notification_is_applied()
     {
         await PutAsync("n", "0");
         EtcdClient client = NewClient();
-        IEtcdWatch watch = Between.Create<IEtcdWatch>(client.Watch, (name, _, go) =>
+        IEtcdWatch watch = InterceptingProxy.Create<IEtcdWatch>(client.Watch, (name, _, go) =>
             name == nameof(IEtcdWatch.WatchAsync) ? ProgressFirstAsync((IAsyncEnumerable<EtcdWatchBatch>)go()!) : go());
         IConfigurationRoot root = Follow(source =>
         {
             source.ConnectionString = null;
-            source.ClientFactory = _ => Between.Create<IEtcdClient>(client, (name, _, go) => name == "get_Watch" ? watch : go());
+            source.ClientFactory = _ => InterceptingProxy.Create<IEtcdClient>(client, (name, _, go) => name == "get_Watch" ? watch : go());
         });
 
         await PutAsync("n", "1");
@@ -141,7 +141,7 @@ public abstract class ReloadSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task What_changes_no_setting_is_not_told()
+    public async Task A_write_that_changes_no_setting_signals_no_reload()
     {
         await PutAsync("Color", "blue");
         IConfigurationRoot root = Follow();
@@ -206,7 +206,7 @@ public abstract class ReloadSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task Who_is_told_of_a_failure_or_names_settings_may_ask_for_a_load()
+    public async Task Failure_and_name_mapping_callbacks_may_call_Load()
     {
         await PutAsync("a", "1");
         EtcdConfigurationProvider? own = null;
@@ -238,7 +238,7 @@ public abstract class ReloadSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_bad_value_keeps_what_was_good_until_it_is_mended()
+    public async Task A_bad_value_keeps_the_last_good_settings_until_it_is_fixed()
     {
         await PutTogetherAsync(("a", "1"), ("b", "1"));
         var told = new ConcurrentQueue<EtcdLoadExceptionContext>();
@@ -366,7 +366,7 @@ public abstract class ReloadSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task After_the_disposal_nothing_changes_and_nobody_is_told()
+    public async Task A_disposed_provider_neither_reloads_nor_signals()
     {
         await PutAsync("Color", "blue");
         IConfigurationRoot root = Follow();

@@ -118,9 +118,9 @@ public abstract partial class SettingsStoreSuite : ConfigurationSuite
     private EtcdSettingsStore RacingWith(EtcdOp write)
     {
         int commits = 0;
-        IEtcdKv kv = Between.Create(
-            Client.Kv, (name, _, call) => name == nameof(IEtcdKv.CommitAsync) && commits++ == 0 ? Between.Answer(RaceAsync(call)) : call());
-        return new(Between.Create<IEtcdClient>(Client, (name, _, call) => name == "get_Kv" ? kv : call()), Prefix);
+        IEtcdKv kv = InterceptingProxy.Create(
+            Client.Kv, (name, _, call) => name == nameof(IEtcdKv.CommitAsync) && commits++ == 0 ? InterceptingProxy.Answer(RaceAsync(call)) : call());
+        return new(InterceptingProxy.Create<IEtcdClient>(Client, (name, _, call) => name == "get_Kv" ? kv : call()), Prefix);
 
         async ValueTask<EtcdTxnResult> RaceAsync(Func<object?> commit)
         {

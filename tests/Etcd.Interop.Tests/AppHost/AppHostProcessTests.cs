@@ -10,7 +10,7 @@ namespace Etcd.Interop.Tests.AppHost;
 /// The AppHost as a user runs it: what it says, what can be typed, members that die, signals, ports in use, data. Where it matters once with the
 /// server of this repository and, where it is there, once with the real etcd under the same AppHost.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class AppHostProcessTests
 {
@@ -62,7 +62,7 @@ public sealed class AppHostProcessTests
     [InlineData(OurServer)]
     [InlineData(Reference)]
     [Needs("etcd")]
-    public async Task A_member_that_was_removed_stays_away(string server)
+    public async Task Removed_member_is_not_restarted(string server)
     {
         int port = FreePorts.TakeRow(6);
         await using var run = AppHostRun.Start(AppHostRun.NewCluster(), port, Executable(server));
@@ -99,7 +99,7 @@ public sealed class AppHostProcessTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Data_is_kept_from_run_to_run_grows_is_refused_to_fewer_members_and_can_be_deleted()
+    public async Task Data_persists_across_runs_and_growth_rejects_shrinking_and_can_be_deleted()
     {
         string cluster = AppHostRun.NewCluster();
         int port = FreePorts.TakeRow(6);
@@ -124,7 +124,7 @@ public sealed class AppHostProcessTests
     }
 
     [Fact]
-    public async Task A_port_in_use_is_said_and_nothing_is_started()
+    public async Task Port_in_use_is_reported_and_nothing_starts()
     {
         int port = FreePorts.TakeRow(2);
         using var taken = new TcpListener(IPAddress.Loopback, port + 1);
@@ -142,7 +142,7 @@ public sealed class AppHostProcessTests
     /// <summary>Two at once, with a dashboard each.</summary>
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task Clusters_run_beside_each_other_and_leave_nobody_behind_however_they_end()
+    public async Task Clusters_run_side_by_side_and_leave_no_orphan_processes()
     {
         await using var first = AppHostRun.StartWithSamples(AppHostRun.NewCluster(), FreePorts.TakeRow(2), "--members", "1");
         await using var second = AppHostRun.StartWithSamples(AppHostRun.NewCluster(), FreePorts.TakeRow(2), "--members", "1");

@@ -8,7 +8,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.AppHost;
 
 /// <summary>Goal: the samples run beside the cluster that the AppHost starts, and do what the README says.</summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 public sealed class SampleTests
 {
     private const string Up = "Sample shop: ";
@@ -19,7 +19,7 @@ public sealed class SampleTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task The_shop_follows_its_settings_and_goes_on_when_the_leader_dies()
+    public async Task Shop_reloads_its_settings_and_survives_the_loss_of_the_leader()
     {
         int port = FreePorts.TakeRow(6);
         await using var run = AppHostRun.StartWithSamples(AppHostRun.NewCluster(), port);

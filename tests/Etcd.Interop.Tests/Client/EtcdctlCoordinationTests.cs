@@ -51,7 +51,7 @@ public sealed class EtcdctlCoordinationTests : CoordinationSuite
     [InlineData(false)]
     [InlineData(true)]
     [Needs("env")]
-    public async Task A_command_under_etcdctls_lock_runs_when_ours_lets_go(bool ours)
+    public async Task Command_under_etcdctl_lock_runs_after_the_SDK_releases_the_lock(bool ours)
     {
         await StartAsync(ours);
         EtcdLock held = await new EtcdMutex(await NewSessionAsync(), "job").LockAsync(Token);

@@ -25,7 +25,7 @@ public sealed class EtcdctlKeyLossTests : CoordinationSuite, IAsyncLifetime
     [Needs("sh")]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task A_program_that_outlives_its_lock_is_no_success(bool awaitsWarning)
+    public async Task Etcdctl_lock_fails_if_its_command_outlives_the_lock(bool awaitsWarning)
     {
         CapturedProcess ctl = await EvictAsync("lock", "job", "--", "sh", "-c", "echo $ETCD_LOCK_KEY; read line; exit 0");
         if (awaitsWarning)

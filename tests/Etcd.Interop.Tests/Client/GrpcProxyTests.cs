@@ -104,7 +104,7 @@ public sealed class GrpcProxyTests(RealProxy proxy) : ClientSuite, IClassFixture
     }
 
     [Fact]
-    public async Task Progress_is_told_to_each_watch_that_asks_for_it()
+    public async Task Progress_notifications_reach_each_watch_that_requests_them()
     {
         EtcdClient client = NewClient();
         var options = new EtcdWatchOptions { ReportProgress = true };

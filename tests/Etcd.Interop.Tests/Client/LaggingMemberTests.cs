@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.Client;
 /// watch tells every revision once. Method: one watch, whose way leads to the one member or to the other; only this test writes, so that
 /// revisions are numbers without a gap. A serializable read shows that the member is behind.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class LaggingMemberTests : ClientSuite
 {
@@ -26,7 +26,7 @@ public sealed class LaggingMemberTests : ClientSuite
     /// <summary>Behind because it is cut off from the others: it can say nothing of the present until it is back.</summary>
     [Fact]
     [Needs("ip")]
-    public async Task A_member_that_is_cut_off_tells_nothing_old_and_the_watch_goes_on_there_when_it_is_back()
+    public async Task Partitioned_member_serves_no_stale_data_and_the_watch_resumes_after_healing()
     {
         await MemberNetwork.RequireAsync(Token);
         await using MemberNetwork network = await MemberNetwork.CreateAsync(3, Token);
@@ -43,7 +43,7 @@ public sealed class LaggingMemberTests : ClientSuite
         await WriteAsync();
         await told.UntilAsync(_revision);
         await way.UseBehindAsync();
-        await using EtcdClient atBehind = NewClient(way.Behind.Place.ClientUrl);
+        await using EtcdClient atBehind = NewClient(way.Behind.Addresses.ClientUrl);
         EtcdKeyValue? old = await atBehind.Kv.GetAsync(Key, new EtcdGetOptions { Serializable = true }, Token);
         Assert.False(old?.ModRevision >= _revision, "the member is not behind");
         var soon = new EtcdGetOptions { Timeout = TimeSpan.FromSeconds(1) };
@@ -60,10 +60,10 @@ public sealed class LaggingMemberTests : ClientSuite
 
     /// <summary>Behind because it stood still: when it goes on it believes for a moment that it knows the newest.</summary>
     [Fact]
-    public async Task A_member_that_stood_still_tells_nothing_old_and_the_watch_goes_on_there()
+    public async Task Paused_member_serves_no_stale_data_and_the_watch_resumes()
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
+            ServerProgram.Tested, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
         await using Switch way = await StartAsync(cluster);
         await way.UseAheadAsync();
         await using Told told = await WatchAsync(way.Client);
@@ -89,8 +89,8 @@ public sealed class LaggingMemberTests : ClientSuite
         ClusterMember leader = await cluster.StartAsync(Token);
         ClusterMember behind = cluster.Members.First(member => member != leader);
         ClusterMember ahead = cluster.Members.First(member => member != leader && member != behind);
-        _url = $"{leader.Place.ClientUrl},{ahead.Place.ClientUrl}";
-        FaultProxy[] proxies = [Keep(FaultProxy.Start(ahead.Place.ClientUrl)), Keep(FaultProxy.Start(behind.Place.ClientUrl))];
+        _url = $"{leader.Addresses.ClientUrl},{ahead.Addresses.ClientUrl}";
+        FaultProxy[] proxies = [Keep(FaultProxy.Start(ahead.Addresses.ClientUrl)), Keep(FaultProxy.Start(behind.Addresses.ClientUrl))];
         EtcdClient client = NewClient(string.Join(',', proxies.Select(proxy => proxy.Url)), options => options.Retry.MaxDelay = TimeSpan.FromMilliseconds(100));
         return new Switch(client, behind, proxies[0], proxies[1]);
     }

@@ -7,7 +7,7 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Interop.Tests.Client;
 
 /// <summary>Goal: the leadership is handed over, whichever endpoint comes first.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 public sealed class MoveLeaderTests : ClientSuite
 {
     protected override string Url => throw new NotSupportedException();
@@ -26,8 +26,8 @@ public sealed class MoveLeaderTests : ClientSuite
             term = await cluster.WaitForTermAsync(Token);
             ClusterMember leader = await cluster.WaitForLeaderAsync(Token);
             next = cluster.Members.First(m => m != leader);
-            EtcdClient client = NewClient(string.Join(',', cluster.Members.OrderBy(m => m == leader).Select(m => "http://" + m.Place.Client)));
-            EtcdClient elsewhere = NewClient("http://" + next.Place.Client);
+            EtcdClient client = NewClient(string.Join(',', cluster.Members.OrderBy(m => m == leader).Select(m => "http://" + m.Addresses.Client)));
+            EtcdClient elsewhere = NewClient("http://" + next.Addresses.Client);
             refused = await Record.ExceptionAsync(async () => await elsewhere.Maintenance.MoveLeaderAsync(next.Id, cancellationToken: Token)) as EtcdException;
             failure = await Record.ExceptionAsync(async () => await client.Maintenance.MoveLeaderAsync(next.Id, cancellationToken: Token));
         }

@@ -16,7 +16,7 @@ public sealed class RealEtcdAuthTests : ClientSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Users_roles_and_permissions_are_made_told_and_taken_away(bool ours)
+    public async Task Users_roles_and_permissions_are_created_listed_and_removed(bool ours)
     {
         await StartAsync(ours);
         EtcdClient setup = NewClient();
@@ -69,7 +69,7 @@ public sealed class RealEtcdAuthTests : ClientSuite
     }
 
     [Fact]
-    public async Task Alarms_are_raised_and_taken_back_and_a_member_is_defragmented()
+    public async Task Alarms_are_raised_and_disarmed_and_a_member_is_defragmented()
     {
         await StartAsync();
         EtcdClient client = NewClient();

@@ -52,7 +52,7 @@ public sealed class RealEtcdClientTests : ClientSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Who_may_not_is_told_so(bool ours)
+    public async Task Unauthorized_calls_are_rejected(bool ours)
     {
         ServerProcess etcd = await StartAsync(ours);
         await EnableAuthAsync(etcd);

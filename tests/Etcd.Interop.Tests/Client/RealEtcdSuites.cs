@@ -84,7 +84,7 @@ public sealed class RealStmTests(RealMember etcd) : StmSuite, IClassFixture<Real
 }
 
 [Needs("etcd")]
-public sealed class RealCopyTests(RealMember etcd) : CopySuite, IClassFixture<RealMember>
+public sealed class RealCopyTests(RealMember etcd) : CacheAndMirrorSuite, IClassFixture<RealMember>
 {
     protected override string Url => etcd.Address;
 }

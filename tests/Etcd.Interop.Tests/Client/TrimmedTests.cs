@@ -8,7 +8,7 @@ namespace Etcd.Interop.Tests.Client;
 /// Goal: what uses the client can be published trimmed, without a warning, and works. Method: the sample is published, self-contained, in a
 /// folder of its own, and run. It takes a minute: <c>-p:RunSettingsFilePath= --filter TrimmedTests</c>.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 public sealed class TrimmedTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

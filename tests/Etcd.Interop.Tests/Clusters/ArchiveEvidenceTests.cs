@@ -7,7 +7,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: a cluster that has less data than its archive never looks healthy, and the remedies work. Method: processes, whose volumes an
 /// operator restores or deletes all together.
 /// </summary>
-[Collection(ClustersInTurn.Recoveries)]
+[Collection(SerialClusterCollection.Recoveries)]
 [Trait("Category", "CI")]
 public sealed class ArchiveEvidenceTests : IAsyncDisposable
 {

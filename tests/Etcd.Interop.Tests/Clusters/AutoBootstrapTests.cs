@@ -22,7 +22,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     [Trait("Category", "CI")]
     public async Task A_member_that_shrink_removes_stays_alive_but_not_ready()
     {
-        using var authority = new TestAuthority();
+        using var authority = new TestCa();
         TestCertificate peer = authority.Issue("peer", ["127.0.0.1"]);
         _flags =
         [

@@ -7,7 +7,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>Goal: clients notice nothing when the issuing CA is rotated as docs/tls.md says. Method: processes.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class CaRotationTests
 {
@@ -17,12 +17,12 @@ public sealed class CaRotationTests
     [Needs("etcd")]
     public async Task A_lock_and_a_watch_last_through_a_rotation_of_the_CA()
     {
-        (MadeCa old, MadeCa next) = (await MadeCa.CreateAsync(), await MadeCa.CreateAsync());
+        (MakeCaOutput old, MakeCaOutput next) = (await MakeCaOutput.CreateAsync(), await MakeCaOutput.CreateAsync());
         await using var cluster = new DiagnosedCluster(3) { Credentials = [$"--cacert-data={old.Public}"] };
         foreach (DiagnosedMember member in cluster.Members)
         {
             member.Scheme = "https";
-            await member.LaunchAsync($"--issuing-ca-file={cluster.Folder.Write(member.Place.Name + ".pem", MadeCa.Pem(old.WithKey))}");
+            await member.LaunchAsync($"--issuing-ca-file={cluster.Folder.Write(member.Addresses.Name + ".pem", MakeCaOutput.Pem(old.WithKey))}");
         }
 
         await cluster.RunAsync("endpoint", "health");
@@ -38,13 +38,13 @@ public sealed class CaRotationTests
         foreach (DiagnosedMember member in cluster.Members)
         {
             cluster.Endpoints = [member.Url];
-            cluster.Folder.Write(member.Place.Name + ".pem", MadeCa.Pem(next.WithKey));
+            cluster.Folder.Write(member.Addresses.Name + ".pem", MakeCaOutput.Pem(next.WithKey));
             await cluster.RunAsync("get", "reloaded");
 
             // Only a restart makes the client verify the new certificate.
             await member.LaunchAsync($"--issuing-ca={next.WithKey}");
             await cluster.RunAsync("get", "restarted");
-            await WriteAndSeeAsync($"step/{member.Place.Name}");
+            await WriteAndSeeAsync($"step/{member.Addresses.Name}");
         }
 
         string lease = (await cluster.RunAsync("lease", "list")).Trim().Split('\n')[^1];
@@ -52,7 +52,7 @@ public sealed class CaRotationTests
         await UntilAsync(
             async () => left < (left = (long)JsonNode.Parse(await cluster.RunAsync("lease", "timetolive", lease, "-w", "json"))!["ttl"]!), "a renewal");
         Assert.False(held.IsLost);
-        string[] stock = [$"--endpoints={endpoints}", $"--cacert={cluster.Folder.Write("ca.pem", MadeCa.Pem(next.Public))}", "get", $"{held.Key}"];
+        string[] stock = [$"--endpoints={endpoints}", $"--cacert={cluster.Folder.Write("ca.pem", MakeCaOutput.Pem(next.Public))}", "get", $"{held.Key}"];
         Assert.StartsWith($"{held.Key}", (await CtlProgram.Original.RunAsync(stock, "", Cancel, CtlProgram.Patient)).Stdout, StringComparison.Ordinal);
         cluster.Credentials = [$"--cacert-data={old.Public}"];
         await UntilAsync(async () => (await cluster.TryAsync("1s", "get", "k")).Stderr.Contains("unknown authority", StringComparison.Ordinal));

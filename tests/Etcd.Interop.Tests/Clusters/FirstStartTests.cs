@@ -8,7 +8,7 @@ using Grpc.Core;
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>Goal: the members of a new cluster can be started in every way that works with etcd. Method: processes.</summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class FirstStartTests
 {
@@ -16,12 +16,12 @@ public sealed class FirstStartTests
 
     /// <summary>Orchestrators and scripts start the next member only when the last one answers.</summary>
     [Fact]
-    public async Task A_member_that_waits_for_the_others_answers_as_one_without_a_leader()
+    public async Task Member_waiting_for_its_peers_responds_as_leaderless()
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(2), "--unsafe-no-fsync", "--wait-cluster-ready-timeout=10ms");
+            ServerProgram.Tested, MemberAddresses.OnLoopback(2), "--unsafe-no-fsync", "--wait-cluster-ready-timeout=10ms");
         ClusterMember first = cluster.Members[0];
-        using var http = new HttpClient { BaseAddress = new Uri(first.Place.ClientUrl) };
+        using var http = new HttpClient { BaseAddress = new Uri(first.Addresses.ClientUrl) };
         await first.LaunchAsync();
         await first.Process.WaitUntilAsync("an answer", () => IsAliveAsync(http), Token);
         Assert.Equal(HttpStatusCode.OK, (await http.GetAsync("/health?serializable=true", Token)).StatusCode);

@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: from the data of one member that is left, --force-new-cluster makes a cluster that has all that was acknowledged and no
 /// member but that one, and that can grow again (etcd 3.6.11: its learners stayed). Method: processes, and the real etcdctl.
 /// </summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class ForceNewClusterTests
 {
@@ -21,9 +21,9 @@ public sealed class ForceNewClusterTests
 
     [Fact]
     [Needs("etcd")]
-    public async Task One_of_three_and_a_learner_goes_on_alone_and_finds_new_company()
+    public async Task Survivor_of_a_cluster_with_a_learner_continues_alone_and_accepts_new_members()
     {
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(5);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(5);
         await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. places.Take(3)], "--unsafe-no-fsync", "--strict-reconfig-check=false");
         await cluster.StartAsync(Token);
         await cluster.AddMemberAsync(cluster.Members[0], places[3].PeerUrl, isLearner: true, Token);
@@ -48,7 +48,7 @@ public sealed class ForceNewClusterTests
         await left.StartAsync(Token);
         await CtlAsync(left, "member", "add", places[4].Name, $"--peer-urls={places[4].PeerUrl}");
         ClusterMember fresh = cluster.Add(places[4]);
-        fresh.InitialCluster = $"{left.Name}={left.Place.PeerUrl},{places[4].Name}={places[4].PeerUrl}";
+        fresh.InitialCluster = $"{left.Name}={left.Addresses.PeerUrl},{places[4].Name}={places[4].PeerUrl}";
         await fresh.StartAsync(Token);
         Assert.Equal("OK\n", await CtlAsync(fresh, "put", "together", "yes"));
         await cluster.WaitUntilLevelAsync(Token);
@@ -60,7 +60,7 @@ public sealed class ForceNewClusterTests
     [Fact]
     public async Task The_flag_is_refused_while_the_other_members_serve()
     {
-        await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. MemberPlace.OnLoopback(3)], "--unsafe-no-fsync");
+        await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. MemberAddresses.OnLoopback(3)], "--unsafe-no-fsync");
         await cluster.StartAsync(Token);
         ClusterMember forced = await cluster.WaitForLeaderAsync(Token);
         await Load.PutAsync(cluster, "k", Keys, Token, [forced]);
@@ -76,9 +76,9 @@ public sealed class ForceNewClusterTests
 
     /// <summary>docs/recover.md says which one to keep.</summary>
     [Fact]
-    public async Task Of_two_that_are_left_the_newer_log_has_all_that_was_acknowledged()
+    public async Task Survivor_with_the_newer_log_has_every_acknowledged_write()
     {
-        await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. MemberPlace.OnLoopback(5)], "--unsafe-no-fsync");
+        await using var cluster = ServerCluster.Create(ServerProgram.Tested, [.. MemberAddresses.OnLoopback(5)], "--unsafe-no-fsync");
         await cluster.StartAsync(Token);
         await cluster.WaitForLeaderAsync(Token);
         (ClusterMember older, ClusterMember newer) = (cluster.Members[3], cluster.Members[4]);
@@ -106,7 +106,7 @@ public sealed class ForceNewClusterTests
 
     private static async Task<string> CtlAsync(ClusterMember member, params string[] command)
     {
-        CommandResult result = await EtcdCtl.RunAsync(member.Place.Client, command, Token);
+        CommandResult result = await EtcdCtl.RunAsync(member.Addresses.Client, command, Token);
         Assert.True(result.ExitCode == 0, result.ToString());
         return result.Stdout;
     }

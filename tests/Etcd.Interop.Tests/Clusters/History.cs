@@ -55,7 +55,7 @@ internal sealed class History : IAsyncDisposable
         Assert.Equal(events, _watched.Where(e => e.Kv.ModRevision <= last));
 
         IReadOnlyList<KvOperation> operations = _recorder.Operations;
-        int unanswered = operations.Count(o => o.Answer is null);
+        int unanswered = operations.Count(o => o.Result is null);
         string summary = $"seed {Seeded.First}: {operations.Count} calls, {unanswered} unanswered writes, {events.Count} revisions";
         TestContext.Current.SendDiagnosticMessage(summary);
         string? problem = LinearizabilityChecker.Check(operations, [.. events.Select(e => new KvEvent(

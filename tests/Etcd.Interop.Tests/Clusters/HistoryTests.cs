@@ -10,7 +10,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// searched for an order that explains it. ETCD_PROOF=full makes it longer.
 /// </summary>
 [Trait("Category", "Slow")]
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Random")]
 public sealed class HistoryTests
 {
@@ -21,10 +21,10 @@ public sealed class HistoryTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task What_clients_saw_through_kills_and_pauses_is_linearizable()
+    public async Task Client_history_is_linearizable_under_kills_and_pauses()
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
+            ServerProgram.Tested, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
         await cluster.StartAsync(Token);
         await using var history = new History(cluster);
         await CallsAsync(300);

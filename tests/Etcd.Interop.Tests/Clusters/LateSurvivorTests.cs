@@ -8,14 +8,14 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: if two members of three lose their disks and form a new cluster with the old IDs, the third takes nothing from it, stops, and
 /// names remedies that work. Method: processes; the survivor's log and state are compared before and after.
 /// </summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class LateSurvivorTests : IAsyncLifetime
 {
     private const int Keys = 20;
 
     private readonly ServerCluster _cluster = ServerCluster.Create(
-        ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--strict-reconfig-check=false", "--snapshot-catchup-entries=100");
+        ServerProgram.Ours, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--strict-reconfig-check=false", "--snapshot-catchup-entries=100");
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -87,7 +87,7 @@ public sealed class LateSurvivorTests : IAsyncLifetime
         string backup = founder.DataFolder + ".db";
         await Task.WhenAll(_cluster.Members.Select(m => m.KillAsync(Token)));
         founder.Wipe();
-        founder.InitialCluster = $"{founder.Name}={founder.Place.PeerUrl}";
+        founder.InitialCluster = $"{founder.Name}={founder.Addresses.PeerUrl}";
         await founder.StartAsync(Token);
         await AddAgainAsync(Survivor, [founder]);
 
@@ -103,7 +103,7 @@ public sealed class LateSurvivorTests : IAsyncLifetime
 
     private static Task<string> RestoreAsync(string backup, ClusterMember member) => UtlAsync(
         "snapshot", "restore", backup, "--data-dir", member.DataFolder, "--name", member.Name, "--initial-cluster", member.InitialCluster,
-        "--initial-cluster-token=test", "--initial-advertise-peer-urls", member.Place.PeerUrl);
+        "--initial-cluster-token=test", "--initial-advertise-peer-urls", member.Addresses.PeerUrl);
 
     private static async Task<string> UtlAsync(params string[] words)
     {
@@ -135,10 +135,10 @@ public sealed class LateSurvivorTests : IAsyncLifetime
 
     private async Task AddAgainAsync(ClusterMember member, ClusterMember[] running)
     {
-        await _cluster.AddMemberAsync(running[0], member.Place.PeerUrl, isLearner: true, Token);
+        await _cluster.AddMemberAsync(running[0], member.Addresses.PeerUrl, isLearner: true, Token);
         member.Wipe();
         member.InitialClusterState = "existing";
-        member.InitialCluster = string.Join(',', running.Append(member).Select(m => $"{m.Name}={m.Place.PeerUrl}"));
+        member.InitialCluster = string.Join(',', running.Append(member).Select(m => $"{m.Name}={m.Addresses.PeerUrl}"));
         await member.StartAsync(Token);
         await _cluster.WaitUntilLevelAsync(Token);
     }

@@ -10,7 +10,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: no acknowledged write is lost, and members stay equal, when leaders die. Method: writers put each key of their own until
 /// it is acknowledged, by whichever member answers, while the leader of the moment is killed and started again; ten times with ETCD_PROOF=full.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class LeaderKillTests
 {
@@ -26,7 +26,7 @@ public sealed class LeaderKillTests
     {
         // Elections twice as fast as by default, or most of the test would be waiting for them. Disks are synced.
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(3), "--heartbeat-interval=50", "--election-timeout=500");
+            ServerProgram.Tested, MemberAddresses.OnLoopback(3), "--heartbeat-interval=50", "--election-timeout=500");
         await cluster.StartAsync(Token);
         var client = new ClusterClient(cluster.Members);
         int count = 0;

@@ -7,31 +7,31 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: a member whose folder was deleted comes back by itself, with all that was acknowledged, although all members start together. Method: processes
 /// that trust each other's certificates only, and users that must sign in; the real etcdctl.
 /// </summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class LostDiskTests : IDisposable
 {
     private const int Keys = 100;
 
-    private readonly TestAuthority _authority = new();
+    private readonly TestCa _authority = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     public void Dispose() => _authority.Dispose();
 
     [Fact]
-    public async Task One_of_three_that_start_together_without_its_folder_votes_again_as_another_member()
+    public async Task Member_without_its_data_directory_rejoins_as_a_new_voter_when_all_start_together()
     {
         TestCertificate own = _authority.Issue("member", ["127.0.0.1"]);
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(3);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(3);
         await using var cluster = ServerCluster.Create(
             ServerProgram.Tested, places, "--unsafe-no-fsync", "--rejoin-after-data-loss", "--peer-client-cert-auth", $"--peer-trusted-ca-file={_authority.File}",
             $"--peer-cert-file={own.File}", $"--peer-key-file={own.Key}", "--bcrypt-cost=4");
         foreach (ClusterMember member in cluster.Members)
         {
             member.InitialCluster = string.Join(',', places.Select(static p => $"{p.Name}=https://{p.Peer}"));
-            member.Flags = [.. member.Flags, $"--listen-peer-urls=https://{member.Place.Peer}", $"--initial-advertise-peer-urls=https://{member.Place.Peer}"];
+            member.Flags = [.. member.Flags, $"--listen-peer-urls=https://{member.Addresses.Peer}", $"--initial-advertise-peer-urls=https://{member.Addresses.Peer}"];
         }
 
         await cluster.StartAsync(Token);
@@ -57,7 +57,7 @@ public sealed class LostDiskTests : IDisposable
 
     private static async Task<string> CtlAsync(ClusterMember member, params string[] command)
     {
-        CommandResult result = await EtcdCtl.RunAsync(member.Place.Client, command, Token);
+        CommandResult result = await EtcdCtl.RunAsync(member.Addresses.Client, command, Token);
         Assert.True(result.ExitCode == 0, result.ToString());
         return result.Stdout;
     }

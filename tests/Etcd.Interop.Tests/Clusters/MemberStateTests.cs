@@ -1,7 +1,7 @@
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>Goal: a process that is alive but takes no part says so on /metrics, and its peers do not count it. Method: processes.</summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class MemberStateTests : IAsyncDisposable
 {

@@ -10,7 +10,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: members of etcd 3.5 and of this project, which claims to be 3.5, are one cluster (docs/migrate.md, Mixed clusters, says what that
 /// is good for and where it ends). Method: three processes of the one, a learner of the other that is promoted and made to lead.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MixedClusterTests
@@ -28,7 +28,7 @@ public sealed class MixedClusterTests
     public async Task A_learner_of_the_other_kind_follows_votes_and_leads(bool oursFound)
     {
         (ServerProgram founders, ServerProgram joins) = oursFound ? (ServerProgram.Ours, ServerProgram.Real) : (ServerProgram.Real, ServerProgram.Ours);
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(4);
         await using var cluster = ServerCluster.Create(founders, [.. places.Take(3)], oursFound ? OursFlags : EtcdFlags);
         ClusterMember leader = await cluster.StartAsync(Token);
         await Load.PutAsync(cluster, "before", Keys, Token);
@@ -56,7 +56,7 @@ public sealed class MixedClusterTests
     [Fact]
     public async Task A_write_that_our_limits_refuse_is_applied_by_all_if_etcd_admits_it()
     {
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(2);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(2);
         string[] limits = ["--user-limits=*:write-bytes=10KB/720h", "--quota-reserve-percent=10", "--quota-auto-disarm"];
         await using var cluster = ServerCluster.Create(ServerProgram.Ours, [places[0]], [.. OursFlags, .. limits]);
         ClusterMember ours = await cluster.StartAsync(Token);

@@ -7,7 +7,7 @@ using Grpc.Core;
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>Goal: what clients were told stays true through the outages that clusters have. Method: one outage each, on processes.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class OutageTests
 {
@@ -19,9 +19,9 @@ public sealed class OutageTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task All_members_killed_at_once_come_back_with_all_that_was_acknowledged()
+    public async Task Killing_all_members_loses_no_acknowledged_write()
     {
-        await using var cluster = ServerCluster.Create(ServerProgram.Tested, MemberPlace.OnLoopback(3));
+        await using var cluster = ServerCluster.Create(ServerProgram.Tested, MemberAddresses.OnLoopback(3));
         await cluster.StartAsync(Token);
         await Load.PutAsync(cluster, "before", Keys, Token);
 
@@ -35,7 +35,7 @@ public sealed class OutageTests
     }
 
     [Fact]
-    public async Task A_leader_that_stood_still_serves_no_stale_linearizable_read()
+    public async Task Paused_leader_serves_no_stale_linearizable_read()
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Tested, 3, Token);
         ClusterMember old = await cluster.WaitForLeaderAsync(Token);
@@ -66,7 +66,7 @@ public sealed class OutageTests
         const int Many = 3_000;
         string[] flags = ["--unsafe-no-fsync", "--snapshot-catchup-entries=500"];
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(3), [.. flags, "--snapshot-count=500"]);
+            ServerProgram.Tested, MemberAddresses.OnLoopback(3), [.. flags, "--snapshot-count=500"]);
         ClusterMember leader = await cluster.StartAsync(Token);
         ClusterMember lost = cluster.Members.First(m => m != leader);
         ulong lostId = lost.Id;
@@ -80,7 +80,7 @@ public sealed class OutageTests
             members => members.MemberRemoveAsync(new MemberRemoveRequest { ID = lostId }, cancellationToken: Token).ResponseAsync,
             list => list.Members.All(m => m.ID != lostId),
             Token);
-        ulong added = await cluster.AddMemberAsync(leader, lost.Place.PeerUrl, isLearner: false, Token);
+        ulong added = await cluster.AddMemberAsync(leader, lost.Addresses.PeerUrl, isLearner: false, Token);
         lost.InitialClusterState = "existing";
         await lost.StartAsync(Token);
         await Load.PutAsync(cluster, "after", Keys, Token);
@@ -94,7 +94,7 @@ public sealed class OutageTests
     }
 
     [Fact]
-    public async Task A_member_without_a_quorum_that_is_asked_to_stop_answers_the_calls_that_wait()
+    public async Task Stopping_a_member_without_quorum_completes_its_pending_calls()
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Tested, 3, Token);
         ClusterMember last = await cluster.WaitForLeaderAsync(Token);

@@ -12,7 +12,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Method: each member has a host of its own, made of network namespaces; the cable to its peers is pulled out while clients go
 /// on to reach it, and all that they do is recorded. ETCD_PARTITION_SECONDS says how long it stays out.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Needs("ip")]
 [Trait("Category", "Random")]
@@ -30,7 +30,7 @@ public sealed class PartitionTests
     [Theory]
     [InlineData("leader")]
     [InlineData("follower", Traits = ["Category", "Slow"])]
-    public async Task A_minority_that_is_cut_off_accepts_nothing_and_catches_up_when_it_is_back(string role)
+    public async Task Partitioned_minority_accepts_no_writes_and_catches_up_after_healing(string role)
     {
         await MemberNetwork.RequireAsync(Token);
         await using MemberNetwork network = await MemberNetwork.CreateAsync(3, Token);

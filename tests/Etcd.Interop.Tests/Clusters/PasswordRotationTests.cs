@@ -9,7 +9,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: running services do not notice a password rotation. Method: three SDK instances with password files hold locks, campaign, write, read
 /// and watch, while three processes restart in turn with both passwords, and then without the old one.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class PasswordRotationTests : IAsyncLifetime
 {

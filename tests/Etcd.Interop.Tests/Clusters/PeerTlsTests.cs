@@ -8,15 +8,15 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: the flags of the peer port's TLS make a cluster of those that they let in, and of nobody else. Method: processes with
 /// certificates of one authority; strangers knock with an HTTP client.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class PeerTlsTests : IDisposable
 {
     private const string Rejected = "rejected connection on peer endpoint";
     private static readonly string[] Loopback = ["127.0.0.1"];
 
-    private readonly TestAuthority _authority = new();
-    private readonly TestAuthority _other = new();
+    private readonly TestCa _authority = new();
+    private readonly TestCa _other = new();
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
@@ -27,9 +27,9 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Three_members_with_certificates_of_one_authority_are_a_cluster_and_a_stranger_is_not_of_it()
+    public async Task Members_of_one_CA_form_a_cluster_and_reject_untrusted_peers()
     {
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(3);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(3);
         await using var cluster = ServerCluster.Create(
             ServerProgram.Tested,
             places,
@@ -64,7 +64,7 @@ public sealed class PeerTlsTests : IDisposable
 
         static string[] Flags(ClusterMember member, TestCertificate certificate) =>
         [
-            $"--listen-peer-urls=https://{member.Place.Peer}", $"--initial-advertise-peer-urls=https://{member.Place.Peer}",
+            $"--listen-peer-urls=https://{member.Addresses.Peer}", $"--initial-advertise-peer-urls=https://{member.Addresses.Peer}",
             $"--peer-cert-file={certificate.File}", $"--peer-key-file={certificate.Key}",
         ];
     }
@@ -76,7 +76,7 @@ public sealed class PeerTlsTests : IDisposable
     [InlineData("another host", "--peer-cert-allowed-hostname=member.test")]
     [InlineData("revoked", "--peer-crl-file=CRL")]
     [InlineData("from elsewhere")]
-    public async Task Who_is_not_as_the_flags_say_is_turned_away(string flaw, params string[] flags)
+    public async Task Peer_that_violates_the_TLS_flags_is_rejected(string flaw, params string[] flags)
     {
         TestCertificate member = _authority.Issue("member", Loopback, ["member.test"]);
         TestCertificate knocks = flaw switch
@@ -100,7 +100,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_a_member_comes_from_is_not_looked_at_if_the_flag_says_so()
+    public async Task Peer_address_verification_can_be_skipped_by_flag()
     {
         TestCertificate member = _authority.Issue("member", Loopback);
         await using ServerProcess server = Create(member, "--peer-skip-client-san-verification");

@@ -9,7 +9,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: a cluster that has lost its quorum, or all volumes, returns with its users and the newest data that is left, and never starts over
 /// data that it could have had. Method: processes with an archive, whose volumes an operator deletes.
 /// </summary>
-[Collection(ClustersInTurn.Recoveries)]
+[Collection(SerialClusterCollection.Recoveries)]
 [Trait("Category", "CI")]
 public sealed class RecoveryTests : IAsyncLifetime
 {
@@ -136,7 +136,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_archive_is_taken_if_it_is_newer_than_the_survivor()
+    public async Task Recovery_uses_the_archive_if_it_is_newer_than_the_survivor()
     {
         // It must always refuse. During an election, its reason is only that a quorum responds.
         await UntilAsync(async () => (await RefusesAsync("a quorum", "--gone=m0,m2", "--yes")).Contains("has a quorum", StringComparison.Ordinal));
@@ -233,7 +233,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_damaged_end_fails_without_a_change_and_an_earlier_revision_is_restored()
+    public async Task Corrupt_archive_tail_fails_without_changes_and_an_earlier_revision_is_restored()
     {
         await LoseAllAndDamageEndAsync();
         Array.ForEach(Deployment.All, i => _cluster.Launch(i));

@@ -6,7 +6,7 @@ using Grpc.Core;
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>Goal: a leader that removes itself ends by itself, saying why, and leaves a cluster that works. Method: processes.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class RemovalTests
 {
@@ -15,10 +15,10 @@ public sealed class RemovalTests
     [Theory]
     [InlineData(2)]
     [InlineData(3)]
-    public async Task A_leader_that_is_removed_ends_and_strands_nobody(int members)
+    public async Task Removed_leader_exits_and_leaves_a_working_cluster(int members)
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(members), "--unsafe-no-fsync", "--strict-reconfig-check=false");
+            ServerProgram.Tested, MemberAddresses.OnLoopback(members), "--unsafe-no-fsync", "--strict-reconfig-check=false");
         ClusterMember leader = await cluster.StartAsync(Token);
         ClusterMember[] others = [.. cluster.Members.Where(m => m != leader)];
         await new ClusterClient([leader]).PutAsync("k", "before", Token);

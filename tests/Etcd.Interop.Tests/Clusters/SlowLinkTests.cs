@@ -4,7 +4,7 @@ using Etcd.Interop.Tests.Diagnosis;
 namespace Etcd.Interop.Tests.Clusters;
 
 /// <summary>Goal: a restarted member is not taken for a copy of itself. Method: processes, and a proxy at the leader's peer URL.</summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class SlowLinkTests
 {
@@ -13,9 +13,9 @@ public sealed class SlowLinkTests
     {
         await using var cluster = new DiagnosedCluster(3);
         DiagnosedMember leader = cluster[0];
-        await using var proxy = new TricklingProxy(IPEndPoint.Parse(leader.Place.Peer));
+        await using var proxy = new TricklingProxy(IPEndPoint.Parse(leader.Addresses.Peer));
         foreach (DiagnosedMember member in cluster.Members)
-            member.Flags = [member.Flags[0].Replace(leader.Place.PeerUrl, proxy.Url, StringComparison.Ordinal)];
+            member.Flags = [member.Flags[0].Replace(leader.Addresses.PeerUrl, proxy.Url, StringComparison.Ordinal)];
 
         leader.Flags = [.. leader.Flags, $"--initial-advertise-peer-urls={proxy.Url}"];
         await cluster.StartAsync();

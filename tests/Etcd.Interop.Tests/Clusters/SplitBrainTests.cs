@@ -6,7 +6,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: members whose history the cluster has left do not serve it, even if they are a quorum of it. Method: processes without an archive,
 /// so that only peers have proof.
 /// </summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class SplitBrainTests : IAsyncDisposable
 {

@@ -8,7 +8,7 @@ namespace Etcd.Interop.Tests.Clusters;
 /// Goal: a member with a copied, old or unreadable volume, or a forgotten flag, serves nothing wrong and keeps its data, and the remedy that it
 /// names works. Method: processes, whose volumes an operator copies while they are down.
 /// </summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class WrongHistoryTests : IAsyncLifetime
 {
@@ -204,7 +204,7 @@ public sealed class WrongHistoryTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_forced_start_is_refused_while_a_quorum_answers(bool allAtOnce)
+    public async Task Forced_start_is_refused_while_a_quorum_responds(bool allAtOnce)
     {
         _cluster.Flags = ["--auto-bootstrap", Force, "--election-timeout=1000"];
         foreach (int[] restarted in allAtOnce ? [Deployment.All] : Deployment.All.Chunk(1))

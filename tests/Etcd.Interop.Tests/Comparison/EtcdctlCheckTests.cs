@@ -9,7 +9,7 @@ namespace Etcd.Interop.Tests.Comparison;
 /// machine decides it.
 /// </summary>
 [Trait("Category", "Slow")]
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Needs("etcd")]
 public sealed partial class EtcdctlCheckTests
 {
@@ -18,7 +18,7 @@ public sealed partial class EtcdctlCheckTests
     [Theory]
     [InlineData("check datascale --auto-compact --auto-defrag")]
     [InlineData("check perf --auto-compact --auto-defrag")]
-    public async Task A_check_runs_to_its_end(string line)
+    public async Task Etcdctl_check_runs_to_completion(string line)
     {
         IReadOnlyList<string> expected = await RunAsync(ServerProgram.Real, CtlProgram.Original, line);
         Assert.NotEmpty(expected);

@@ -16,7 +16,7 @@ internal sealed class Job(CapturedProcess process) : IAsyncDisposable
         await process.WaitUntilAsync($"{lines} more lines", () => new(process.StdoutLines.Count >= _told + lines), cancellation);
         string[] news = [.. process.StdoutLines.Skip(_told).Take(isEndless ? lines : int.MaxValue)];
         _told += news.Length;
-        return AnswerText.Of(news);
+        return TranscriptOutputNormalizer.Of(news);
     }
 
     /// <summary>Writes a line to its stdin.</summary>
@@ -44,7 +44,7 @@ internal sealed class Job(CapturedProcess process) : IAsyncDisposable
     {
         CommandResult result = await process.WaitForExitAsync(cancellation);
         string news = string.Concat(process.StdoutLines.Skip(_told).Select(l => l + "\n"));
-        return AnswerText.Of(result with { Stdout = news });
+        return TranscriptOutputNormalizer.Of(result with { Stdout = news });
     }
 
     public ValueTask DisposeAsync() => process.DisposeAsync();

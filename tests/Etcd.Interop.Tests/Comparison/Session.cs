@@ -29,7 +29,7 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
     {
         bool isSorted = exchange.Command.EndsWith(Sort, StringComparison.Ordinal);
         string command = isSorted ? exchange.Command[..^Sort.Length] : exchange.Command;
-        string input = string.Concat(exchange.Input.Select(l => CommandLine.Expand(l) + "\n"));
+        string input = string.Concat(exchange.Input.Select(l => TranscriptSyntax.Expand(l) + "\n"));
         long started = Stopwatch.GetTimestamp();
         string[] answer = [];
         await UntilAsync(async () =>
@@ -61,7 +61,7 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
     private async Task<IEnumerable<string>> RunEtcdctlAsync(Match match, string input)
     {
         int member = match.Groups["at"] is { Success: true } at ? int.Parse(at.ValueSpan, CultureInfo.InvariantCulture) : 0;
-        IReadOnlyList<string> words = CommandLine.Split(target.Names.Resolve(match.Groups["line"].Value));
+        IReadOnlyList<string> words = TranscriptSyntax.Split(target.Names.Resolve(match.Groups["line"].Value));
         if (!words.Any(w => w.StartsWith("--endpoints", StringComparison.Ordinal)))
             words = ["--endpoints", target.EndpointOf(member), .. words];
 
@@ -91,12 +91,12 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
             }
         }
 
-        IEnumerable<string> lines = AnswerText.Of(result);
-        return words.Contains("snapshot") ? lines.Select(AnswerText.OfSnapshot) : lines;
+        IEnumerable<string> lines = TranscriptOutputNormalizer.Of(result);
+        return words.Contains("snapshot") ? lines.Select(TranscriptOutputNormalizer.OfSnapshot) : lines;
     }
 
     private async Task<IEnumerable<string>> RunEtcdutlAsync(string line) =>
-        AnswerText.Of(await ctl.RunUtlAsync(CommandLine.Split(target.Names.Resolve(line)), Cancellation)).Select(AnswerText.OfSnapshot);
+        TranscriptOutputNormalizer.Of(await ctl.RunUtlAsync(TranscriptSyntax.Split(target.Names.Resolve(line)), Cancellation)).Select(TranscriptOutputNormalizer.OfSnapshot);
 
     private static async Task<IEnumerable<string>> HearAsync(Job job, Match match)
     {
@@ -151,7 +151,7 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
         using var http = new HttpClient { BaseAddress = new Uri(target.ClientUrl) };
         using HttpResponseMessage answer = await http.GetAsync(path, Cancellation);
         string body = await answer.Content.ReadAsStringAsync(Cancellation);
-        return [$"{(int)answer.StatusCode} {answer.Content.Headers.ContentType}", .. AnswerText.Of(body.TrimEnd('\n').Split('\n'))];
+        return [$"{(int)answer.StatusCode} {answer.Content.Headers.ContentType}", .. TranscriptOutputNormalizer.Of(body.TrimEnd('\n').Split('\n'))];
     }
 
     private async Task<IEnumerable<string>> CallAsync(string method, string requests, string field)
@@ -160,7 +160,7 @@ internal sealed partial class Session(Target target, CtlProgram ctl) : IAsyncDis
         IReadOnlyList<JsonNode> answers =
             await GrpcCall.AskAsync(target.Channel.CreateCallInvoker(), method, [.. messages.Select(m => m!)], Cancellation);
         return answers.SelectMany(a => field.Length == 0 || a is JsonValue ? [a] : a[field]?.AsArray().Select(i => i!) ?? [])
-            .Select(a => AnswerText.Even(a is JsonValue ? a.ToString() : AnswerText.Json(a)));
+            .Select(a => TranscriptOutputNormalizer.Even(a is JsonValue ? a.ToString() : TranscriptOutputNormalizer.Json(a)));
     }
 
     // [$name = ][eventually ][job: ][VARIABLE=value ]etcdctl[@member] line

@@ -21,7 +21,7 @@ internal sealed class Target : IAsyncDisposable
     private readonly MemberId[] _members;
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcdctl-");
     private readonly Lazy<GrpcChannel> _channel;
-    private TestAuthority? _authority;
+    private TestCa? _authority;
 
     private Target(IAsyncDisposable asked, string clientUrl, Names names, IEnumerable<MemberId> members)
     {
@@ -51,7 +51,7 @@ internal sealed class Target : IAsyncDisposable
     public ServerCluster? Cluster => _asked as ServerCluster;
 
     /// <summary>The place of a member that is to be added.</summary>
-    public MemberPlace? Spare { get; private init; }
+    public MemberAddresses? Spare { get; private init; }
 
     /// <summary>What differs from run to run.</summary>
     public Names Names { get; }
@@ -73,7 +73,7 @@ internal sealed class Target : IAsyncDisposable
     }
 
     /// <summary>Host and port of a member.</summary>
-    public string EndpointOf(int member) => new Uri(Cluster?.Members[member].Place.ClientUrl ?? ClientUrl).Authority;
+    public string EndpointOf(int member) => new Uri(Cluster?.Members[member].Addresses.ClientUrl ?? ClientUrl).Authority;
 
     /// <summary>Names a lease. Its id begins with the last two bytes of that of the member that has made it, but for the sign.</summary>
     public void NameLease(string name, ulong id, int member)
@@ -95,7 +95,7 @@ internal sealed class Target : IAsyncDisposable
     /// <summary>Starts a member that listens at a second URL, where it asks clients for a certificate.</summary>
     private static async Task<Target> StartEncryptedAsync(ServerProgram program, string[] flags, CancellationToken cancellation)
     {
-        var authority = new TestAuthority();
+        var authority = new TestCa();
         TestCertificate certificate = authority.Issue("member", ["127.0.0.1"]);
         string endpoint = $"127.0.0.1:{FreePorts.Take()}";
         string[] all =
@@ -152,14 +152,14 @@ internal sealed class Target : IAsyncDisposable
     private static async Task<Target> StartClusterAsync(ServerProgram program, int members, string[] flags, CancellationToken cancellation)
     {
         // Members are listed in the order of their ids: the first is to be the first everywhere.
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(members + 1);
-        MemberPlace[] ordered = [.. places.SkipLast(1).OrderBy(p => IdOf(p).Value).Index().Select(p => p.Item with { Name = places[p.Index].Name })];
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(members + 1);
+        MemberAddresses[] ordered = [.. places.SkipLast(1).OrderBy(p => IdOf(p).Value).Index().Select(p => p.Item with { Name = places[p.Index].Name })];
         var names = new Names { HidesElections = true };
-        foreach ((int i, MemberPlace place) in ordered.Append(places[^1]).Index())
+        foreach ((int i, MemberAddresses addresses) in ordered.Append(places[^1]).Index())
         {
-            names.Add($"url-{i}", place.ClientUrl);
-            names.Add($"endpoint-{i}", place.Client);
-            names.Add($"peer-{i}", place.PeerUrl);
+            names.Add($"url-{i}", addresses.ClientUrl);
+            names.Add($"endpoint-{i}", addresses.Client);
+            names.Add($"peer-{i}", addresses.PeerUrl);
         }
 
         var cluster = ServerCluster.Create(program, ordered, ["--unsafe-no-fsync", .. flags]);
@@ -178,5 +178,5 @@ internal sealed class Target : IAsyncDisposable
         }
     }
 
-    private static MemberId IdOf(MemberPlace place) => ClusterIds.ForMember([place.PeerUrl], ClusterToken);
+    private static MemberId IdOf(MemberAddresses addresses) => ClusterIds.ForMember([addresses.PeerUrl], ClusterToken);
 }

@@ -69,7 +69,7 @@ internal sealed partial class Transcript
             .Select(f => Path.GetRelativePath(Folder, f)[..^4].Replace('\\', '/')).Order(StringComparer.Ordinal)];
 
     /// <summary>Those that the original has confirmed.</summary>
-    public static Confirmations Confirmations { get; } = new(Folder, Names, static n => Read(n).OfOriginal());
+    public static GoldenConfirmations GoldenConfirmations { get; } = new(Folder, Names, static n => Read(n).OfOriginal());
 
     /// <summary>The commands with their answers.</summary>
     public IReadOnlyList<Exchange> Exchanges => _exchanges;

@@ -5,7 +5,7 @@ namespace Etcd.Interop.Tests.Comparison;
 
 /// <summary>
 /// Goal: etcdctl cannot tell this project's server from etcd's. Method: the commands of each transcript run on a fresh member or cluster of this server,
-/// which must answer what is written down for it. The original, etcd 3.5.16, is asked only when a transcript has changed (<see cref="TestKit.Confirmations"/>).
+/// which must answer what is written down for it. The original, etcd 3.5.16, is asked only when a transcript has changed (<see cref="TestKit.GoldenConfirmations"/>).
 /// This project's etcdctl runs them too, and must show the same.
 /// Not here: the checks, which take a minute (<see cref="EtcdctlCheckTests"/>).
 /// </summary>
@@ -25,7 +25,7 @@ public abstract class TranscriptTests
         if (isOriginal && ctl == CtlProgram.Original && Updates)
         {
             transcript.Write(answers);
-            Transcript.Confirmations.Add(name);
+            Transcript.GoldenConfirmations.Add(name);
             return;
         }
 
@@ -85,13 +85,13 @@ public sealed class OwnTranscriptTests : TranscriptTests
     [Theory]
     [MemberData(nameof(Others))]
     [Needs("etcd", "sh")]
-    public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
+    public Task Responses_match_the_golden_files(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
 
     [Fact]
-    public void The_original_has_confirmed_what_is_written_down() =>
+    public void Golden_files_are_confirmed_by_upstream_etcd() =>
         Assert.True(
-            Transcript.Confirmations.Missing() is [],
-            $"changed since the original was asked: {string.Join(", ", Transcript.Confirmations.Missing())}; docs/internals/testing.md has the command that asks it");
+            Transcript.GoldenConfirmations.Missing() is [],
+            $"changed since the original was asked: {string.Join(", ", Transcript.GoldenConfirmations.Missing())}; docs/internals/testing.md has the command that asks it");
 }
 
 /// <summary>The commands of etcd's documentation, beside the other transcripts.</summary>
@@ -104,12 +104,12 @@ public sealed class OwnDocumentedTranscriptTests : TranscriptTests
     [Theory]
     [MemberData(nameof(Documented))]
     [Needs("etcd", "sh")]
-    public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
+    public Task Responses_match_the_golden_files(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
 }
 
 /// <summary>Clusters of this project's server.</summary>
 [Trait("Category", "CI")]
-[Collection(ClustersInTurn.Transcripts)]
+[Collection(SerialClusterCollection.Transcripts)]
 public sealed class OwnClusterTranscriptTests : TranscriptTests
 {
     public static TheoryData<string> OfClusters => [.. Transcript.Names.Where(n => Transcript.Read(n).Members > 1)];
@@ -117,7 +117,7 @@ public sealed class OwnClusterTranscriptTests : TranscriptTests
     [Theory]
     [MemberData(nameof(OfClusters))]
     [Needs("etcd", "sh")]
-    public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
+    public Task Responses_match_the_golden_files(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Original, name);
 }
 
 /// <summary>This project's etcdctl, which asks this project's server.</summary>
@@ -127,24 +127,24 @@ public sealed class OwnEtcdctlTranscriptTests : TranscriptTests
     [Theory]
     [MemberData(nameof(OwnTranscriptTests.Others), MemberType = typeof(OwnTranscriptTests))]
     [Needs("sh")]
-    public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
+    public Task Etcdctl_output_matches_the_golden_files(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
 
     [Theory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(OwnDocumentedTranscriptTests.Documented), MemberType = typeof(OwnDocumentedTranscriptTests))]
     [Needs("sh")]
-    public Task Documented_answers_are_shown(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
+    public Task Etcdctl_output_of_documented_commands_matches_the_golden_files(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
 }
 
 /// <summary>This project's etcdctl, which asks clusters of this project's server.</summary>
 [Trait("Category", "Slow")]
-[Collection(ClustersInTurn.Transcripts)]
+[Collection(SerialClusterCollection.Transcripts)]
 public sealed class OwnEtcdctlClusterTranscriptTests : TranscriptTests
 {
     [Theory]
     [MemberData(nameof(OwnClusterTranscriptTests.OfClusters), MemberType = typeof(OwnClusterTranscriptTests))]
     [Needs("sh")]
-    public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
+    public Task Etcdctl_output_matches_the_golden_files(string name) => CheckAsync(ServerProgram.Ours, CtlProgram.Own, name);
 }
 
 /// <summary>This project's etcdctl, which asks the original.</summary>
@@ -156,7 +156,7 @@ public sealed class OwnEtcdctlOfOriginalTranscriptTests : TranscriptTests
     [Theory]
     [MemberData(nameof(OfMembers))]
     [Needs("etcd", "sh")]
-    public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Own, name);
+    public Task Etcdctl_output_matches_the_golden_files(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Own, name);
 
     /// <summary>Where the original answers as this project's server does, etcdctl shows the same. So those transcripts are slow tests.</summary>
     internal static IEnumerable<TheoryDataRow<string>> Rows(Func<Transcript, bool> isWanted)
@@ -176,7 +176,7 @@ public sealed class OwnEtcdctlOfOriginalTranscriptTests : TranscriptTests
 
 /// <summary>This project's etcdctl, which asks clusters of the original.</summary>
 [Trait("Category", "Slow")]
-[Collection(ClustersInTurn.Transcripts)]
+[Collection(SerialClusterCollection.Transcripts)]
 public sealed class OwnEtcdctlOfOriginalClusterTranscriptTests : TranscriptTests
 {
     public static IEnumerable<TheoryDataRow<string>> OfClusters => OwnEtcdctlOfOriginalTranscriptTests.Rows(static t => t.Members > 1);
@@ -184,7 +184,7 @@ public sealed class OwnEtcdctlOfOriginalClusterTranscriptTests : TranscriptTests
     [Theory]
     [MemberData(nameof(OfClusters))]
     [Needs("etcd", "sh")]
-    public Task Answers_are_shown_as_written_down(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Own, name);
+    public Task Etcdctl_output_matches_the_golden_files(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Own, name);
 }
 
 /// <summary>The original. UPDATE_GOLDEN=1 writes down what it answers, and that it has confirmed it.</summary>
@@ -195,5 +195,5 @@ public sealed class OriginalTranscriptTests : TranscriptTests
     [MemberData(nameof(OwnTranscriptTests.OfMembers), MemberType = typeof(OwnTranscriptTests))]
     [MemberData(nameof(OwnClusterTranscriptTests.OfClusters), MemberType = typeof(OwnClusterTranscriptTests))]
     [Needs("etcd", "sh")]
-    public Task Answers_are_as_written_down(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Original, name);
+    public Task Responses_match_the_golden_files(string name) => CheckAsync(ServerProgram.Real, CtlProgram.Original, name);
 }

@@ -20,7 +20,7 @@ namespace Etcd.Interop.Tests.Configuration;
 /// make fault after fault, one with all keys in one range and one with two ranges; leaders are killed. Each is looked at in all the ways
 /// that applications have. ETCD_PROOF=full makes it longer.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Trait("Category", "Random")]
 public sealed class ConfigurationProofTests : ConfigurationSuite
@@ -39,14 +39,14 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
     protected override string Url => _url;
 
     [Fact]
-    public async Task Settings_are_of_one_revision_and_never_go_back_while_connections_fail_and_leaders_die()
+    public async Task Settings_stay_consistent_and_monotonic_under_connection_faults_and_leader_kills()
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
+            ServerProgram.Tested, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
         await cluster.StartAsync(Token);
-        _url = string.Join(',', cluster.Members.Select(member => member.Place.ClientUrl));
-        FaultProxy[] proxies = [.. cluster.Members.Select(member => Keep(FaultProxy.Start(member.Place.ClientUrl)))];
-        var trouble = new Troublemaker(proxies, Seeded.First);
+        _url = string.Join(',', cluster.Members.Select(member => member.Addresses.ClientUrl));
+        FaultProxy[] proxies = [.. cluster.Members.Select(member => Keep(FaultProxy.Start(member.Addresses.ClientUrl)))];
+        var trouble = new ConnectionFaultInjector(proxies, Seeded.First);
         await WriteAsync(1, Token);
         Followed[] all =
         [
@@ -136,7 +136,7 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         Volatile.Write(ref _written, number);
     }
 
-    private static async Task KillAsync(ServerCluster cluster, Troublemaker trouble, CancellationToken cancellation)
+    private static async Task KillAsync(ServerCluster cluster, ConnectionFaultInjector trouble, CancellationToken cancellation)
     {
         for (int kill = 1; kill <= Kills; kill++)
         {

@@ -26,7 +26,7 @@ public sealed partial class SealingTests
         int port = FreePorts.Take(), spans = 0;
         using var database = new TempFolder();
         string[] users = ["first", "second", "third"];
-        await using CapturedProcess postgres = Postgres.Start(database, port, users.Select(user => $"CREATE USER {user} PASSWORD '{_markers[user]}'"));
+        await using CapturedProcess postgres = Postgres.Start(database, port, users.Select(user => $"CREATE USER {user} PASSWORD '{_secretMarkers[user]}'"));
         await postgres.WaitForLineAsync(Postgres.Ready, Cancel);
         await Assert.ThrowsAsync<PostgresException>(() => QueryAsync(ConnectionOf("first") + "x"));
 
@@ -38,7 +38,7 @@ public sealed partial class SealingTests
         {
             ShouldListenTo = static _ => true,
             Sample = static (ref _) => ActivitySamplingResult.AllDataAndRecorded,
-            ActivityStopped = span => _markers.Search(
+            ActivityStopped = span => _secretMarkers.Search(
                 $"span {Interlocked.Increment(ref spans)}", span.DisplayName + span.StatusDescription + string.Concat(span.TagObjects.Concat(span.Events.SelectMany(static e => e.Tags)))),
         };
         ActivitySource.AddActivityListener(listener);
@@ -76,20 +76,20 @@ public sealed partial class SealingTests
         await EtcdctlAsync(["--endpoints", etcd.ClientUrl, "snapshot", "save", _folder.File("snapshot")]);
         await UntilAsync(() => SearchFiles(_folder.File("archive")).Contains(resealed, StringComparison.Ordinal));
         await telemetry.WaitForAsync("traces", "Txn");
-        _markers.Search("the member's log", (await etcd.TerminateAsync(Cancel)).Output);
+        _secretMarkers.Search("the member's log", (await etcd.TerminateAsync(Cancel)).Output);
         Assert.All([etcd.DataFolder, _folder.File("snapshot"), _folder.File("one")], place => Assert.Contains(resealed, SearchFiles(place)));
 
         await using Service restarted = new(etcd.ClientUrl, _private, _folder.File("one"), log, TimeSpan.FromSeconds(5));
         await restarted.UntilQueryAsync("second");
         SearchFiles(_folder.Path);
         SearchFiles(database.Path);
-        _markers.Search("the member's spans", string.Concat(telemetry.Received("traces")));
-        _markers.Search("the logs", string.Concat(log.GetSnapshot().Select(static record => record.Message + record.Exception).Concat(postgres.Lines)));
+        _secretMarkers.Search("the member's spans", string.Concat(telemetry.Received("traces")));
+        _secretMarkers.Search("the logs", string.Concat(log.GetSnapshot().Select(static record => record.Message + record.Exception).Concat(postgres.Lines)));
         Assert.True(spans > 0 && log.Count > 0);
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
 
         // Without a pool, each query signs in.
-        string ConnectionOf(string user) => $"Host=127.0.0.1;Port={port};Database=postgres;Pooling=false;Timeout=120;Username={user};Password={_markers[user]}";
+        string ConnectionOf(string user) => $"Host=127.0.0.1;Port={port};Database=postgres;Pooling=false;Timeout=120;Username={user};Password={_secretMarkers[user]}";
 
         Task<string> ConfigAsync(string command, params string[] rest) =>
             EtcdctlAsync(["--endpoints", etcd.ClientUrl, "--command-timeout=1m", "config", command, Layer, .. rest]);
@@ -117,7 +117,7 @@ public sealed partial class SealingTests
             if (Directory.Exists(path))
                 return string.Concat(Directory.GetFileSystemEntries(path).Select(SearchFiles));
             byte[] content = File.ReadAllBytes(path);
-            return _markers.Search(path, content is [0x1f, 0x8b, 8, ..] ? new GZipStream(new MemoryStream(content), CompressionMode.Decompress) : new MemoryStream(content));
+            return _secretMarkers.Search(path, content is [0x1f, 0x8b, 8, ..] ? new GZipStream(new MemoryStream(content), CompressionMode.Decompress) : new MemoryStream(content));
         }
         catch (FileNotFoundException)
         {

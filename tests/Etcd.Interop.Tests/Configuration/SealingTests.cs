@@ -13,7 +13,7 @@ namespace Etcd.Interop.Tests.Configuration;
 public sealed partial class SealingTests : IDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Markers _markers = new();
+    private readonly SecretMarkers _secretMarkers = new();
     private readonly RSA _key = RSA.Create(2048);
     private readonly string _private, _public;
 
@@ -58,8 +58,8 @@ public sealed partial class SealingTests : IDisposable
     [Fact]
     public async Task Mistakes_name_their_cause_and_show_no_secret()
     {
-        string secret = _markers["password"];
-        _markers.Add("private key", _key.ExportPkcs8PrivateKeyPem().Split('\n')[9]);
+        string secret = _secretMarkers["password"];
+        _secretMarkers.Add("private key", _key.ExportPkcs8PrivateKeyPem().Split('\n')[9]);
         using var curve = ECDsa.Create();
 
         Assert.Contains("is empty", await SealAsync("\n", 1));
@@ -69,7 +69,7 @@ public sealed partial class SealingTests : IDisposable
         Assert.Contains("not an RSA PUBLIC KEY", await SealAsync(secret, 1, "--public-key", _folder.Write("ec.pem", curve.ExportSubjectPublicKeyInfoPem())));
         Assert.Contains("not an RSA PRIVATE KEY", await SealAsync(secret, 1, "--reseal-with", _public));
         await SealAsync(secret, 1, "--reseal-with=" + Convert.ToBase64String(await File.ReadAllBytesAsync(_private, Cancel)));
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
     }
 
     [Theory]
@@ -81,7 +81,7 @@ public sealed partial class SealingTests : IDisposable
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task No_changed_byte_goes_unnoticed()
+    public async Task Tampering_with_any_byte_is_detected()
     {
         string value = await SealAsync("pw");
         foreach (int at in Enumerable.Range(0, value.Length))
@@ -91,7 +91,7 @@ public sealed partial class SealingTests : IDisposable
     [Fact]
     [Trait("Category", "Slow")]
     [Needs("node", "npm")]
-    public async Task Jose_opens_our_values_and_we_open_its()
+    public async Task Sealed_values_interoperate_with_jose()
     {
         CommandResult installed = await CapturedProcess.RunAsync(
             "npm", ["install", "--prefix", _folder.Path, "--ignore-scripts", "--no-audit", "jose@6.2.19"], cancellation: Cancel);
@@ -129,7 +129,7 @@ public sealed partial class SealingTests : IDisposable
         int actual = await new EtcdctlCommand().RunAsync(arguments, terminal, Cancel);
         string text = Encoding.UTF8.GetString(output.ToArray());
         Assert.True(actual == exitCode, $"{string.Join(' ', arguments)} exited with {actual}: {text}");
-        _markers.Search("etcdctl's output", text);
+        _secretMarkers.Search("etcdctl's output", text);
         return text.TrimEnd();
     }
 }

@@ -5,7 +5,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose works with TLS and users, notices wrong endpoints and credentials, and leaks nothing. Method: processes.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class AccessFindingTests
 {
@@ -15,10 +15,10 @@ public sealed class AccessFindingTests
     public async Task A_cluster_with_TLS_and_users_is_healthy_until_a_certificate_or_the_credentials_are_not()
     {
         await using var cluster = new DiagnosedCluster(3);
-        using var authority = new LastingAuthority(cluster.Folder);
+        using var authority = new LongLivedTestCa(cluster.Folder);
         foreach (DiagnosedMember member in cluster.Members)
         {
-            (string file, string key) = authority.Issue(member.Place.Name, days: 100);
+            (string file, string key) = authority.Issue(member.Addresses.Name, days: 100);
             member.Scheme = "https";
             member.Flags = [.. member.Flags, $"--cert-file={file}", $"--key-file={key}", $"--trusted-ca-file={authority.File}", "--client-cert-auth"];
         }
@@ -80,7 +80,7 @@ public sealed class AccessFindingTests
         string metrics = $"http://127.0.0.1:{FreePorts.Take()}";
         await using var cluster = new DiagnosedCluster(1, $"--listen-metrics-urls={metrics}");
         await using var other = new DiagnosedCluster(1);
-        await using var twin = new DiagnosedCluster([cluster[0].Place with { Client = $"127.0.0.1:{FreePorts.Take()}" }], $"--listen-peer-urls=http://127.0.0.1:{FreePorts.Take()}");
+        await using var twin = new DiagnosedCluster([cluster[0].Addresses with { Client = $"127.0.0.1:{FreePorts.Take()}" }], $"--listen-peer-urls=http://127.0.0.1:{FreePorts.Take()}");
         await using FakeS3 web = await FakeS3.StartAsync();
         web.Fault = static _ => Task.FromResult(true);
         await Task.WhenAll(cluster.StartAsync(), other.StartAsync(), twin.StartAsync());
@@ -101,7 +101,7 @@ public sealed class AccessFindingTests
     }
 
     [Fact]
-    public async Task The_only_member_ends_during_the_check()
+    public async Task Diagnose_fails_if_the_only_member_exits_during_the_check()
     {
         await using var cluster = new DiagnosedCluster(1);
         await cluster.StartAsync();

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose finds data that differs, is not backed up, or is refused by applications. Method: processes, an S3 mock, and hosts.</summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 public sealed class DataFindingTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -82,7 +82,7 @@ public sealed class DataFindingTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task An_archive_refuses_everything_and_one_member_lacks_it()
+    public async Task Diagnose_reports_an_archive_that_denies_all_access_and_a_member_without_one()
     {
         await using FakeS3 bucket = await FakeS3.StartAsync();
         bucket.Fault = static http => FakeS3.RefuseAsync(http, 403, "AccessDenied");
@@ -106,7 +106,7 @@ public sealed class DataFindingTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task An_archive_denies_deletes()
+    public async Task Diagnose_reports_an_archive_that_denies_deletes()
     {
         await using FakeS3 bucket = await FakeS3.StartAsync();
         bucket.DeniesDeletes = true;
@@ -122,14 +122,14 @@ public sealed class DataFindingTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task An_archive_falls_behind()
+    public async Task Diagnose_reports_a_lagging_archive()
     {
         await using FakeS3 bucket = await FakeS3.StartAsync();
         await using var cluster = new DiagnosedCluster(1);
         Archiving(cluster[0], bucket);
         await cluster.StartAsync();
         await using EtcdClient client = cluster.Connect();
-        await using var load = new Repetition(1, TimeSpan.FromMilliseconds(200), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop));
+        await using var load = new RepeatedCallLoad(1, TimeSpan.FromMilliseconds(200), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop));
 
         bucket.Fault = static http => FakeS3.RefuseAsync(http, 403, "AccessDenied");
         await cluster.UntilAsync("a lag", static r => r.Codes.Contains("archive-failing") && r.Summary("archive-failing").StartsWith("The archive lags", StringComparison.Ordinal));
@@ -181,8 +181,8 @@ public sealed class DataFindingTests
     {
         string[] restore =
         [
-            "snapshot", "restore", snapshots[i], "--data-dir", member.Volume, "--name", member.Place.Name, member.Flags[0],
-            "--initial-advertise-peer-urls", member.Place.PeerUrl,
+            "snapshot", "restore", snapshots[i], "--data-dir", member.Volume, "--name", member.Addresses.Name, member.Flags[0],
+            "--initial-advertise-peer-urls", member.Addresses.PeerUrl,
         ];
         Assert.Equal(0, (await CapturedProcess.RunAsync(ServerProgram.Ours.Executable, restore, cancellation: Cancel)).ExitCode);
     }));

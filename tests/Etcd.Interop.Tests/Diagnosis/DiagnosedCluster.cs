@@ -13,11 +13,11 @@ internal sealed class DiagnosedCluster : IAsyncDisposable
     private readonly List<DiagnosedMember> _members = [];
 
     public DiagnosedCluster(int members, params string[] flags)
-        : this(MemberPlace.OnLoopback(members), flags)
+        : this(MemberAddresses.OnLoopback(members), flags)
     {
     }
 
-    public DiagnosedCluster(IReadOnlyList<MemberPlace> places, params string[] flags)
+    public DiagnosedCluster(IReadOnlyList<MemberAddresses> places, params string[] flags)
     {
         string initial = "--initial-cluster=" + string.Join(',', places.Select(static p => $"{p.Name}={p.PeerUrl}"));
         _members.AddRange(places.Select(p => new DiagnosedMember(p, Folder.File(p.Name)) { Flags = [initial, .. flags] }));
@@ -52,7 +52,7 @@ internal sealed class DiagnosedCluster : IAsyncDisposable
     /// <summary>Runs <c>member add</c>, and gives the member the flags that it prints.</summary>
     public async Task AnnounceAsync(DiagnosedMember member, params string[] flags)
     {
-        string printed = await RunAsync(["member", "add", member.Place.Name, "--peer-urls", member.Place.PeerUrl, .. flags]);
+        string printed = await RunAsync(["member", "add", member.Addresses.Name, "--peer-urls", member.Addresses.PeerUrl, .. flags]);
         string initial = printed.Split('\n').Single(static line => line.StartsWith("ETCD_INITIAL_CLUSTER=", StringComparison.Ordinal)).Split('"')[1];
         member.Flags = [.. member.Flags, $"--initial-cluster={initial}", "--initial-cluster-state=existing"];
     }

@@ -5,17 +5,17 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>A member's process. Its settings apply from the next start on.</summary>
-internal sealed class DiagnosedMember(MemberPlace place, string volume) : IAsyncDisposable
+internal sealed class DiagnosedMember(MemberAddresses addresses, string volume) : IAsyncDisposable
 {
     private CapturedProcess? _process;
 
-    public MemberPlace Place => place;
+    public MemberAddresses Addresses => addresses;
 
     public string Volume => volume;
 
     public string Scheme { get; set; } = "http";
 
-    public string Url => $"{Scheme}://{place.Client}";
+    public string Url => $"{Scheme}://{addresses.Client}";
 
     public ServerProgram Program { get; set; } = ServerProgram.Ours;
 
@@ -23,13 +23,13 @@ internal sealed class DiagnosedMember(MemberPlace place, string volume) : IAsync
     public string[] Flags { get; set; } = [];
 
     /// <summary>A program that becomes the server, with its arguments.</summary>
-    public string[] Launcher { get; set; } = place.Network is { } network ? ["ip", "netns", "exec", network] : [];
+    public string[] Launcher { get; set; } = addresses.Network is { } network ? ["ip", "netns", "exec", network] : [];
 
     public Dictionary<string, string> Variables { get; } = [];
 
-    public CapturedProcess Process => _process ?? throw new InvalidOperationException($"{place.Name} does not run");
+    public CapturedProcess Process => _process ?? throw new InvalidOperationException($"{addresses.Name} does not run");
 
-    public string Log => $"{place.Name}:\n{string.Join('\n', _process?.Lines.TakeLast(15) ?? [])}";
+    public string Log => $"{addresses.Name}:\n{string.Join('\n', _process?.Lines.TakeLast(15) ?? [])}";
 
     /// <summary>Starts it, or kills and restarts it, without waiting.</summary>
     public async Task LaunchAsync(params string[] onceFlags)
@@ -37,8 +37,8 @@ internal sealed class DiagnosedMember(MemberPlace place, string volume) : IAsync
         await DisposeAsync();
         string[] command =
         [
-            .. Launcher, Program.Executable, $"--name={place.Name}", $"--data-dir={volume}", "--unsafe-no-fsync", "--bcrypt-cost=4",
-            $"--listen-peer-urls={place.PeerUrl}", $"--initial-advertise-peer-urls={place.PeerUrl}", $"--listen-client-urls={Url}",
+            .. Launcher, Program.Executable, $"--name={addresses.Name}", $"--data-dir={volume}", "--unsafe-no-fsync", "--bcrypt-cost=4",
+            $"--listen-peer-urls={addresses.PeerUrl}", $"--initial-advertise-peer-urls={addresses.PeerUrl}", $"--listen-client-urls={Url}",
             $"--advertise-client-urls={Url}", "--heartbeat-interval=50", "--election-timeout=500", .. Flags, .. onceFlags,
         ];
         _process = CapturedProcess.Start(command[0], command[1..], Variables);

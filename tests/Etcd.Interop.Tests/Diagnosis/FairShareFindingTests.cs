@@ -4,7 +4,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose finds the reserve and reported limits, and refusals leave the members' data equal. Method: processes that are filled.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class FairShareFindingTests
 {
@@ -21,7 +21,7 @@ public sealed class FairShareFindingTests
         await cluster.RunAsync("put", "k", "v");
         await using EtcdClient client = cluster.Connect();
 
-        await using (new Repetition(1, TimeSpan.FromMilliseconds(50), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop)))
+        await using (new RepeatedCallLoad(1, TimeSpan.FromMilliseconds(50), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop)))
             Assert.EndsWith("127.0.0.1.", (await cluster.UntilAsync("over-limit")).Summary("over-limit"), StringComparison.Ordinal);
 
         await FillAsync(client);

@@ -4,7 +4,7 @@ namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>Goal: of two histories, diagnose takes the one that serves as the truth. Method: a member is restored with a higher revision.</summary>
 [Trait("Category", "CI")]
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 public sealed class HistoryFindingTests
 {
     [Fact]
@@ -20,8 +20,8 @@ public sealed class HistoryFindingTests
         DiagnosedMember restored = cluster[2];
         await restored.WipeAsync();
         await UtlProgram.RunAsync(
-            "snapshot", "restore", backup, "--data-dir", restored.Volume, "--name", restored.Place.Name, restored.Flags[0],
-            "--initial-advertise-peer-urls", restored.Place.PeerUrl, "--bump-revision=1000", "--mark-compacted");
+            "snapshot", "restore", backup, "--data-dir", restored.Volume, "--name", restored.Addresses.Name, restored.Flags[0],
+            "--initial-advertise-peer-urls", restored.Addresses.PeerUrl, "--bump-revision=1000", "--mark-compacted");
         await restored.LaunchAsync();
 
         Report report = await cluster.UntilAsync("history-conflict", "no-failure-tolerance");

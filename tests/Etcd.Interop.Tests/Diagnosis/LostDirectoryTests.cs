@@ -36,7 +36,7 @@ public sealed class LostDirectoryTests
         await cluster[0].Process.WaitForExitAsync(Cancel);
         Assert.Empty(Directory.EnumerateFileSystemEntries(cluster[0].Volume));
 
-        string peer = $"https://{cluster[0].Place.Peer}", name = cluster[0].Place.Name;
+        string peer = $"https://{cluster[0].Addresses.Peer}", name = cluster[0].Addresses.Name;
         await using var restore = CapturedProcess.Start(ServerProgram.Ours.Executable, [
             "snapshot", "restore", rescued, $"--data-dir={cluster[0].Volume}", $"--name={name}", $"--initial-cluster={name}={peer}",
             $"--initial-advertise-peer-urls={peer}"]);
@@ -119,10 +119,10 @@ public sealed class LostDirectoryTests
     private static DiagnosedCluster AutoBootstrapped(int members, params string[] flags)
     {
         var cluster = new DiagnosedCluster(members, ["--auto-bootstrap", "--join-secret=hush-hush-hush-hush", .. flags]);
-        string list = string.Join(',', cluster.Members.Select(static m => $"{m.Place.Name}=https://{m.Place.Peer}"));
+        string list = string.Join(',', cluster.Members.Select(static m => $"{m.Addresses.Name}=https://{m.Addresses.Peer}"));
         foreach (DiagnosedMember member in cluster.Members)
         {
-            string url = $"https://{member.Place.Peer}";
+            string url = $"https://{member.Addresses.Peer}";
             member.Flags = [.. member.Flags, $"--initial-cluster={list}", $"--listen-peer-urls={url}", $"--initial-advertise-peer-urls={url}"];
         }
 

@@ -7,7 +7,7 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose finds members that do not take part, and its advice brings them back. Method: processes.</summary>
-[Collection(ClustersInTurn.Recoveries)]
+[Collection(SerialClusterCollection.Recoveries)]
 [Trait("Category", "CI")]
 public sealed class MemberFindingTests
 {
@@ -85,7 +85,7 @@ public sealed class MemberFindingTests
         await using var cluster = new DiagnosedCluster(3, "--auto-bootstrap", "--join-secret=hush-hush-hush-hush", "--wait-cluster-ready-timeout=100ms", Lenient);
         foreach (DiagnosedMember member in cluster.Members)
         {
-            string[] urls = [member.Flags[0], $"--listen-peer-urls={member.Place.PeerUrl}", $"--initial-advertise-peer-urls={member.Place.PeerUrl}"];
+            string[] urls = [member.Flags[0], $"--listen-peer-urls={member.Addresses.PeerUrl}", $"--initial-advertise-peer-urls={member.Addresses.PeerUrl}"];
             member.Flags = [.. member.Flags, .. urls.Select(static flag => flag.Replace("http:", "https:", StringComparison.Ordinal))];
         }
 
@@ -150,7 +150,7 @@ public sealed class MemberFindingTests
 
     [Fact]
     [Needs("ip")]
-    public async Task A_cut_cable_and_a_missing_route_are_told_apart()
+    public async Task Diagnose_distinguishes_a_partition_from_a_missing_route()
     {
         await MemberNetwork.RequireAsync(Cancel);
         await using MemberNetwork network = await MemberNetwork.CreateAsync(3, Cancel);
@@ -165,7 +165,7 @@ public sealed class MemberFindingTests
         // If one of the two leads, the other is cut off instead.
         await RouteAsync("add");
         string id = (await cluster.RunAsync("member", "list")).Split('\n').Single(static line => line.Contains("etcd-0", StringComparison.Ordinal)).Split(',')[0];
-        await using (new Repetition(1, TimeSpan.FromMilliseconds(500), _ => cluster.TryAsync("5s", "move-leader", id)))
+        await using (new RepeatedCallLoad(1, TimeSpan.FromMilliseconds(500), _ => cluster.TryAsync("5s", "move-leader", id)))
             Assert.Matches("^etcd-[12] and etcd-[12] ", (await cluster.UntilAsync("members-disconnected")).Summary("members-disconnected"));
 
         await cluster[1].Process.WaitForLineAsync("peer became inactive", Cancel);
@@ -174,20 +174,20 @@ public sealed class MemberFindingTests
 
         async Task RouteAsync(string change)
         {
-            string[] words = ["-n", cluster[1].Place.Network!, "route", change, "blackhole", cluster[2].Place.Peer.Split(':')[0]];
+            string[] words = ["-n", cluster[1].Addresses.Network!, "route", change, "blackhole", cluster[2].Addresses.Peer.Split(':')[0]];
             Assert.Equal(0, (await CapturedProcess.RunAsync("ip", words, cancellation: Cancel)).ExitCode);
         }
     }
 
     [Fact]
-    public async Task Load_and_new_leaders_are_no_findings()
+    public async Task Load_and_leader_changes_produce_no_findings()
     {
         await using var cluster = new DiagnosedCluster(3, "--auto-compaction-retention=1");
         Array.ForEach([.. cluster.Members], m => m.Flags = [.. m.Flags, $"--archive={cluster.Folder.File("archive")}"]);
         await cluster.StartAsync();
         await using EtcdClient client = cluster.Connect();
-        await using var load = new Repetition(16, TimeSpan.FromMilliseconds(5), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop));
-        await using var compactions = new Repetition(1, TimeSpan.FromMilliseconds(20), async stop =>
+        await using var load = new RepeatedCallLoad(16, TimeSpan.FromMilliseconds(5), async stop => await client.Kv.PutAsync("k", "v", cancellationToken: stop));
+        await using var compactions = new RepeatedCallLoad(1, TimeSpan.FromMilliseconds(20), async stop =>
             await client.Kv.CompactAsync((await client.Kv.PutAsync("k", "v", cancellationToken: stop)).Revision, cancellationToken: stop));
 
         foreach (string member in (await cluster.RunAsync("member", "list")).Split('\n', StringSplitOptions.RemoveEmptyEntries))
@@ -211,7 +211,7 @@ public sealed class MemberFindingTests
     }
 
     [Fact]
-    public async Task Behind_a_port_forward_the_peers_word_counts()
+    public async Task Diagnose_relies_on_peer_reports_behind_a_port_forward()
     {
         await using var cluster = new DiagnosedCluster(3, $"--advertise-client-urls=http://127.0.0.1:{FreePorts.Take()}");
         await cluster.StartAsync();

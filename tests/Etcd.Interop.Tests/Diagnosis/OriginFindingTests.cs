@@ -45,7 +45,7 @@ public sealed class OriginFindingTests
         async Task<InProcessMember> StartAsync(string token)
         {
             InProcessMember started = await InProcessMember.StartAsync(
-                configure: options => options with { Archive = new ArchivePlace(archive, ""), InitialClusterToken = token });
+                configure: options => options with { Archive = new ArchiveLocation(archive, ""), InitialClusterToken = token });
             cluster.Endpoints = [started.Url];
             await cluster.UntilHealthyAsync();
             return started;

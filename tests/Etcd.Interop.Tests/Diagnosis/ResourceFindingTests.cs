@@ -10,7 +10,7 @@ public sealed class ResourceFindingTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_store_fills_with_history_and_then_with_current_keys()
+    public async Task Diagnose_reports_a_store_full_of_history_and_then_of_current_keys()
     {
         await using var cluster = new DiagnosedCluster(1, "--quota-backend-bytes=4194304");
         await cluster.StartAsync();
@@ -34,7 +34,7 @@ public sealed class ResourceFindingTests
     }
 
     [Fact]
-    public async Task The_index_and_the_roles_fill_their_memory()
+    public async Task Diagnose_reports_memory_filled_by_the_index_and_by_roles()
     {
         await using var cluster = new DiagnosedCluster(1, "--memory-limit-bytes=134217728");
         await cluster.StartAsync();
@@ -68,14 +68,14 @@ public sealed class ResourceFindingTests
     }
 
     [Fact]
-    public async Task A_history_is_never_compacted_and_a_client_exceeds_a_limit()
+    public async Task Diagnose_reports_missing_compaction_and_a_client_over_a_limit()
     {
         await using var cluster = new DiagnosedCluster(1, "--max-request-bytes=1000");
         await cluster.StartAsync();
         await using EtcdClient client = cluster.Connect();
         await Parallel.ForAsync(0, 10_001, new ParallelOptions { MaxDegreeOfParallelism = 64 }, async (_, _) => await client.Kv.PutAsync("k", "v", cancellationToken: Cancel));
 
-        await using (new Repetition(1, TimeSpan.FromMilliseconds(50), async stop => await client.Kv.PutAsync("k", new string('v', 2000), cancellationToken: stop)))
+        await using (new RepeatedCallLoad(1, TimeSpan.FromMilliseconds(50), async stop => await client.Kv.PutAsync("k", new string('v', 2000), cancellationToken: stop)))
             Assert.EndsWith("request_size.", (await cluster.UntilAsync("no-compaction", "refusing-clients")).Summary("refusing-clients"), StringComparison.Ordinal);
 
         await cluster[0].Process.WaitForLineAsync("a client has reached a limit", Cancel);
@@ -89,7 +89,7 @@ public sealed class ResourceFindingTests
     /// <summary>The volume is in memory, so its syncs are fast unless they are delayed.</summary>
     [Fact]
     [Needs("unshare", "nsenter", "mount", "sh", "strace")]
-    public async Task A_volume_is_small_then_slow_and_then_hangs()
+    public async Task Diagnose_reports_a_small_slow_or_hung_volume()
     {
         if (!Environment.IsPrivilegedProcess)
             ExternalPrograms.SkipAsMissing("mounts need root: run the tests with sudo");

@@ -5,7 +5,7 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose --security names what is exposed, and passes only a cluster that it has seen whole. Method: processes.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class SecurityFindingTests
 {
@@ -14,7 +14,7 @@ public sealed class SecurityFindingTests
     [Fact]
     public async Task Findings_clear_as_a_cluster_moves_to_users_and_TLS()
     {
-        MadeCa ca = await MadeCa.CreateAsync();
+        MakeCaOutput ca = await MakeCaOutput.CreateAsync();
         await using var cluster = new DiagnosedCluster(2, $"--issuing-ca={ca.WithKey}") { Credentials = [$"--cacert-data={ca.Public}"] };
         string[] plain = [.. cluster.Members.Select(static m => m.Url)];
         foreach ((DiagnosedMember member, string url) in cluster.Members.Zip(plain))
@@ -93,7 +93,7 @@ public sealed class SecurityFindingTests
     [Fact]
     public async Task Members_list_https_URLs_only_to_callers_that_use_TLS()
     {
-        MadeCa ca = await MadeCa.CreateAsync();
+        MakeCaOutput ca = await MakeCaOutput.CreateAsync();
         await using var cluster = new DiagnosedCluster(2, $"--issuing-ca={ca.WithKey}") { Credentials = [$"--cacert-data={ca.Public}"] };
         string plain = cluster[0].Url;
         cluster[0].Scheme = cluster[1].Scheme = "https";

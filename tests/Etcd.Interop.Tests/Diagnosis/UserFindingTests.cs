@@ -7,7 +7,7 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose follows managed users through revocations and a rotation, also beside etcd, and its advice works. Method: processes.</summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class UserFindingTests
 {
@@ -108,9 +108,9 @@ public sealed class UserFindingTests
         Assert.Matches(@"while etcd older than 3\.5\.30 runs on [^,]+$", mixed.Summary("mixed-versions"));
 
         await DeployAsync(0, previous: "old");
-        await Setup.OkAsync(cluster[1].Url, "--user orders:new put orders/k v");
+        await AuthScenario.OkAsync(cluster[1].Url, "--user orders:new put orders/k v");
         Assert.EndsWith("since it started.", await OverlapAsync(), StringComparison.Ordinal);
-        await Setup.OkAsync(cluster[2].Url, "--user orders:old put orders/k v");
+        await AuthScenario.OkAsync(cluster[2].Url, "--user orders:old put orders/k v");
         Assert.Contains("was last used at", await OverlapAsync(), StringComparison.Ordinal);
 
         // The older declaration must not become advice.
@@ -123,9 +123,9 @@ public sealed class UserFindingTests
         HashSet<string> states = [];
         foreach (string url in cluster.Members.Select(static member => member.Url))
         {
-            await Setup.OkAsync(url, "--user orders:new put orders/k v");
-            await Setup.FailsAsync(url, "--user orders:old put orders/k v");
-            states.Add(await Setup.OkAsync(url, "--user root:toor role get managed@records") + await Setup.OkAsync(url, "--user root:toor auth status"));
+            await AuthScenario.OkAsync(url, "--user orders:new put orders/k v");
+            await AuthScenario.FailsAsync(url, "--user orders:old put orders/k v");
+            states.Add(await AuthScenario.OkAsync(url, "--user root:toor role get managed@records") + await AuthScenario.OkAsync(url, "--user root:toor auth status"));
         }
 
         Assert.Single(states);

@@ -73,7 +73,7 @@ public sealed class CommandSyntaxTests
         ["docker", "compose", "exec", _, .. var rest] => await ErrorAsync(rest),
         ["dotnet", "run", "--project", "packages/Etcd.Ctl", "--", .. var rest] => await ErrorAsync(["etcdctl", .. rest]),
         ["dotnet", "run", "--project", "AppHost", "--", .. var rest] =>
-            AppHostArguments.Parse(rest).Answer is { ExitCode: not 0 } refusal ? refusal.Text : null,
+            AppHostArguments.Parse(rest).ExitMessage is { ExitCode: not 0 } refusal ? refusal.Text : null,
         _ => words.Where(IsMissingPath).Select(path => $"{path} does not exist").FirstOrDefault(),
     };
 
@@ -93,7 +93,7 @@ public sealed class CommandSyntaxTests
             return help.Stderr;
 
         // Like etcd's tools, these respond to an unknown subcommand with the help of its parent.
-        return tool.Subcommands.OfType<CommandFamily>()
+        return tool.Subcommands.OfType<ParentCommand>()
             .Where(family => help.Stdout == HelpText.Of(family, tool) && arguments.Last(word => word != "--help") != family.Name)
             .Select(family => $"unknown subcommand of {family.Name}")
             .FirstOrDefault();

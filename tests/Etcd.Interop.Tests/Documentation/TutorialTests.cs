@@ -7,13 +7,13 @@ namespace Etcd.Interop.Tests.Documentation;
 /// packages and follows the pages, until they need Kubernetes. deploy/tests/publish installs such an application.
 /// That takes minutes: <c>dotnet test tests/Etcd.Interop.Tests -p:RunSettingsFilePath= --filter TutorialTests</c>.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("setsid", "sh", "curl", "openssl")]
 public sealed class TutorialTests
 {
     [Fact]
-    public async Task It_leads_from_an_empty_directory_to_a_service_that_is_ready_to_deploy()
+    public async Task Tutorial_leads_from_an_empty_directory_to_a_deployable_service()
     {
         const string Report = "Visits so far";
         await using var reader = new TutorialReader();

@@ -152,7 +152,7 @@ public sealed class WalkthroughTests
         Assert.Contains("OK", await page.FollowAsync(until: "--cert-file"), StringComparison.Ordinal);
         await page.RunAsync("export ETCD_ISSUING_CA= ETCDCTL_CACERT_DATA=");
 
-        using var authority = new TestAuthority();
+        using var authority = new TestCa();
         File.Copy(authority.File, page.Folder.File("ca.pem"));
         foreach (string name in (string[])["server", "app"])
         {

@@ -199,7 +199,7 @@ public sealed partial class AmplificationTests : IAsyncDisposable
 
     private async Task StartAsync(params int[] mebibytes)
     {
-        _clusters.Add(ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(mebibytes.Length)));
+        _clusters.Add(ServerCluster.Create(ServerProgram.Ours, MemberAddresses.OnLoopback(mebibytes.Length)));
         foreach ((ClusterMember member, int limit) in Cluster.Members.Zip(mebibytes))
             Limit(member, limit);
 

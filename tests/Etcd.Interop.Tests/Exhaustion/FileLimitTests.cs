@@ -22,7 +22,7 @@ public sealed class FileLimitTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task More_clients_than_there_are_files_for_are_refused_until_others_leave()
+    public async Task Clients_beyond_the_file_descriptor_limit_are_refused_until_others_disconnect()
     {
         await using var server = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync");
         server.FilesMax = Files;
@@ -53,7 +53,7 @@ public sealed class FileLimitTests
     }
 
     [Fact]
-    public async Task A_member_without_files_for_clients_says_so_and_ends()
+    public async Task Member_without_file_descriptors_for_clients_exits_with_an_error()
     {
         await using var server = ServerProcess.Create(ServerProgram.Ours);
         server.FilesMax = 300;
@@ -68,7 +68,7 @@ public sealed class FileLimitTests
 
     /// <summary>Whatever has taken them: the port is served again when there are some.</summary>
     [Fact]
-    public async Task A_member_that_has_no_file_for_a_connection_tries_again()
+    public async Task Member_retries_a_connection_after_running_out_of_file_descriptors()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         await LimitAsync(server, $"{FirstFree(server.Process.Id)}:");

@@ -53,31 +53,31 @@ public sealed class LargeValueTests : IAsyncLifetime
     public Task Lists() => FloodAsync(n => Kv.RangeAsync(new() { Key = Key(n), RangeEnd = Key(n + 15) }, Options).ResponseAsync, rounds: 2);
 
     [Fact]
-    public Task Streamed_lists() => FloodAsync(async n =>
+    public Task Streamed_ranges_stay_within_the_memory_limit() => FloodAsync(async n =>
     {
         using AsyncServerStreamingCall<RangeStreamResponse> call = Kv.RangeStream(new() { Key = Key(n), RangeEnd = Key(n + 2) }, Options);
         Assert.Equal(2, await call.ResponseStream.ReadAllAsync(Token).SelectMany(static chunk => chunk.RangeResponse.Kvs).CountAsync(Token));
     });
 
     [Fact]
-    public Task Sorted_lists() => FloodAsync(
+    public Task Sorted_ranges_stay_within_the_memory_limit() => FloodAsync(
         n => Kv.RangeAsync(new() { Key = Key(n), RangeEnd = Key(n + 2), SortTarget = RangeRequest.Types.SortTarget.Value }, Options).ResponseAsync);
 
     [Fact]
-    public Task Lists_of_keys() => FloodAsync(_ => Kv.RangeAsync(new() { Key = Filler(0), RangeEnd = Filler(12_000), KeysOnly = true }, Options).ResponseAsync);
+    public Task Keys_only_ranges_stay_within_the_memory_limit() => FloodAsync(_ => Kv.RangeAsync(new() { Key = Filler(0), RangeEnd = Filler(12_000), KeysOnly = true }, Options).ResponseAsync);
 
     [Fact]
     public Task Transactions() =>
         FloodAsync(n => Kv.TxnAsync(new() { Success = { new RequestOp { RequestRange = new() { Key = Key(n) } } } }, Options).ResponseAsync);
 
     [Fact]
-    public Task Puts_with_previous_values() => FloodAsync(n => Kv.PutAsync(new() { Key = Key(n), Value = Value, PrevKv = true }, Options).ResponseAsync);
+    public Task Puts_with_previous_values_stay_within_the_memory_limit() => FloodAsync(n => Kv.PutAsync(new() { Key = Key(n), Value = Value, PrevKv = true }, Options).ResponseAsync);
 
     [Fact]
-    public Task JSON_reads() => FloodAsync(n => PostAsync("range", new RangeRequest { Key = Key(n) }.ToString()));
+    public Task JSON_reads_stay_within_the_memory_limit() => FloodAsync(n => PostAsync("range", new RangeRequest { Key = Key(n) }.ToString()));
 
     [Fact]
-    public async Task JSON_puts()
+    public async Task JSON_puts_stay_within_the_memory_limit()
     {
         string put = new PutRequest { Key = Key(0), Value = Value }.ToString();
         await FloodAsync(_ => PostAsync("put", put), clients: 3, rounds: 60);
@@ -105,7 +105,7 @@ public sealed class LargeValueTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Leaders_of_elections()
+    public async Task Election_leader_queries_stay_within_the_memory_limit()
     {
         var elections = new Election.ElectionClient(_channel);
         await elections.CampaignAsync(new() { Name = Key(0), Value = Value }, Options);
@@ -119,7 +119,7 @@ public sealed class LargeValueTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task SDK_puts()
+    public async Task SDK_puts_stay_within_the_memory_limit()
     {
         await using var client = new EtcdClient(_server.ClientUrl);
         await FloodAsync(_ => client.Kv.PutAsync("key", Value.Memory, cancellationToken: Token).AsTask(), clients: 2, rounds: 100);

@@ -80,11 +80,11 @@ public sealed class MassDeleteTests : IAsyncDisposable
         // The election timeout also extends the request timeout: millions of deletes take seconds.
         _cluster = ServerCluster.Create(
             ServerProgram.Ours,
-            MemberPlace.OnLoopback(members),
+            MemberAddresses.OnLoopback(members),
             ["--unsafe-no-fsync", "--election-timeout=15000", $"--memory-limit-bytes={mebibytes << 20}"]);
         await _cluster.StartAsync(Token);
         await _cluster.MakeLeaderAsync(Leader, Token);
-        await HeapLimit.RequireAsync(Leader.Place.ClientUrl, mebibytes / 4 * 3);
+        await HeapLimit.RequireAsync(Leader.Addresses.ClientUrl, mebibytes / 4 * 3);
     }
 
     private async Task FillIndexAsync(Func<int, PutRequest> put)

@@ -219,12 +219,12 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
     private async Task StartAsync(int members, bool isLimited = true)
     {
         string[] flags = isLimited ? [] : ["--snapshot-count=10", "--snapshot-catchup-entries=10"];
-        _cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(members), ["--unsafe-no-fsync", .. flags]);
+        _cluster = ServerCluster.Create(ServerProgram.Ours, MemberAddresses.OnLoopback(members), ["--unsafe-no-fsync", .. flags]);
         Small.Flags = isLimited ? [.. Small.Flags, Limit] : Small.Flags;
         await _cluster.StartAsync(Token);
         await _cluster.MakeLeaderAsync(_cluster.Members[0], Token);
         if (isLimited)
-            await HeapLimit.RequireAsync(Small.Place.ClientUrl, 96);
+            await HeapLimit.RequireAsync(Small.Addresses.ClientUrl, 96);
     }
 
     private async Task FillAsync(int keys, int keyBytes, int valueBytes = 0)
@@ -243,7 +243,7 @@ public sealed partial class MemoryBudgetTests : IAsyncDisposable
 
         using var http = new HttpClient();
         using var json = new StringContent(all.ToString());
-        using HttpResponseMessage response = await http.PostAsync(new Uri(Small.Place.ClientUrl + "/v3/kv/range"), json, Token);
+        using HttpResponseMessage response = await http.PostAsync(new Uri(Small.Addresses.ClientUrl + "/v3/kv/range"), json, Token);
         Assert.Contains(TooLarge, await response.Content.ReadAsStringAsync(Token), StringComparison.Ordinal);
     }
 

@@ -6,7 +6,7 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Interop.Tests.Failover;
 
 /// <summary>Goal: an application without retry code does not notice the loss of the leader. Method: processes with default flags.</summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 public sealed class ExactlyOnceProofTests
 {
@@ -21,7 +21,7 @@ public sealed class ExactlyOnceProofTests
     [Fact]
     public async Task Every_put_succeeds_and_is_applied_once_while_leaders_die_and_hang()
     {
-        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3));
+        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberAddresses.OnLoopback(3));
         await cluster.StartAsync(Token);
         await using var writers = new SdkWriters(cluster);
         var faults = new ProcessFaults(cluster, writers);

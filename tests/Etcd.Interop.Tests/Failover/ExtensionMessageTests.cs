@@ -13,7 +13,7 @@ namespace Etcd.Interop.Tests.Failover;
 /// Goal: a member that restarts as an older server neither appends nor forwards an extension message that was still queued for it.
 /// Method: the leader and each follower get such messages, and then an ordinary proposal, which shows that only the type differs.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("etcd")]
 public sealed class ExtensionMessageTests
@@ -23,7 +23,7 @@ public sealed class ExtensionMessageTests
     [Theory]
     [InlineData(OldServers.Original)]
     [InlineData(OldServers.Release)]
-    public async Task An_old_server_drops_them_and_keeps_serving(string old)
+    public async Task Old_server_drops_extension_messages_and_keeps_serving(string old)
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(OldServers.Named(old), 3, Token);
         ClusterMember leader = await cluster.WaitForLeaderAsync(Token);
@@ -63,7 +63,7 @@ public sealed class ExtensionMessageTests
         MessageCodec.Write(body, message);
 
         using var http = new HttpClient();
-        using var request = new HttpRequestMessage(HttpMethod.Post, to.Place.PeerUrl + "/raft") { Content = new ByteArrayContent(body) };
+        using var request = new HttpRequestMessage(HttpMethod.Post, to.Addresses.PeerUrl + "/raft") { Content = new ByteArrayContent(body) };
         request.Headers.Add(PeerHeaders.ServerFrom, $"{from.Id:x}");
         request.Headers.Add(PeerHeaders.ServerVersion, status.Version);
         request.Headers.Add(PeerHeaders.ClusterId, $"{status.Header.ClusterId:x}");

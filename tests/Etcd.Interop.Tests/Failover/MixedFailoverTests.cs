@@ -7,7 +7,7 @@ namespace Etcd.Interop.Tests.Failover;
 /// <summary>
 /// Goal: with members or a proxy that lack the failover extensions, a put may fail, but none is applied twice and all hashes stay equal.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("etcd")]
 public sealed class MixedFailoverTests
@@ -19,7 +19,7 @@ public sealed class MixedFailoverTests
     [InlineData(OldServers.Release)]
     public async Task A_cluster_is_upgraded_member_by_member_while_leaders_of_both_kinds_die_and_hang(string old)
     {
-        await using var cluster = ServerCluster.Create(OldServers.Named(old), MemberPlace.OnLoopback(3));
+        await using var cluster = ServerCluster.Create(OldServers.Named(old), MemberAddresses.OnLoopback(3));
         await cluster.StartAsync(Token);
         await using var writers = new SdkWriters(cluster);
         var faults = new ProcessFaults(cluster, writers);

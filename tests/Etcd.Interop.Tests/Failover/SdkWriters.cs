@@ -27,7 +27,7 @@ internal sealed class SdkWriters : IAsyncDisposable
     public SdkWriters(ServerCluster cluster, string? proxy = null)
     {
         _cluster = cluster;
-        _client = new EtcdClient(proxy ?? string.Join(',', cluster.Members.Select(member => member.Place.ClientUrl)));
+        _client = new EtcdClient(proxy ?? string.Join(',', cluster.Members.Select(member => member.Addresses.ClientUrl)));
         _writing = Task.WhenAll(Enumerable.Range(0, Writers).Select(_ => WriteAsync()));
     }
 

@@ -84,7 +84,7 @@ public sealed class GatewayComparisonTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Answers_are_etcds()
+    public async Task Gateway_responses_match_etcd()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--claimed-version", "3.5"], Token);
@@ -101,7 +101,7 @@ public sealed class GatewayComparisonTests
     }
 
     [Fact]
-    public async Task What_is_no_request_is_refused_as_etcd_refuses_it()
+    public async Task Malformed_requests_are_rejected_as_in_etcd()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
@@ -120,7 +120,7 @@ public sealed class GatewayComparisonTests
     }
 
     [Fact]
-    public async Task A_watch_over_http_and_over_a_web_socket_tells_the_same()
+    public async Task Watches_over_HTTP_and_WebSocket_match_etcd()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--claimed-version", "3.5"], Token);
@@ -130,7 +130,7 @@ public sealed class GatewayComparisonTests
     }
 
     [Fact]
-    public async Task Pages_of_other_hosts_and_origins_are_treated_as_etcd_treats_them()
+    public async Task Host_and_origin_checks_match_etcd()
     {
         string[] flags = ["--cors", "http://page.example:80", "--host-whitelist", "etcd.example,127.0.0.1"];
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, flags, Token);

@@ -62,7 +62,7 @@ public sealed partial class HealthAndMetricsComparisonTests
 
     [Fact]
     [Needs("etcd")]
-    public async Task Health_checks_answer_as_etcds()
+    public async Task Health_check_responses_match_etcd()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
@@ -104,7 +104,7 @@ public sealed partial class HealthAndMetricsComparisonTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Metrics_have_an_address_of_their_own()
+    public async Task Metrics_can_be_served_on_a_separate_address()
     {
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--listen-metrics-urls", url], Token);

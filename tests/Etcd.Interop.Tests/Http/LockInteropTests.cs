@@ -19,7 +19,7 @@ public sealed class LockInteropTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_lock_of_etcdctl_keeps_the_servers_waiting_and_the_other_way_round()
+    public async Task Etcdctl_locks_and_Lock_service_locks_exclude_each_other()
     {
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var channel = GrpcChannel.ForAddress(ours.ClientUrl);
@@ -66,7 +66,7 @@ public sealed class LockInteropTests
     }
 
     [Fact]
-    public async Task Health_is_what_etcds_is()
+    public async Task Grpc_health_service_matches_etcd()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);

@@ -19,7 +19,7 @@ public sealed class MonitoringTests
     [InlineData("check", "config", "prometheus.yml")]
     [InlineData("test", "rules", "etcd-alerts.test.yml")]
     [InlineData("test", "rules", "application-alerts.test.yml")]
-    public async Task Prometheus_takes_the_alerts(params string[] command)
+    public async Task Promtool_accepts_the_alert_rules(params string[] command)
     {
         CommandResult result = await RunAsync(command);
         Assert.True(result.ExitCode == 0, result.Output);

@@ -14,7 +14,7 @@ using Etcd.Server.Tls;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Grpc.Net.Client;
-using static Etcd.Interop.Tests.Leaks.Declarations;
+using static Etcd.Interop.Tests.Leaks.OptionDeclarations;
 
 namespace Etcd.Interop.Tests.Leaks;
 
@@ -25,16 +25,16 @@ public sealed partial class LeakTests
 
     private readonly int _ports = FreePorts.TakeRow(9);
 
-    private string RootPassword => _markers["initial-root-password"];
+    private string RootPassword => _secretMarkers["initial-root-password"];
 
     [Fact]
     public async Task A_running_cluster_its_tools_and_its_browser_show_no_secret()
     {
         await using OtlpReceiver telemetry = await OtlpReceiver.StartAsync();
         await using FakeS3 s3 = await FakeS3.StartAsync();
-        MadeCa ca = await MadeCa.CreateAsync();
-        _markers.Add("issuing-ca", ca.WithKey);
-        _markers.Add("the CA's key", MadeCa.Pem(ca.WithKey).Split('\n')[^4]);
+        MakeCaOutput ca = await MakeCaOutput.CreateAsync();
+        _secretMarkers.Add("issuing-ca", ca.WithKey);
+        _secretMarkers.Add("the CA's key", MakeCaOutput.Pem(ca.WithKey).Split('\n')[^4]);
         int requests = 0;
         s3.Fault = http => http.Request.Method == "CONNECT" || (http.Request.Method == "PUT" && Interlocked.Increment(ref requests) == 1)
             ? FakeS3.RefuseAsync(http, 403, "AccessDenied")
@@ -65,14 +65,14 @@ public sealed partial class LeakTests
         foreach (CapturedProcess member in members)
         {
             member.Send(Signal.Kill);
-            _markers.Search("a member's log or audit log", (await member.WaitForExitAsync(Cancel)).Output);
+            _secretMarkers.Search("a member's log or audit log", (await member.WaitForExitAsync(Cancel)).Output);
         }
 
         Assert.Contains(first.StdoutLines, static line => line.Contains("UserAdd", StringComparison.Ordinal));
         foreach (string signal in (string[])["traces", "metrics", "logs"])
-            _markers.Search($"exported {signal}", string.Concat(telemetry.Received(signal)));
+            _secretMarkers.Search($"exported {signal}", string.Concat(telemetry.Received(signal)));
 
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
     }
 
     private static IEnumerable<string> AsArguments(IEnumerable<(string Name, string Value)> settings) => settings.Select(static s => $"--{s.Name}={s.Value}");
@@ -93,7 +93,7 @@ public sealed partial class LeakTests
 
     private string PeerUrl(int member) => $"https://127.0.0.1:{_ports + 4 + member}";
 
-    private IEnumerable<(string Name, string Value)> Secrets() => ServerSecrets.Select(flag => (flag.Name, _markers[flag.Name]));
+    private IEnumerable<(string Name, string Value)> Secrets() => ServerSecrets.Select(flag => (flag.Name, _secretMarkers[flag.Name]));
 
     private (string Name, string Value)[] Settings(int member, FakeS3 s3) =>
     [
@@ -101,7 +101,7 @@ public sealed partial class LeakTests
         ("listen-client-urls", $"{ClientUrl(member)},https://127.0.0.1:{_ports + member}"), ("advertise-client-urls", ClientUrl(member)),
         ("listen-peer-urls", PeerUrl(member)), ("initial-advertise-peer-urls", PeerUrl(member)),
         ("initial-cluster", $"m0={PeerUrl(0)},m1={PeerUrl(1)},m2={PeerUrl(2)}"),
-        ("managed-users", "app:readwrite:app/"), ("bcrypt-cost", "4"), ("archive", s3.Place.Name), ("archive-s3-endpoint", s3.Url),
+        ("managed-users", "app:readwrite:app/"), ("bcrypt-cost", "4"), ("archive", s3.Location.Name), ("archive-s3-endpoint", s3.Url),
         // Every request is slow, and so logged.
         ("log-level", "debug"), ("warning-apply-duration", "1ns"), ("warning-unary-request-duration", "1ns"), ("audit-log", "stdout"),
     ];
@@ -110,10 +110,10 @@ public sealed partial class LeakTests
     {
         ["AWS_EC2_METADATA_DISABLED"] = "true",
         ["AWS_ACCESS_KEY_ID"] = "key",
-        ["AWS_SECRET_ACCESS_KEY"] = _markers["AWS_SECRET_ACCESS_KEY"],
-        ["AWS_SESSION_TOKEN"] = _markers["AWS_SESSION_TOKEN"],
-        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = telemetry.Address.Replace("://", $"://user:{_markers["OTLP endpoint"]}@", StringComparison.Ordinal),
-        ["OTEL_EXPORTER_OTLP_HEADERS"] = $"api-key={_markers["OTLP header"]}",
+        ["AWS_SECRET_ACCESS_KEY"] = _secretMarkers["AWS_SECRET_ACCESS_KEY"],
+        ["AWS_SESSION_TOKEN"] = _secretMarkers["AWS_SESSION_TOKEN"],
+        ["OTEL_EXPORTER_OTLP_ENDPOINT"] = telemetry.Address.Replace("://", $"://user:{_secretMarkers["OTLP endpoint"]}@", StringComparison.Ordinal),
+        ["OTEL_EXPORTER_OTLP_HEADERS"] = $"api-key={_secretMarkers["OTLP header"]}",
         ["OTEL_EXPORTER_OTLP_PROTOCOL"] = "http/protobuf",
         ["OTEL_BSP_SCHEDULE_DELAY"] = "200",
         ["OTEL_BLRP_SCHEDULE_DELAY"] = "200",
@@ -130,7 +130,7 @@ public sealed partial class LeakTests
             _ => ["--config-file", _folder.Write("etcd.yml", string.Concat(all.Select(static s => $"{s.Name}: '{s.Value}'\n")))],
         };
         // The first and the last member warn that they ignore these.
-        var variables = ServerSecrets.ToDictionary(static flag => flag.EnvironmentVariable, flag => _markers[flag.Name]);
+        var variables = ServerSecrets.ToDictionary(static flag => flag.EnvironmentVariable, flag => _secretMarkers[flag.Name]);
         variables["ETCD_HIDE_CALLERS"] = $"{member == 1}";
         return CapturedProcess.Start(ServerProgram.Ours.Executable, arguments, environment.Concat(variables).ToDictionary());
     }
@@ -149,14 +149,14 @@ public sealed partial class LeakTests
         using var channel = GrpcChannel.ForAddress(ClientUrl(0));
         var auth = new Protocol.Etcdserverpb.Auth.AuthClient(channel);
         string token = (await auth.AuthenticateAsync(new() { Name = "root", Password = RootPassword }, cancellationToken: Cancel)).Token;
-        _markers.Add("root's token", token.Split('.')[0]);
+        _secretMarkers.Add("root's token", token.Split('.')[0]);
         Assert.Equal(0, (await EtcdctlAsync(["--auth-jwt-token", token, "user", "list"])).ExitCode);
         Assert.NotEqual(0, (await EtcdctlAsync(["--auth-jwt-token", token + "x", "user", "list"])).ExitCode);
     }
 
     private string Marked(string secret, string token)
     {
-        _markers.Add(secret, token.Split('.')[2]);
+        _secretMarkers.Add(secret, token.Split('.')[2]);
         return token;
     }
 
@@ -177,14 +177,14 @@ public sealed partial class LeakTests
 
     private async Task UseEtcdctlAsync()
     {
-        await AsRootAsync("user", "add", $"ann:{_markers["a new password"]}");
+        await AsRootAsync("user", "add", $"ann:{_secretMarkers["a new password"]}");
         await AsRootAsync("put", "a", "1");
         await AsRootAsync("put", "a", "2");
         // It prints the command that undoes it.
         await AsRootAsync("rollback", "a", "--to=2");
         await AsRootAsync("top", "--once", "--cluster");
         foreach (string password in ManagedPasswords().Values)
-            await EtcdctlAsync(["--user=app", "--password", password, "user", "add", $"denied:{_markers["a denied password"]}"]);
+            await EtcdctlAsync(["--user=app", "--password", password, "user", "add", $"denied:{_secretMarkers["a denied password"]}"]);
 
         foreach ((string[] words, ConsoleCommand command) in Commands(new EtcdctlCommand()))
         {
@@ -196,21 +196,21 @@ public sealed partial class LeakTests
         foreach (Option flag in new EtcdctlCommand().Options.Where(IsSecret))
         {
             string variable = "ETCDCTL_" + flag.Name[2..].ToUpperInvariant().Replace('-', '_');
-            string value = $"ann:{_markers[flag.Name]}";
+            string value = $"ann:{_secretMarkers[flag.Name]}";
             Assert.NotEqual(0, (await EtcdctlAsync(["--user=ann", flag.Name, value, "get", "a"])).ExitCode);
             Assert.NotEqual(0, (await EtcdctlAsync(["get", "a"], new() { [variable] = value, [variable + "X"] = value })).ExitCode);
         }
 
         await EtcdctlAsync(["--user", $"root:{RootPassword}", "diagnose", "--bundle", _folder.File("bundle.zip")]);
         await EtcdctlAsync(["--user", $"root:{RootPassword}", "diagnose", "--security"]);
-        Assert.NotEqual(0, (await EtcdctlAsync(["--cacert-data", _markers["issuing-ca"], "get", "a"])).ExitCode);
+        Assert.NotEqual(0, (await EtcdctlAsync(["--cacert-data", _secretMarkers["issuing-ca"], "get", "a"])).ExitCode);
         await using ZipArchive bundle = await ZipFile.OpenReadAsync(_folder.File("bundle.zip"), Cancel);
         Assert.NotEmpty(bundle.Entries);
         foreach (ZipArchiveEntry entry in bundle.Entries)
-            _markers.Search($"the bundle's {entry.Name}", await entry.OpenAsync(Cancel));
+            _secretMarkers.Search($"the bundle's {entry.Name}", await entry.OpenAsync(Cancel));
 
         // Beside a flag for the password, that for the user is only a name.
-        string ValueOf(Option flag) => flag.Name.EndsWith("-user", StringComparison.Ordinal) ? "ann" : _markers[flag.Name];
+        string ValueOf(Option flag) => flag.Name.EndsWith("-user", StringComparison.Ordinal) ? "ann" : _secretMarkers[flag.Name];
     }
 
     private async Task UseOtherProgramsAsync(FakeS3 s3, Dictionary<string, string> environment)
@@ -220,28 +220,28 @@ public sealed partial class LeakTests
         string[][] commands =
         [
             [server, "recover", "--", .. AsArguments(Settings(0, s3).Concat(Secrets()))],
-            [server, "probe", _markers.Urls[0]],
-            [etcdutl, "archive", "list", s3.Place.Name, "--s3-endpoint", s3.Url],
-            [etcdutl, "archive", "list", $"s3://key:a/{_markers["URL"]}@bucket", "--s3-endpoint", s3.Url],
+            [server, "probe", _secretMarkers.Urls[0]],
+            [etcdutl, "archive", "list", s3.Location.Name, "--s3-endpoint", s3.Url],
+            [etcdutl, "archive", "list", $"s3://key:a/{_secretMarkers["URL"]}@bucket", "--s3-endpoint", s3.Url],
         ];
         foreach (string[] command in commands)
-            _markers.Search(command[1], (await CapturedProcess.RunAsync(command[0], command[1..], environment, cancellation: Cancel)).Output);
+            _secretMarkers.Search(command[1], (await CapturedProcess.RunAsync(command[0], command[1..], environment, cancellation: Cancel)).Output);
 
         var proxied = new Dictionary<string, string>(environment)
         {
-            ["https_proxy"] = s3.Url.Replace("://", $"://user:{_markers["proxy"]}@", StringComparison.Ordinal),
+            ["https_proxy"] = s3.Url.Replace("://", $"://user:{_secretMarkers["proxy"]}@", StringComparison.Ordinal),
             ["no_proxy"] = "none.test",
         };
         CommandResult refused = await CapturedProcess.RunAsync(
-            etcdutl, ["archive", "list", s3.Place.Name, "--s3-endpoint=https://127.0.0.1:1"], proxied, cancellation: Cancel);
+            etcdutl, ["archive", "list", s3.Location.Name, "--s3-endpoint=https://127.0.0.1:1"], proxied, cancellation: Cancel);
         Assert.Matches("proxy.*status.*403", refused.Stderr);
-        _markers.Search("a proxy's refusal", refused.Output);
+        _secretMarkers.Search("a proxy's refusal", refused.Output);
 
         // A fourth member takes the cluster for its discovery service, which refuses its password.
         string[] discovery = ["--auto-bootstrap=false", "--initial-cluster=", "--discovery-token=t", "--discovery-user=ann", "--discovery-endpoints", ClientUrl(0)];
         await using var fourth = CapturedProcess.Start(server, [.. AsArguments(Settings(3, s3).Concat(Secrets())), .. discovery], environment);
         await fourth.WaitForLineAsync("authentication failed", Cancel);
-        _markers.Search("the log of a discovery", string.Join('\n', fourth.Lines));
+        _secretMarkers.Search("the log of a discovery", string.Join('\n', fourth.Lines));
     }
 
     private async Task UseBrowserAsync()
@@ -249,7 +249,7 @@ public sealed partial class LeakTests
         string url = $"http://127.0.0.1:{_ports + 8}";
         await using var browser = CapturedProcess.Start(
             BrowserProgram,
-            ["--listen", url, .. BrowserFlags.Where(IsSecret).ExceptBy([ClientSecretFlag], static f => f.Name).Select(f => $"{f.Name}=ann:{_markers[f.Name]}")],
+            ["--listen", url, .. BrowserFlags.Where(IsSecret).ExceptBy([ClientSecretFlag], static f => f.Name).Select(f => $"{f.Name}=ann:{_secretMarkers[f.Name]}")],
             new Dictionary<string, string>
             {
                 ["ConnectionStrings__etcd"] = $"Endpoints={ClientUrl(0)};Username=root;Password={RootPassword}",
@@ -257,7 +257,7 @@ public sealed partial class LeakTests
             });
         await browser.WaitForLineAsync("The key browser is listening", Cancel);
         using var http = new HttpClient();
-        foreach (string password in (string[])[_markers["a wrong password"], RootPassword])
+        foreach (string password in (string[])[_secretMarkers["a wrong password"], RootPassword])
         {
             string page = await GetAsync(http, url + "/sign-in");
             using var form = new FormUrlEncodedContent(
@@ -266,19 +266,19 @@ public sealed partial class LeakTests
                 new("Given.User", "root"), new("Given.Password", password),
             ]);
             using HttpResponseMessage response = await http.PostAsync(new Uri(url + "/sign-in"), form, Cancel);
-            _markers.Search("the sign-in page", response.EnsureSuccessStatusCode() + await response.Content.ReadAsStringAsync(Cancel));
+            _secretMarkers.Search("the sign-in page", response.EnsureSuccessStatusCode() + await response.Content.ReadAsStringAsync(Cancel));
         }
 
         IEnumerable<string> pages = Browser.ExportedTypes
             .SelectMany(static type => type.GetCustomAttributes(inherit: false).OfType<Microsoft.AspNetCore.Components.RouteAttribute>())
             .Select(route => url + route.Template);
         Assert.Contains("You are signed in", string.Concat(await Task.WhenAll(pages.Select(page => GetAsync(http, page)))), StringComparison.Ordinal);
-        _markers.Search("the browser's log", string.Join('\n', browser.Lines));
+        _secretMarkers.Search("the browser's log", string.Join('\n', browser.Lines));
     }
 
     private async Task ReadRoutesAsync()
     {
-        var peer = new JoinCertificates(new Secret(_markers["join-secret"]), [EtcdUrl.Parse(PeerUrl(0))]);
+        var peer = new JoinCertificates(new Secret(_secretMarkers["join-secret"]), [EtcdUrl.Parse(PeerUrl(0))]);
         using var handler = new SocketsHttpHandler { SslOptions = peer.Anchors.Current.ForClient("127.0.0.1", false) };
         handler.SslOptions.ClientCertificateContext = peer.Own.Current;
         using var http = new HttpClient(handler);
@@ -290,7 +290,7 @@ public sealed partial class LeakTests
                 await GetAsync(http, $"{port}{path}?verbose");
         }
 
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
         Assert.Contains("app:readwrite", await GetAsync(http, ClientUrl(0) + "/debug/vars"), StringComparison.Ordinal);
         Assert.DoesNotContain("app:readwrite", await GetAsync(http, ClientUrl(1) + "/debug/vars"), StringComparison.Ordinal);
     }
@@ -299,11 +299,11 @@ public sealed partial class LeakTests
     {
         using HttpResponseMessage response = await http.GetAsync(new Uri(url), Cancel);
         string text = response + await response.Content.ReadAsStringAsync(Cancel);
-        _markers.Search(url, text);
+        _secretMarkers.Search(url, text);
         return text;
     }
 
-    private string SearchArchive(FakeS3 s3) => string.Concat(s3.Objects.Select(file => _markers.Search(
+    private string SearchArchive(FakeS3 s3) => string.Concat(s3.Objects.Select(file => _secretMarkers.Search(
         $"the archive's {file.Key}",
         file.Value is [0x1f, 0x8b, ..] ? new GZipStream(new MemoryStream(file.Value), CompressionMode.Decompress) : new MemoryStream(file.Value))));
 }

@@ -1,6 +1,6 @@
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
-using static Etcd.Interop.Tests.Leaks.Declarations;
+using static Etcd.Interop.Tests.Leaks.OptionDeclarations;
 
 namespace Etcd.Interop.Tests.Leaks;
 
@@ -36,11 +36,11 @@ public sealed partial class LeakTests
 
         Assert.Contains(seen, static page => page.Contains("You are signed in", StringComparison.Ordinal));
         foreach (string secret in provider.Issued.Append(FakeIdentityProvider.ClientSecret))
-            _markers.Add(secret, secret[^24..]);
+            _secretMarkers.Add(secret, secret[^24..]);
 
-        _markers.Search("a response", string.Concat(seen));
-        _markers.Search("a log", string.Join('\n', browser.Lines.Concat(etcd.Process.Lines)));
-        _markers.Search("the help", (await CapturedProcess.RunAsync(BrowserProgram, ["--help"], variables, cancellation: Cancel)).Output);
-        _markers.AssertNoLeak();
+        _secretMarkers.Search("a response", string.Concat(seen));
+        _secretMarkers.Search("a log", string.Join('\n', browser.Lines.Concat(etcd.Process.Lines)));
+        _secretMarkers.Search("the help", (await CapturedProcess.RunAsync(BrowserProgram, ["--help"], variables, cancellation: Cancel)).Output);
+        _secretMarkers.AssertNoLeak();
     }
 }

@@ -12,12 +12,12 @@ using Etcd.Server.Hosting.Flags;
 using Etcd.TestKit.Processes;
 using Etcd.Utl;
 using Microsoft.Extensions.Configuration;
-using static Etcd.Interop.Tests.Leaks.Declarations;
+using static Etcd.Interop.Tests.Leaks.OptionDeclarations;
 
 namespace Etcd.Interop.Tests.Leaks;
 
 /// <summary>
-/// Goal: no program or library shows a secret. Method: give each secret in <see cref="Declarations"/> a marker, use it correctly and
+/// Goal: no program or library shows a secret. Method: give each secret in <see cref="OptionDeclarations"/> a marker, use it correctly and
 /// with mistakes, and search all output.
 /// </summary>
 [Trait("Category", "CI")]
@@ -25,7 +25,7 @@ public sealed partial class LeakTests : IDisposable
 {
     private const string Nowhere = "--endpoints=http://127.0.0.1:1";
 
-    private readonly Markers _markers = new();
+    private readonly SecretMarkers _secretMarkers = new();
     private readonly TempFolder _folder = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -57,9 +57,9 @@ public sealed partial class LeakTests : IDisposable
     {
         foreach (Flag<ServerOptions> flag in ServerSecrets)
         {
-            (string name, string value) = (flag.Name, _markers[flag.Name]);
+            (string name, string value) = (flag.Name, _secretMarkers[flag.Name]);
             string[][] misplaced = [["--name", $"--{name}={value}"], [$"--name=a --{name}={value}"], ["--", $"--{name}={value}"]];
-            foreach (string[] arguments in _markers.Spellings(name).Concat(misplaced))
+            foreach (string[] arguments in _secretMarkers.Spellings(name).Concat(misplaced))
                 ParseServer(arguments);
 
             ParseServer([], new() { [flag.EnvironmentVariable] = value, [flag.EnvironmentVariable + "X"] = value });
@@ -74,13 +74,13 @@ public sealed partial class LeakTests : IDisposable
         }
 
         foreach (string variable in ManagedUserFlag.VariablesOf("app"))
-            ParseServer(["--managed-users=app:read:a"], new(ManagedPasswords()) { [variable] = _markers[variable] + new string('x', 72) });
+            ParseServer(["--managed-users=app:read:a"], new(ManagedPasswords()) { [variable] = _secretMarkers[variable] + new string('x', 72) });
 
         IEnumerable<Flag<ServerOptions>> mayHaveUrls = ServerFlags.All.Where(static flag => flag.IsSecret || !flag.IsVerbatim);
-        foreach (string argument in mayHaveUrls.SelectMany(flag => _markers.Urls.Select(url => $"--{flag.Name}={url}")))
+        foreach (string argument in mayHaveUrls.SelectMany(flag => _secretMarkers.Urls.Select(url => $"--{flag.Name}={url}")))
             ParseServer([argument]);
 
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
     }
 
     [Fact]
@@ -93,12 +93,12 @@ public sealed partial class LeakTests : IDisposable
             {
                 // Surplus arguments keep a command from taking a stray value for a name, which it may show.
                 string[] rest = words.Length == 0 ? ["get", "a"] : ["a", "b"];
-                foreach (string[] arguments in _markers.Spellings(name).Append(["--cacert", $"--{name}={_markers[name]}"]))
+                foreach (string[] arguments in _secretMarkers.Spellings(name).Append(["--cacert", $"--{name}={_secretMarkers[name]}"]))
                     await RunAsync(new EtcdctlCommand(), [.. offline, .. words, .. arguments, .. rest]);
             }
         }
 
-        foreach (string url in _markers.Urls)
+        foreach (string url in _secretMarkers.Urls)
         {
             await RunAsync(new EtcdctlCommand(), [.. offline, "--endpoints", url, "get", "a"]);
             await RunAsync(new EtcdctlCommand(), [.. offline, "make-mirror", url]);
@@ -107,10 +107,10 @@ public sealed partial class LeakTests : IDisposable
             await RunAsync(new UtlCommand(), ["snapshot", "restore", _folder.File("none"), "--initial-advertise-peer-urls", url]);
         }
 
-        foreach (string[] arguments in _markers.Spellings("Parameters:etcd-password").Append([$"--password={_markers["password"]}"]))
-            _markers.Search("the AppHost's error", AppHostArguments.Parse(arguments).Answer?.Text ?? "");
+        foreach (string[] arguments in _secretMarkers.Spellings("Parameters:etcd-password").Append([$"--password={_secretMarkers["password"]}"]))
+            _secretMarkers.Search("the AppHost's error", AppHostArguments.Parse(arguments).ExitMessage?.Text ?? "");
 
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
     }
 
     [Fact]
@@ -118,30 +118,30 @@ public sealed partial class LeakTests : IDisposable
     {
         string[][] mistakes =
         [
-            .. BrowserFlags.Where(IsSecret).SelectMany(flag => _markers.Spellings(flag.Name[2..])),
-            ["--listen", _markers.Urls[^1]], ["--endpoints", _markers.Urls[^1]], ["--oidc-issuer", _markers.Urls[0]],
+            .. BrowserFlags.Where(IsSecret).SelectMany(flag => _secretMarkers.Spellings(flag.Name[2..])),
+            ["--listen", _secretMarkers.Urls[^1]], ["--endpoints", _secretMarkers.Urls[^1]], ["--oidc-issuer", _secretMarkers.Urls[0]],
         ];
         foreach (string[] arguments in mistakes)
         {
             // The missing file ends the program if the rest is valid.
             CommandResult result = await CapturedProcess.RunAsync(BrowserProgram, [Nowhere, "--cacert=none", .. arguments], cancellation: Cancel);
             Assert.InRange(result.ExitCode, 1, 2);
-            _markers.Search("the browser's error", result.Output);
+            _secretMarkers.Search("the browser's error", result.Output);
         }
 
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
     }
 
     [Fact]
     public async Task Library_options_and_connection_string_errors_show_no_secret()
     {
-        List<string> connections = [.. _markers.Urls, $"Endpoints=http://user:a;{_markers["URL"]}@127.0.0.1:1;Timeout=1"];
+        List<string> connections = [.. _secretMarkers.Urls, $"Endpoints=http://user:a;{_secretMarkers["URL"]}@127.0.0.1:1;Timeout=1"];
         foreach (PropertyInfo option in LibraryOptions.Where(IsSecret))
         {
-            (string name, string value) = (option.Name, _markers[option.Name]);
+            (string name, string value) = (option.Name, _secretMarkers[option.Name]);
             object options = Activator.CreateInstance(option.ReflectedType!)!;
             option.SetValue(options, value);
-            _markers.Search($"{option.ReflectedType}.ToString()", $"{options}");
+            _secretMarkers.Search($"{option.ReflectedType}.ToString()", $"{options}");
             string[] pairs = [$"{name}={value}", $"{name}x={value}", $"{name}='{value}", $"{name}=a;{value}=b", $"{name}:{value};Timeout=1"];
             string[] starts = ["Endpoints=127.0.0.1:1;", "http://127.0.0.1:1;", "127.0.0.1:1,"];
             connections.AddRange(starts.SelectMany(start => pairs.Select(pair => start + pair)));
@@ -150,18 +150,18 @@ public sealed partial class LeakTests : IDisposable
         foreach (string connection in connections)
         {
             Exception? error = await Record.ExceptionAsync(async () => await new EtcdClient(connection).DisposeAsync());
-            _markers.Search("the SDK's error", $"{error}");
+            _secretMarkers.Search("the SDK's error", $"{error}");
             if (error is not null)
             {
                 var source = new Etcd.Configuration.EtcdConfigurationSource { ConnectionString = connection };
-                _markers.Search("the provider's error", $"{Record.Exception(() => new ConfigurationBuilder().Add(source).Build())}");
+                _secretMarkers.Search("the provider's error", $"{Record.Exception(() => new ConfigurationBuilder().Add(source).Build())}");
             }
         }
 
-        _markers.AssertNoLeak();
+        _secretMarkers.AssertNoLeak();
     }
 
-    private Dictionary<string, string> ManagedPasswords() => ManagedUserFlag.VariablesOf("app").ToDictionary(static name => name, name => _markers[name]);
+    private Dictionary<string, string> ManagedPasswords() => ManagedUserFlag.VariablesOf("app").ToDictionary(static name => name, name => _secretMarkers[name]);
 
     private void ParseServer(string[] arguments, Dictionary<string, string>? environment = null)
     {
@@ -169,11 +169,11 @@ public sealed partial class LeakTests : IDisposable
         {
             FlagSet<ServerOptions>.Result parsed = ServerFlags.Parse(arguments, environment ?? []);
             object[] shown = [parsed.Options, .. parsed.Warnings, .. EffectiveSettings.Of(parsed.Options, ""), .. ServerFlags.Flags.Redact(arguments)];
-            _markers.Search("the server's settings", string.Join(' ', shown));
+            _secretMarkers.Search("the server's settings", string.Join(' ', shown));
         }
         catch (FlagException e)
         {
-            _markers.Search("the server's error", e.Message);
+            _secretMarkers.Search("the server's error", e.Message);
         }
     }
 
@@ -184,7 +184,7 @@ public sealed partial class LeakTests : IDisposable
         var terminal = new Terminal(Stream.Null, new ByteOutput(output), new ByteOutput(error), variables ?? []);
         int exitCode = await program.RunAsync(arguments, terminal, Cancel).WaitAsync(Patience, Cancel);
         var result = new CommandResult(exitCode, Encoding.UTF8.GetString(output.ToArray()), Encoding.UTF8.GetString(error.ToArray()));
-        _markers.Search($"the output of {program.Name}", result.Output);
+        _secretMarkers.Search($"the output of {program.Name}", result.Output);
         return result;
     }
 }

@@ -10,7 +10,7 @@ namespace Etcd.Interop.Tests.LiveRestore;
 /// Goal: an operator brings a running cluster back to a second, and then to what was there before, by the commands that etcdctl shows. Method: three
 /// members that write to an archive, and etcdctl as a program.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class ArchivedRestoreTests : IDisposable
 {
@@ -23,12 +23,12 @@ public sealed class ArchivedRestoreTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task A_cluster_goes_back_to_a_second_and_returns()
+    public async Task Point_in_time_restore_of_a_running_cluster_can_be_undone()
     {
         string archive = _temp.File("archive");
-        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", $"--archive={archive}");
+        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", $"--archive={archive}");
         ClusterMember leader = await cluster.StartAsync(Token);
-        await using var client = new EtcdClient(leader.Place.ClientUrl);
+        await using var client = new EtcdClient(leader.Addresses.ClientUrl);
         // The archive goes back to seconds after that of its first state.
         await leader.Process.WaitUntilAsync("a state in the archive", () => new(HasState(archive)), Token);
         await NextSecondAsync();

@@ -12,7 +12,7 @@ namespace Etcd.Interop.Tests.LiveRestore;
 /// Goal: a restore into the running cluster takes place on all members or on none, whoever dies meanwhile. Method: members are killed at random moments of
 /// the preparation and of the switch. Afterwards all members have the old keys, or all the new ones. ETCD_PROOF=full makes it longer.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Trait("Category", "Random")]
 public sealed class RestoreKillTests
@@ -24,7 +24,7 @@ public sealed class RestoreKillTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public Task All_members_have_the_old_state_or_all_the_new_one() => Seeded.EachAsync(1, async seed =>
+    public Task Live_restore_is_atomic_across_members_under_kills() => Seeded.EachAsync(1, async seed =>
     {
         var random = new Random(seed);
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 3, Token);

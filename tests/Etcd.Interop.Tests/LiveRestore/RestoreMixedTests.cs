@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.LiveRestore;
 /// Goal: etcd, which would stop at a restore's commands, never gets them. Method: a member of etcd joins a cluster whose log has just had a restore, and
 /// another one is asked for while it is there.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RestoreMixedTests
@@ -23,7 +23,7 @@ public sealed class RestoreMixedTests
     [Fact]
     public async Task A_member_of_etcd_joins_after_a_restore()
     {
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(4);
         await using var cluster = ServerCluster.Create(
             ServerProgram.Ours, [.. places.Take(3)], "--unsafe-no-fsync", "--strict-reconfig-check=false", "--claimed-version=3.5");
         ClusterMember leader = await cluster.StartAsync(Token);
@@ -33,7 +33,7 @@ public sealed class RestoreMixedTests
         PrepareResponse prepared = await RestoreClient.PrepareAsync(leader, snapshot, Token);
         await RestoreClient.SwitchAsync(leader, prepared.Id, Token);
         // etcd must also read a state in which a kept key lies between the snapshot's records.
-        await using var client = new EtcdClient(leader.Place.ClientUrl);
+        await using var client = new EtcdClient(leader.Addresses.ClientUrl);
         EtcdLeaseId lease = (await client.Leases.GrantAsync(TimeSpan.FromHours(1), cancellationToken: Token)).Id;
         await client.Kv.PutAsync("lock", "", new EtcdPutOptions { Lease = lease }, Token);
         long held = (await client.Kv.PutAsync("lock", "held", new EtcdPutOptions { Lease = lease }, Token)).Revision;

@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.Migration;
 /// Goal: whoever tried this server can go back to etcd with everything. Method: members of this server are stopped, <c>etcdutl migrate</c> makes
 /// folders of theirs, and etcd 3.5.16 is started on them; it must say the same as they did.
 /// </summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MoveToEtcdTests
@@ -21,7 +21,7 @@ public sealed class MoveToEtcdTests
     [Theory]
     [InlineData(false, Traits = ["Category", "Slow"])]
     [InlineData(true)]
-    public async Task Etcd_goes_on_where_a_member_ended(bool isKilled)
+    public async Task Etcd_starts_on_a_migrated_data_directory(bool isKilled)
     {
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         await RichHistory.WriteAsync(ours.ClientUrl, Token);
@@ -46,7 +46,7 @@ public sealed class MoveToEtcdTests
     }
 
     [Fact]
-    public async Task Etcd_goes_on_where_a_downgrade_was_under_way()
+    public async Task Etcd_starts_on_a_data_directory_migrated_during_a_downgrade()
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 1, Token);
         await cluster.WaitForVersionAsync(Token);
@@ -63,11 +63,11 @@ public sealed class MoveToEtcdTests
 
     [Fact]
     [Trait("Category", "Slow")]
-    public async Task A_cluster_is_stopped_and_goes_on_as_etcds()
+    public async Task Stopped_cluster_migrates_to_etcd()
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 3, Token);
-        await RichHistory.WriteAsync(cluster.Members[0].Place.ClientUrl, Token);
-        StateDescription expected = await StateDescription.OfAsync(cluster.Members[0].Place.ClientUrl, Token);
+        await RichHistory.WriteAsync(cluster.Members[0].Addresses.ClientUrl, Token);
+        StateDescription expected = await StateDescription.OfAsync(cluster.Members[0].Addresses.ClientUrl, Token);
 
         // Killed under load, the members differ in how far their logs are.
         foreach (ClusterMember member in cluster.Members)
@@ -78,17 +78,17 @@ public sealed class MoveToEtcdTests
 
         await cluster.StartAsync(Token);
         foreach (ClusterMember member in cluster.Members)
-            (await StateDescription.OfAsync(member.Place.ClientUrl, Token)).AssertSame(expected);
+            (await StateDescription.OfAsync(member.Addresses.ClientUrl, Token)).AssertSame(expected);
 
         await Load.PutAsync(cluster, "after", 100, Token);
         await MemberContents.RequireEqualAsync(cluster, Token);
     }
 
     [Fact]
-    public async Task A_cluster_at_the_version_moves_member_by_member_while_it_serves()
+    public async Task Cluster_at_etcds_version_migrates_member_by_member_while_serving()
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--strict-reconfig-check=false", "--claimed-version=3.5");
+            ServerProgram.Ours, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--strict-reconfig-check=false", "--claimed-version=3.5");
         await cluster.StartAsync(Token);
         await cluster.WaitForVersionAsync(Token);
         await Load.PutAsync(cluster, "before", 200, Token);
@@ -115,7 +115,7 @@ public sealed class MoveToEtcdTests
     [InlineData("3.7", "Stop all")]
     public async Task The_advice_works_for_a_cluster_without_writes_and_with_separate_logs(string version, string procedure)
     {
-        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3));
+        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberAddresses.OnLoopback(3));
         foreach (ClusterMember member in cluster.Members)
             member.Flags = ["--unsafe-no-fsync", $"--claimed-version={version}", $"--wal-dir={OldLogOf(member)}"];
 

@@ -12,7 +12,7 @@ internal sealed class RealCluster : IAsyncDisposable
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromSeconds(20) };
 
     /// <summary>Between the others and each member.</summary>
-    public IReadOnlyList<Recorder> Recorders => [.. _nodes.Select(n => n.Recorder).OfType<Recorder>()];
+    public IReadOnlyList<RecordingProxy> Recorders => [.. _nodes.Select(n => n.RecordingProxy).OfType<RecordingProxy>()];
 
     public string ClientUrl(int member) => $"http://127.0.0.1:{_nodes[member].ClientPort}";
 
@@ -22,7 +22,7 @@ internal sealed class RealCluster : IAsyncDisposable
     public void Launch(int member, params string[] flags)
     {
         Node node = _nodes[member];
-        node.Recorder ??= new Recorder(node.PublicPeerPort, node.PeerPort);
+        node.RecordingProxy ??= new RecordingProxy(node.PublicPeerPort, node.PeerPort);
         node.Process = CapturedProcess.Start(RealEtcd.Server, [
             "--name", node.Name, "--data-dir", Path.Combine(_folder.FullName, node.Name), "--unsafe-no-fsync",
             "--listen-client-urls", ClientUrl(member), "--advertise-client-urls", ClientUrl(member),
@@ -57,8 +57,8 @@ internal sealed class RealCluster : IAsyncDisposable
         Node node = _nodes[member];
         await node.Process!.DisposeAsync();
         node.Process = null;
-        await node.Recorder!.DisposeAsync();
-        node.Recorder = null;
+        await node.RecordingProxy!.DisposeAsync();
+        node.RecordingProxy = null;
         return node.PublicPeerPort;
     }
 
@@ -85,8 +85,8 @@ internal sealed class RealCluster : IAsyncDisposable
             if (node.Process is not null)
                 await node.Process.DisposeAsync();
 
-            if (node.Recorder is not null)
-                await node.Recorder.DisposeAsync();
+            if (node.RecordingProxy is not null)
+                await node.RecordingProxy.DisposeAsync();
         }
 
         _http.Dispose();
@@ -107,6 +107,6 @@ internal sealed class RealCluster : IAsyncDisposable
 
         public CapturedProcess? Process { get; set; }
 
-        public Recorder? Recorder { get; set; }
+        public RecordingProxy? RecordingProxy { get; set; }
     }
 }

@@ -17,7 +17,7 @@ namespace Etcd.Interop.Tests.Peers;
 /// Goal: members of the real etcd and this server's room of peers understand each other. Method: what real members send each
 /// other is recorded, read and written again; this server's transport takes a real member's place; its calls ask real members.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RealPeersTests
@@ -25,7 +25,7 @@ public sealed class RealPeersTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Recorded_streams_are_read_and_written_again_with_equal_meaning()
+    public async Task Recorded_peer_streams_round_trip()
     {
         await using var cluster = new RealCluster();
         // The third comes when the log no longer reaches back to its beginning: it gets a snapshot.
@@ -56,7 +56,7 @@ public sealed class RealPeersTests
     }
 
     [Fact]
-    public async Task This_servers_transport_takes_a_real_members_place()
+    public async Task Our_transport_can_replace_an_upstream_member()
     {
         await using RealCluster cluster = await StartAsync();
         PeerMembers known = await MembersAsync(cluster);
@@ -115,14 +115,14 @@ public sealed class RealPeersTests
         PeerLease lease = await calls.LeaseTimeToLiveAsync(all, new LeaseId(77), withKeys: true, Cancel);
         Assert.Equal((600, 0), (lease.GrantedSeconds, lease.Keys.Count));
         MemberId other = known.Members[0].Id;
-        Assert.Equal(new FirstStartAnswer(IsEmpty: false, HasTakenPart: true), await calls.AskFirstStartAsync(all, new FirstStartQuestion(other, ""), Cancel));
-        Assert.Equal(new FirstStartAnswer(IsEmpty: false, HasTakenPart: false), await calls.AskFirstStartAsync(all, new FirstStartQuestion(new MemberId(5), ""), Cancel));
+        Assert.Equal(new FirstStartResponse(IsEmpty: false, HasTakenPart: true), await calls.AskFirstStartAsync(all, new FirstStartRequest(other, ""), Cancel));
+        Assert.Equal(new FirstStartResponse(IsEmpty: false, HasTakenPart: false), await calls.AskFirstStartAsync(all, new FirstStartRequest(new MemberId(5), ""), Cancel));
         await Assert.ThrowsAsync<NotSupportedException>(() => calls.ReplaceAsync(all, new ReplacementRequest(other, known.Members[0].PeerUrls, HasBegun: true, MemberId.None), Cancel));
         Assert.Equal(EtcdErrors.MemberNotFound, (await Assert.ThrowsAsync<EtcdErrorException>(() => calls.PromoteAsync(all, new MemberId(5), null, Cancel))).Error);
     }
 
     /// <summary>Reads all that was recorded, writes it again and compares; returns how many there were of each kind.</summary>
-    private static Dictionary<string, int> CheckAll(IReadOnlyList<Recorder> recorders)
+    private static Dictionary<string, int> CheckAll(IReadOnlyList<RecordingProxy> recorders)
     {
         RecordedExchange[] all = [.. recorders.SelectMany(r => r.Exchanges())];
         var seen = new Dictionary<string, int>();
@@ -342,13 +342,13 @@ public sealed class RealPeersTests
 
         public ValueTask<PeerStateSource> StateAsync(CancellationToken cancellation) => throw Refusal();
 
-        public FirstStartAnswer AnswerFirstStart(FirstStartQuestion question) => throw Refusal();
+        public FirstStartResponse AnswerFirstStart(FirstStartRequest question) => throw Refusal();
 
-        public ValueTask<Replacement> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => throw Refusal();
+        public ValueTask<ReplacementResponse> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => throw Refusal();
 
         public ValueTask<IReadOnlyList<Server.Membership.Member>> PromoteReplacementAsync(MemberId learner, CancellationToken cancellation) => throw Refusal();
 
-        public Task HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) => throw Refusal();
+        public Task HoldStateAsync(PreparedStateName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) => throw Refusal();
 
         private static EtcdErrorException Refusal() => EtcdErrors.NotLeader.ToException();
     }

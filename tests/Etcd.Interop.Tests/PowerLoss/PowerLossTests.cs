@@ -8,7 +8,7 @@ namespace Etcd.Interop.Tests.PowerLoss;
 /// Goal: a power cut at any moment loses no acknowledged write, and needs no operator. Method: three processes and their archive on real file
 /// systems, which are shut down without a flush at a random file event. A control without fsync shows that such a cut does lose data.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Trait("Category", "Random")]
 [Needs("sh", "unshare", "nsenter", "mount", "umount", "mkfs.ext4", "mkfs.xfs")]

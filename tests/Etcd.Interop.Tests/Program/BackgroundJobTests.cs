@@ -26,7 +26,7 @@ public sealed class BackgroundJobTests
     }
 
     [Fact]
-    public async Task A_watch_keeps_ignoring_it()
+    public async Task Background_watch_keeps_ignoring_SIGINT()
     {
         await using InProcessMember member = await InProcessMember.StartAsync();
         await using CapturedProcess job = Start([CtlProgram.Own.Executable, "--endpoints", member.Url, "watch", "k", "--rev=1"]);

@@ -19,7 +19,7 @@ public sealed class CertificateTests : IDisposable
     private static readonly string[] Traced = ["-f", "--seccomp-bpf", "-e", "trace=openat"];
 
     private readonly TempFolder _folder = new();
-    private readonly Issued _ca = CertificateShapes.Ca(null);
+    private readonly IssuedCertificate _ca = CertificateShapes.Ca(null);
     private readonly string _url = $"https://127.0.0.1:{FreePorts.Take()}";
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;
@@ -79,7 +79,7 @@ public sealed class CertificateTests : IDisposable
     [InlineData(true)]
     public async Task A_PEM_revocation_list_is_read(bool isOurs)
     {
-        using var ca = new TestAuthority();
+        using var ca = new TestCa();
         TestCertificate[] clients = [ca.Issue("first"), ca.Issue("second"), ca.Issue("good")];
         string lists = string.Concat(clients[..2].Select(c => PemEncoding.WriteString("X509 CRL", File.ReadAllBytes(ca.Revoke(c))) + "\n"));
         await using ServerProcess server = Create(isOurs, $"--trusted-ca-file={ca.File}", $"--client-crl-file={_folder.Write("crl", lists)}");
@@ -172,7 +172,7 @@ public sealed class CertificateTests : IDisposable
 
     private ServerProcess Create(bool isOurs, params string[] flags)
     {
-        Issued own = CertificateShapes.Leaf(_ca, CertificateShapes.AnyUsage);
+        IssuedCertificate own = CertificateShapes.Leaf(_ca, CertificateShapes.AnyUsage);
         var server = ServerProcess.Create(isOurs ? ServerProgram.Ours : ServerProgram.Real);
         server.Flags =
         [

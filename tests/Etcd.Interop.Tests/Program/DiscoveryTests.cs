@@ -61,7 +61,7 @@ public sealed class DiscoveryTests
     [InlineData("0")]
     [InlineData("876000h")]
     [Needs("etcd")]
-    public async Task A_member_serves_with_times_that_no_timer_takes(string time)
+    public async Task Member_serves_with_timeouts_beyond_the_timer_range(string time)
     {
         await using ServerProcess service = await ServerProcess.StartAsync(ServerProgram.Ours, ["--unsafe-no-fsync"], Token);
         await EtcdCtl.RunAsync(service.Endpoint, ["put", Root + "_config/size", "1"], Token);

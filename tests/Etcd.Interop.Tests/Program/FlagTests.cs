@@ -37,7 +37,7 @@ public sealed class FlagTests
     [Theory]
     [MemberData(nameof(WrongCommandLines))]
     [Needs("etcd")]
-    public async Task Etcd_refuses_the_same_with_the_same_exit_code(string[] arguments, string reason, int exitCode)
+    public async Task Etcd_rejects_the_same_command_lines_with_the_same_exit_code(string[] arguments, string reason, int exitCode)
     {
         using var folder = new TempFolder();
         CommandResult result = await CapturedProcess.RunAsync(ServerProgram.Real.Executable, arguments, folder: folder.Path, cancellation: Token);
@@ -58,7 +58,7 @@ public sealed class FlagTests
 
     [Fact]
     [Needs("etcd")]
-    public async Task The_environment_counts_and_a_flag_counts_more()
+    public async Task Environment_variables_apply_and_flags_override_them()
     {
         await using var server = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync", "--max-txn-ops=2");
         server.Environment = new Dictionary<string, string>
@@ -81,7 +81,7 @@ public sealed class FlagTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Without_flags_it_is_member_default_on_the_well_known_ports()
+    public async Task Member_without_flags_uses_etcds_default_name_IDs_and_ports()
     {
         Assert.SkipUnless(
             FreePorts.IsFree(2379) && FreePorts.IsFree(2380),

@@ -51,7 +51,7 @@ public sealed partial class StartAndStopTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Each_start_says_that_it_is_ready_and_ids_and_data_last()
+    public async Task Each_start_logs_readiness_and_keeps_IDs_and_data()
     {
         await using ServerProcess server = await StartAsync();
         using var channel = GrpcChannel.ForAddress(server.ClientUrl);
@@ -75,7 +75,7 @@ public sealed partial class StartAndStopTests
     /// <summary>Nothing is wrong with its data, and it must not say so.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task One_that_is_older_than_its_cluster_does_not_start_and_says_why()
+    public async Task Member_older_than_its_cluster_refuses_to_start_and_reports_why()
     {
         await using ServerProcess server = await StartAsync();
         Assert.Equal(0, (await server.TerminateAsync(Token)).ExitCode);
@@ -127,7 +127,7 @@ public sealed partial class StartAndStopTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_stopped_process_that_goes_on_serves_again()
+    public async Task Paused_process_serves_again_after_resuming()
     {
         await using ServerProcess server = await StartAsync();
         using var channel = GrpcChannel.ForAddress(server.ClientUrl);
@@ -143,7 +143,7 @@ public sealed partial class StartAndStopTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_second_process_on_the_same_folder_is_refused()
+    public async Task Second_process_on_the_same_data_directory_is_refused()
     {
         await using ServerProcess server = await StartAsync();
 

@@ -13,7 +13,7 @@ public sealed class SystemdTests
 
     /// <summary>The machines of a new cluster may be started one after the other, each by a command that waits for systemd.</summary>
     [Fact]
-    public async Task A_new_member_that_waits_for_the_others_has_started()
+    public async Task New_member_notifies_systemd_while_waiting_for_its_peers()
     {
         await using var server = ServerProcess.Create(ServerProgram.Ours, "--wait-cluster-ready-timeout=10ms");
         server.Flags =
@@ -28,7 +28,7 @@ public sealed class SystemdTests
     }
 
     [Fact]
-    public async Task It_is_told_when_clients_are_served_and_when_the_member_stops()
+    public async Task Systemd_is_notified_of_readiness_and_shutdown()
     {
         await using var server = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync");
         using NotifySocket systemd = Listen(server);
@@ -42,7 +42,7 @@ public sealed class SystemdTests
     }
 
     [Fact]
-    public async Task A_socket_that_is_gone_ends_nothing()
+    public async Task Missing_notify_socket_does_not_stop_the_member()
     {
         await using var server = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync");
         server.Environment = new Dictionary<string, string> { [NotifySocket.Variable] = Path.Combine(server.Folder, "nobody") };

@@ -17,7 +17,7 @@ public sealed class TelemetryTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Spans_figures_and_logs_reach_the_receiver_with_the_members_name()
+    public async Task Spans_metrics_and_logs_reach_the_receiver_with_the_member_name()
     {
         await using OtlpReceiver receiver = await OtlpReceiver.StartAsync();
         await using var server = ServerProcess.Create(ServerProgram.Ours);

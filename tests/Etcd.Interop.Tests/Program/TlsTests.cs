@@ -37,7 +37,7 @@ public sealed class TlsTests
 
     [Fact]
     [Needs("etcd")]
-    public async Task With_client_cert_auth_only_a_client_of_the_authority_is_served()
+    public async Task Client_cert_auth_serves_only_clients_of_the_trusted_CA()
     {
         using var certificates = new Certificates();
         await using ServerProcess server = Create(certificates, "--client-cert-auth", "--trusted-ca-file", certificates.Authority);
@@ -96,8 +96,8 @@ public sealed class TlsTests
     /// <summary>An authority with a server and a client, and a client of another authority, as files.</summary>
     private sealed class Certificates : IDisposable
     {
-        private readonly TestAuthority _ours = new();
-        private readonly TestAuthority _other = new();
+        private readonly TestCa _ours = new();
+        private readonly TestCa _other = new();
         private readonly TestCertificate _server;
 
         public Certificates()

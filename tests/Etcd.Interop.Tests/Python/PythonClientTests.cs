@@ -28,7 +28,7 @@ public sealed class PythonClientTests
     [InlineData("maintenance")]
     [InlineData("alarms")]
     [InlineData("defragment")]
-    public Task What_etcd3_is_told_is_what_etcd_tells(string section) => CompareAsync("etcd3_talk.py", section);
+    public Task Python_etcd3_gets_the_same_results_as_from_etcd(string section) => CompareAsync("etcd3_talk.py", section);
 
     [Theory]
     [InlineData("keys")]
@@ -36,7 +36,7 @@ public sealed class PythonClientTests
     [InlineData("locks")]
     [InlineData("watches")]
     [InlineData("members")]
-    public Task What_etcd3gw_is_told_is_what_etcd_tells(string section) => CompareAsync("etcd3gw_talk.py", section);
+    public Task Python_etcd3gw_gets_the_same_results_as_from_etcd(string section) => CompareAsync("etcd3gw_talk.py", section);
 
     private static async Task CompareAsync(string script, string section)
     {

@@ -14,7 +14,7 @@ namespace Etcd.Interop.Tests.Recovery;
 /// while the member is killed and started again on its folder. A put that was not acknowledged is tried again with the same
 /// value, so at the end each key has its last acknowledged value or, if its writer was cut off, a later attempt. ETCD_PROOF=full makes it longer.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 public sealed class KillTests
 {
     private const int Writers = 50;

@@ -11,7 +11,7 @@ namespace Etcd.Interop.Tests.Releases;
 /// Goal: this release, which archives no sign-ins, shares a timeline with 0.2.0, which does. Method: the last request before each change of
 /// leader is a sign-in, because that is the entry that the next leader would compare.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("git")]
 public sealed class MixedArchiveTests(Release020 release) : IClassFixture<Release020>, IAsyncLifetime

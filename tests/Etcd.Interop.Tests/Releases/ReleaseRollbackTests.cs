@@ -9,7 +9,7 @@ namespace Etcd.Interop.Tests.Releases;
 /// Goal: a running cluster goes back to the previous release and forward again, and loses nothing (docs/upgrade.md, Roll back). Method: three
 /// processes that are configured as by the chart change their program one by one, while the SDK writes and holds a lock.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("git")]
 public sealed partial class ReleaseRollbackTests(PreviousRelease release) : IClassFixture<PreviousRelease>, IAsyncLifetime

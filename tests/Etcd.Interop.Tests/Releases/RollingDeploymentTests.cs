@@ -12,7 +12,7 @@ namespace Etcd.Interop.Tests.Releases;
 /// Goal: instances of 0.2.0 and of this version share a schedule, partitions, a lock and an election. Method: three processes are replaced one by
 /// one, and rolled back; then one of each version is killed in a run. The ledger that their own work prints is the oracle.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("git", "etcd")]
 public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper output) : ClientSuite, IClassFixture<Worker020>

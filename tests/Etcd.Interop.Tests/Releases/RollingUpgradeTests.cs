@@ -9,7 +9,7 @@ namespace Etcd.Interop.Tests.Releases;
 /// Goal: a cluster of 0.2.0 or 0.3.0 with the chart's flags upgrades and rolls back without losing a write, a member or its timeline. Method: rolling
 /// restarts under writers.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("git")]
 public sealed class RollingUpgradeTests(Release020 release020, Release030 release030) : IClassFixture<Release020>, IClassFixture<Release030>
@@ -58,7 +58,7 @@ public sealed class RollingUpgradeTests(Release020 release020, Release030 releas
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task One_step_overrules_the_verdicts_that_a_stranger_has_caused_in_0_3_0(bool isAuto)
+    public async Task One_step_clears_the_verdicts_that_a_foreign_member_caused_in_0_3_0(bool isAuto)
     {
         await using var cluster = new Deployment();
         Array.Fill(cluster.Programs, await release030.GetAsync());

@@ -8,7 +8,7 @@ namespace Etcd.Interop.Tests.Rollback;
 /// Goal: members of etcd 3.5 apply rollbacks and skip the times in the log, and a time that nobody can know is not guessed. Method: three members of this
 /// project and a learner of etcd that is promoted.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MixedRollbackTests
@@ -18,13 +18,13 @@ public sealed class MixedRollbackTests
     [Fact]
     public async Task Members_of_etcd_take_part_in_rollbacks_and_their_own_requests_have_no_time()
     {
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(4);
         await using var cluster = ServerCluster.Create(
             ServerProgram.Ours, [.. places.Take(3)], "--unsafe-no-fsync", "--strict-reconfig-check=false", "--claimed-version=3.5");
         ClusterMember leader = await cluster.StartAsync(Token);
         // A member of etcd joins only a cluster that has agreed on its version.
         await cluster.WaitForVersionAsync(Token);
-        await using var ours = new EtcdClient(leader.Place.ClientUrl);
+        await using var ours = new EtcdClient(leader.Addresses.ClientUrl);
         await ours.Kv.PutAsync("k", "old", cancellationToken: Token);
         ulong added = await cluster.AddMemberAsync(leader, places[3].PeerUrl, isLearner: true, Token);
         ClusterMember etcd = cluster.Add(places[3], ServerProgram.Real);
@@ -44,7 +44,7 @@ public sealed class MixedRollbackTests
             }
         }, Token);
         await cluster.WaitUntilKnownAsync(etcd, cluster.Members, Token);
-        await using var theirs = new EtcdClient(etcd.Place.ClientUrl);
+        await using var theirs = new EtcdClient(etcd.Addresses.ClientUrl);
 
         long then = (await ours.Kv.PutAsync("k", "older", cancellationToken: Token)).Revision;
         DateTimeOffset sure = await NextSecondAsync();

@@ -10,7 +10,7 @@ namespace Etcd.Interop.Tests.Rollback;
 /// Goal: after a rollback to any revision and any second the keys are exactly those of a model, 1000 times. Method: a cluster of three, of which one
 /// after the other is killed while clients write.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "Random")]
 public sealed class RollbackProofTests
 {
@@ -20,20 +20,20 @@ public sealed class RollbackProofTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public Task The_keys_are_those_of_a_model_in_spite_of_kills() => Seeded.EachAsync(1, seed => RunAsync(60, seed));
+    public Task Rollback_matches_the_model_under_kills() => Seeded.EachAsync(1, seed => RunAsync(60, seed));
 
     [Fact]
     [Trait("Category", "Slow")]
-    public Task The_keys_are_those_of_a_model_a_thousand_times() => Seeded.EachAsync(1, seed => RunAsync(1000, seed));
+    public Task Rollback_matches_the_model_a_thousand_times() => Seeded.EachAsync(1, seed => RunAsync(1000, seed));
 
     private static async Task RunAsync(int rounds, int seed)
     {
         var random = new Random(seed);
-        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--snapshot-count=500");
+        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--snapshot-count=500");
         await cluster.StartAsync(Token);
         await using var client = new EtcdClient(new EtcdClientOptions
         {
-            Endpoints = [.. cluster.Members.Select(m => m.Place.ClientUrl)],
+            Endpoints = [.. cluster.Members.Select(m => m.Addresses.ClientUrl)],
             Timeout = Patience,
         });
         var model = new RollbackModel(client, random, TimeProvider.System);

@@ -9,7 +9,7 @@ namespace Etcd.Interop.Tests.Snapshots;
 /// Goal: after a clean stop, an offline backup of any member has the last acknowledged write. Method: processes without fsync. They write
 /// no LOG-END, so only the log's commit index can prove the write.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class CleanStopTests
 {

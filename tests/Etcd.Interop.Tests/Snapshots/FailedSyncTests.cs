@@ -32,7 +32,7 @@ public sealed class FailedSyncTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_restore_does_not_begin_without_a_durable_way_back()
+    public async Task Restore_does_not_start_without_a_durable_pre_restore_backup()
     {
         await CtlAsync("snapshot", "save", Backup);
         await CtlAsync("put", "k", "kept");
@@ -52,7 +52,7 @@ public sealed class FailedSyncTests : IAsyncLifetime
     [Theory]
     [InlineData("EINTR:when=1")]
     [InlineData("EOPNOTSUPP")]
-    public async Task An_interrupted_or_unsupported_sync_of_the_directory_is_no_failure(string error)
+    public async Task Interrupted_or_unsupported_directory_fsync_does_not_fail_a_save(string error)
     {
         CommandResult result = await InjectAsync(error, _server.Folder, [.. Ctl, "snapshot", "save", Backup]);
         Assert.True(result.ExitCode == 0, result.ToString());

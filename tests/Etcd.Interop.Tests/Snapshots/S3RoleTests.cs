@@ -124,7 +124,7 @@ public sealed class S3RoleTests : IAsyncLifetime
     /// <summary>Starts the server without usable credentials; after the fix, all three programs must work.</summary>
     private async Task CheckProgramsAsync(Func<Task> fix)
     {
-        await using var server = ServerProcess.Create(ServerProgram.Ours, "--archive", _store.Place.Name, "--archive-s3-endpoint", _store.Url);
+        await using var server = ServerProcess.Create(ServerProgram.Ours, "--archive", _store.Location.Name, "--archive-s3-endpoint", _store.Url);
         server.Environment = _environment;
         await server.StartAsync(Token);
         await CtlProgram.Own.RunAsync(["--endpoints", server.Endpoint, "put", "k", "v"], "", Token);
@@ -134,7 +134,7 @@ public sealed class S3RoleTests : IAsyncLifetime
         await server.Process.WaitUntilAsync("the archive", async () => (await UtlAsync("verify")).ExitCode == 0, Token);
 
         await using CapturedProcess ctl = CtlProgram.Own.StartReading(
-            ["--endpoints", server.Endpoint, "restore", "--archive", _store.Place.Name, "--s3-endpoint", _store.Url, "--to", "2", "--dry-run"],
+            ["--endpoints", server.Endpoint, "restore", "--archive", _store.Location.Name, "--s3-endpoint", _store.Url, "--to", "2", "--dry-run"],
             _environment);
         ctl.EndInput();
         CommandResult result = await ctl.WaitForExitAsync(Token);
@@ -142,7 +142,7 @@ public sealed class S3RoleTests : IAsyncLifetime
     }
 
     private Task<CommandResult> UtlAsync(string command) =>
-        UtlProgram.TryAsync(_environment, "archive", command, _store.Place.Name, "--s3-endpoint", _store.Url);
+        UtlProgram.TryAsync(_environment, "archive", command, _store.Location.Name, "--s3-endpoint", _store.Url);
 
     private async Task<bool> AnswerAsSsoAsync(HttpContext http)
     {

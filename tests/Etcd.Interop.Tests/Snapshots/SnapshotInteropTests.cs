@@ -27,7 +27,7 @@ public sealed class SnapshotInteropTests : IDisposable
 
     [Fact]
     [Needs("etcd")]
-    public async Task Ours_is_restored_by_etcdutl_and_served_by_etcd()
+    public async Task Our_snapshot_is_restored_by_etcdutl_and_served_by_etcd()
     {
         StateDescription expected;
         await using (ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--claimed-version", "3.5"], Token))
@@ -50,7 +50,7 @@ public sealed class SnapshotInteropTests : IDisposable
 
     [Fact]
     [Needs("etcd")]
-    public async Task Etcds_is_restored_and_served_by_ours()
+    public async Task Etcd_snapshot_is_restored_and_served_by_this_server()
     {
         StateDescription expected;
         await using (ServerProcess real = await ServerProcess.StartAsync(ServerProgram.Real, [], Token))
@@ -102,7 +102,7 @@ public sealed class SnapshotInteropTests : IDisposable
     }
 
     [Fact]
-    public async Task Ours_goes_round_at_its_own_version()
+    public async Task Our_snapshot_round_trips_at_its_own_version()
     {
         StateDescription expected;
         await using (ServerProcess first = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token))
@@ -135,7 +135,7 @@ public sealed class SnapshotInteropTests : IDisposable
     }
 
     [Fact]
-    public async Task What_cannot_be_restored_is_refused_with_etcdutls_words_and_nothing_is_written()
+    public async Task Invalid_restore_fails_with_etcdutls_message_and_writes_nothing()
     {
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         await RichHistory.GoOnAsync(ours.ClientUrl, Token);

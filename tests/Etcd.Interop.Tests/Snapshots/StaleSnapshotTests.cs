@@ -5,7 +5,7 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Interop.Tests.Snapshots;
 
 /// <summary>Goal: a member without a quorum can be backed up, but the snapshot does not pass as current.</summary>
-[Collection(ClustersInTurn.Restarts)]
+[Collection(SerialClusterCollection.Restarts)]
 [Trait("Category", "CI")]
 public sealed class StaleSnapshotTests
 {
@@ -15,7 +15,7 @@ public sealed class StaleSnapshotTests
     public async Task A_save_warns_and_replaces_nothing_if_the_member_may_be_behind()
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 2, Token);
-        string[] save = ["--endpoints", cluster.Members[0].Place.Client, "snapshot", "save", cluster.Members[0].DataFolder + ".db"];
+        string[] save = ["--endpoints", cluster.Members[0].Addresses.Client, "snapshot", "save", cluster.Members[0].DataFolder + ".db"];
         Assert.DoesNotContain("Warning", (await CtlProgram.Own.RunAsync(save, "", Token)).Stderr, StringComparison.Ordinal);
 
         await cluster.MakeLeaderAsync(cluster.Members[1], Token);

@@ -22,7 +22,7 @@ public sealed class UtlInteropTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public async Task The_status_of_a_snapshot_is_the_originals()
+    public async Task Snapshot_status_matches_upstream_etcdutl()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token);
         await RichHistory.WriteAsync(etcd.ClientUrl, Token);
@@ -52,7 +52,7 @@ public sealed class UtlInteropTests : IDisposable
     [Theory]
     [InlineData]
     [InlineData("--bump-revision", "1000000", "--mark-compacted", "--initial-cluster-token", "other")]
-    public async Task A_restored_folder_is_the_originals(params string[] flags)
+    public async Task Restored_data_directory_matches_upstream_etcdutl(params string[] flags)
     {
         await using (ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, [], Token))
         {
@@ -78,7 +78,7 @@ public sealed class UtlInteropTests : IDisposable
     }
 
     [Fact]
-    public async Task Etcd_goes_on_with_a_folder_that_was_defragmented_and_migrated_there_and_back()
+    public async Task Etcd_starts_on_a_data_directory_after_defragmentation_and_a_migration_round_trip()
     {
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Real, ["--snapshot-count", "100"], Token);
         await RichHistory.WriteAsync(etcd.ClientUrl, Token);
@@ -104,7 +104,7 @@ public sealed class UtlInteropTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_folder_in_use_is_refused_and_waited_for(bool isEtcds)
+    public async Task Etcdutl_refuses_or_waits_for_a_data_directory_in_use(bool isEtcds)
     {
         await using ServerProcess member = await ServerProcess.StartAsync(isEtcds ? ServerProgram.Real : ServerProgram.Ours, [], Token);
         string database = Path.Combine(member.DataFolder, "member", "snap", "db");

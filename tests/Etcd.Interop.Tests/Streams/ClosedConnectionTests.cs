@@ -16,11 +16,11 @@ public sealed class ClosedConnectionTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public Task A_client_that_closes_its_side_hears_the_end() => CloseAsync(ServerProgram.Ours);
+    public Task Half_closed_connection_is_closed_without_a_reset() => CloseAsync(ServerProgram.Ours);
 
     [Fact]
     [Needs("etcd")]
-    public Task Etcd_does_the_same() => CloseAsync(ServerProgram.Real);
+    public Task Etcd_also_closes_a_half_closed_connection_without_a_reset() => CloseAsync(ServerProgram.Real);
 
     private static async Task CloseAsync(ServerProgram program)
     {

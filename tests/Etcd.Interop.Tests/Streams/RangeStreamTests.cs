@@ -17,7 +17,7 @@ public sealed class RangeStreamTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_pieces_joined_are_what_Range_answers()
+    public async Task Concatenated_chunks_equal_the_Range_response()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, ["--max-request-bytes=20000"], Token);
         using var channel = GrpcChannel.ForAddress(server.ClientUrl);
@@ -50,7 +50,7 @@ public sealed class RangeStreamTests
 
     /// <summary><c>etcdctl get --stream --sort-by=VALUE</c>: a target without an order.</summary>
     [Fact]
-    public async Task A_target_without_an_order_sorts_each_piece_and_loses_no_key()
+    public async Task Sort_target_without_an_order_sorts_each_chunk_and_loses_no_key()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var channel = GrpcChannel.ForAddress(server.ClientUrl);
@@ -84,7 +84,7 @@ public sealed class RangeStreamTests
     }
 
     [Fact]
-    public async Task A_single_key_and_a_missing_one_come_in_one_piece()
+    public async Task Single_or_missing_key_arrives_in_one_chunk()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var channel = GrpcChannel.ForAddress(server.ClientUrl);
@@ -107,7 +107,7 @@ public sealed class RangeStreamTests
     [InlineData("invalid", StatusCode.InvalidArgument, "etcdserver: invalid sort option")]
     [InlineData("future", StatusCode.OutOfRange, "etcdserver: mvcc: required revision is a future revision")]
     [InlineData("compacted", StatusCode.OutOfRange, "etcdserver: mvcc: required revision has been compacted")]
-    public async Task What_it_cannot_do_is_refused_with_37s_text(string what, StatusCode code, string text)
+    public async Task Invalid_or_unsupported_requests_fail_with_the_message_of_etcd_3_7(string what, StatusCode code, string text)
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var channel = GrpcChannel.ForAddress(server.ClientUrl);
@@ -136,7 +136,7 @@ public sealed class RangeStreamTests
     }
 
     [Fact]
-    public async Task All_pieces_are_of_the_revision_at_which_the_stream_began()
+    public async Task All_chunks_are_read_at_the_starting_revision()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);
         using var channel = GrpcChannel.ForAddress(server.ClientUrl);

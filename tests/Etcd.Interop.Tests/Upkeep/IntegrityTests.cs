@@ -15,7 +15,7 @@ namespace Etcd.Interop.Tests.Upkeep;
 /// Goal: a member whose data are not the others' neither serves nor stays unnoticed. Method: three members begin with the same snapshot, but for
 /// one, in whose copy a value was changed.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 public sealed class IntegrityTests : IDisposable
 {
@@ -28,11 +28,11 @@ public sealed class IntegrityTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public async Task A_member_whose_data_differ_does_not_start_and_if_made_to_is_named_by_an_alarm()
+    public async Task Divergent_member_refuses_to_start_and_raises_an_alarm_if_forced()
     {
         byte[] snapshot = await MakeAsync();
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--compact-hash-check-time", "1s");
+            ServerProgram.Ours, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--compact-hash-check-time", "1s");
         ClusterMember bad = cluster.Members[2];
         await Task.WhenAll(cluster.Members.Select(m => RestoreAsync(m, m == bad ? Change(snapshot) : snapshot)));
         ClusterMember[] good = [.. cluster.Members.Take(2)];
@@ -73,10 +73,10 @@ public sealed class IntegrityTests : IDisposable
 
     /// <summary>A check that cries wolf would stop the cluster.</summary>
     [Fact]
-    public async Task Members_whose_data_are_the_same_are_found_to_be_so_under_load()
+    public async Task Consistent_members_pass_the_corruption_check_under_load()
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Ours, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--compact-hash-check-time", "300ms", "--corrupt-check-time", "300ms");
+            ServerProgram.Ours, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--compact-hash-check-time", "300ms", "--corrupt-check-time", "300ms");
         await cluster.StartAsync(Token);
         var client = new ClusterClient(cluster.Members);
         long compacted = 0;
@@ -178,7 +178,7 @@ public sealed class IntegrityTests : IDisposable
             ServerProgram.Ours.Executable,
             [
                 "snapshot", "restore", file, "--skip-hash-check", "--data-dir", member.DataFolder, "--name", member.Name,
-                "--initial-cluster", member.InitialCluster, "--initial-cluster-token", "test", "--initial-advertise-peer-urls", member.Place.PeerUrl,
+                "--initial-cluster", member.InitialCluster, "--initial-cluster-token", "test", "--initial-advertise-peer-urls", member.Addresses.PeerUrl,
             ],
             cancellation: Token);
         Assert.True(restored.ExitCode == 0, restored.ToString());

@@ -21,7 +21,7 @@ public sealed class QuotaTests
 
     [Fact]
     [Needs("etcd")]
-    public async Task A_member_that_is_full_is_got_going_again_by_etcdctl()
+    public async Task Etcdctl_recovers_a_member_that_exceeded_its_quota()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, ["--quota-backend-bytes", $"{QuotaBytes}"], Token);
         await server.Process.WaitForLineAsync("enabled backend quota", Token);
@@ -79,7 +79,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public async Task A_quota_below_zero_is_none_and_none_is_two_gibibytes()
+    public async Task Negative_quota_disables_the_limit_and_the_default_is_2_GiB()
     {
         await using ServerProcess none = await ServerProcess.StartAsync(ServerProgram.Ours, ["--quota-backend-bytes=-1"], Token);
         await none.Process.WaitForLineAsync("disabled backend quota", Token);
@@ -92,7 +92,7 @@ public sealed class QuotaTests
 
     /// <summary>Nobody does anything: what is old goes by itself, and with it the alarm.</summary>
     [Fact]
-    public async Task A_member_that_may_gets_going_again_by_itself()
+    public async Task Member_recovers_from_a_full_quota_automatically_when_enabled()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(
             ServerProgram.Ours,

@@ -21,7 +21,7 @@ public sealed class TokenTests
     [InlineData("ES256", Traits = ["Category", "Slow"])]
     [InlineData("HS512", Traits = ["Category", "Slow"])]
     [Needs("etcd")]
-    public async Task A_web_token_of_either_server_is_known_to_the_other(string algorithm)
+    public async Task JWT_issued_by_either_server_is_accepted_by_the_other(string algorithm)
     {
         using var folder = new TempFolder();
         string secret = Path.Combine(folder.Path, "key.pem");
@@ -29,9 +29,9 @@ public sealed class TokenTests
         string flag = $"--auth-token=jwt,sign-method={algorithm},priv-key={secret},ttl=10m";
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [flag, "--bcrypt-cost=4"], Token);
         await using ServerProcess real = await ServerProcess.StartAsync(ServerProgram.Real, [flag, "--bcrypt-cost=4"], Token);
-        await Setup.WriteAsync(ours.Endpoint);
-        await Setup.WriteAsync(real.Endpoint);
-        await Setup.RequireAsync(ours.Endpoint);
+        await AuthScenario.WriteAsync(ours.Endpoint);
+        await AuthScenario.WriteAsync(real.Endpoint);
+        await AuthScenario.RequireAsync(ours.Endpoint);
         using var toOurs = GrpcChannel.ForAddress(ours.ClientUrl);
         using var toReal = GrpcChannel.ForAddress(real.ClientUrl);
         foreach ((GrpcChannel from, GrpcChannel to) in new[] { (toOurs, toReal), (toReal, toOurs), (toOurs, toOurs) })
@@ -44,7 +44,7 @@ public sealed class TokenTests
 
         // It names a revision of users and rights that is over.
         Metadata old = new() { { "token", await SignInAsync(toOurs) } };
-        await Setup.OkAsync(ours.Endpoint, "--user root:toor role add new");
+        await AuthScenario.OkAsync(ours.Endpoint, "--user root:toor role add new");
         RpcException stale = await Assert.ThrowsAsync<RpcException>(async () => await new KV.KVClient(toOurs).PutAsync(Put("app/k"), old, cancellationToken: Token));
         Assert.Equal("etcdserver: revision of auth store is old", stale.Status.Detail);
 
@@ -62,7 +62,7 @@ public sealed class TokenTests
     [InlineData("--auth-token=jwt,sign-method=RS256", "auth: missing key data")]
     [InlineData("--auth-token=jwt,sign-method", "auth: invalid auth options")]
     [InlineData("--auth-token=jwt,sign-method=EdDSA,priv-key=/dev/null", "Ed25519")]
-    public async Task What_is_no_token_keeps_a_member_from_starting(string flag, string reason)
+    public async Task Invalid_auth_token_setting_prevents_startup(string flag, string reason)
     {
         using var folder = new TempFolder();
         CommandResult result = await CapturedProcess.RunAsync(
@@ -80,14 +80,14 @@ public sealed class TokenTests
     public async Task Neither_tokens_nor_passwords_get_into_the_log()
     {
         await using ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, ["--log-level=debug", "--bcrypt-cost=4"], Token);
-        await Setup.WriteAsync(ours.Endpoint);
+        await AuthScenario.WriteAsync(ours.Endpoint);
         using var channel = GrpcChannel.ForAddress(ours.ClientUrl);
         string token = await SignInAsync(channel);
         await new KV.KVClient(channel).PutAsync(Put("app/k"), [new("token", token)], cancellationToken: Token);
         var kv = new KV.KVClient(channel);
         await Assert.ThrowsAsync<RpcException>(async () => await kv.PutAsync(Put("app/k"), [new("token", "stolen" + token)], cancellationToken: Token));
-        await Setup.FailsAsync(ours.Endpoint, "--user alice:not-the-password get app/k");
-        await Setup.OkAsync(ours.Endpoint, "--user root:toor user add new:a-new-password");
+        await AuthScenario.FailsAsync(ours.Endpoint, "--user alice:not-the-password get app/k");
+        await AuthScenario.OkAsync(ours.Endpoint, "--user root:toor user add new:a-new-password");
         // One that makes no sense, and has a password all the same.
         await new Protocol.Etcdserverpb.Auth.AuthClient(channel).UserAddAsync(
             new AuthUserAddRequest { Name = "both", Password = "given-in-vain", Options = new Protocol.Authpb.UserAddOptions { NoPassword = true } },
@@ -110,13 +110,13 @@ public sealed class TokenTests
     [Needs("etcd")]
     public async Task A_certificates_common_name_is_a_user()
     {
-        using var authority = new TestAuthority();
+        using var authority = new TestCa();
         TestCertificate server = authority.Issue("server", ["127.0.0.1"]);
         TestCertificate alice = authority.Issue("alice");
         TestCertificate stranger = authority.Issue("stranger");
         await using var ours = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync", "--bcrypt-cost=4");
         await ours.StartAsync(Token);
-        await Setup.WriteAsync(ours.Endpoint);
+        await AuthScenario.WriteAsync(ours.Endpoint);
         await ours.TerminateAsync(Token);
         string url = "https://" + ours.Endpoint;
         ours.Flags =

@@ -12,7 +12,7 @@ namespace Etcd.Interop.Tests.Users;
 /// Goal: a cluster has one set of users, whoever was asked and whatever kind its members are. Method: three processes; users are changed at
 /// one while the others are asked, a member is killed and comes back, and what all say is compared; among ours by etcd's hash of everything.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class UserClusterTests
@@ -25,11 +25,11 @@ public sealed class UserClusterTests
     [Fact]
     public async Task Members_agree_on_users_while_they_change_and_members_come_and_go()
     {
-        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberPlace.OnLoopback(3), OursFlags);
+        await using var cluster = ServerCluster.Create(ServerProgram.Ours, MemberAddresses.OnLoopback(3), OursFlags);
         ClusterMember leader = await cluster.StartAsync(Token);
-        await Setup.WriteAsync(cluster.Members[0].Place.Client);
+        await AuthScenario.WriteAsync(cluster.Members[0].Addresses.Client);
         foreach (ClusterMember member in cluster.Members)
-            await Setup.RequireAsync(member.Place.Client);
+            await AuthScenario.RequireAsync(member.Addresses.Client);
 
         // A token of one member is known to the others at once.
         for (int i = 0; i < 20; i++)
@@ -44,25 +44,25 @@ public sealed class UserClusterTests
         await away.KillAsync(Token);
         for (int i = 0; i < 10; i++)
         {
-            await Setup.OkAsync(leader.Place.Client, $"--user root:toor user add u{i}:pw");
-            await Setup.OkAsync(leader.Place.Client, $"--user alice:pw put app/{i} v");
+            await AuthScenario.OkAsync(leader.Addresses.Client, $"--user root:toor user add u{i}:pw");
+            await AuthScenario.OkAsync(leader.Addresses.Client, $"--user alice:pw put app/{i} v");
         }
 
         await away.LaunchAsync();
         await cluster.WaitUntilAsync("the member that was away to let users in", () => LetsInAsync(away), Token);
-        await Setup.OkAsync(away.Place.Client, "--user root:toor user delete u0");
+        await AuthScenario.OkAsync(away.Addresses.Client, "--user root:toor user delete u0");
         await SameAsync(cluster, "u1", "u9");
-        await Setup.OkAsync(away.Place.Client, "--user root:toor auth disable");
+        await AuthScenario.OkAsync(away.Addresses.Client, "--user root:toor auth disable");
         await SameAsync(cluster);
-        await Setup.OkAsync(away.Place.Client, "auth enable");
+        await AuthScenario.OkAsync(away.Addresses.Client, "auth enable");
         await SameAsync(cluster);
     }
 
     /// <summary>The requests, the header with the user and the records are etcd's: members of both kinds apply the same log to the same state.</summary>
     [Fact]
-    public async Task Members_of_both_kinds_let_in_and_refuse_the_same()
+    public async Task Our_members_and_upstream_members_authorize_alike()
     {
-        IReadOnlyList<MemberPlace> places = MemberPlace.OnLoopback(4);
+        IReadOnlyList<MemberAddresses> places = MemberAddresses.OnLoopback(4);
         await using var cluster = ServerCluster.Create(ServerProgram.Real, [.. places.Take(3)], ["--unsafe-no-fsync", "--strict-reconfig-check=false", "--bcrypt-cost=4"]);
         ClusterMember leader = await cluster.StartAsync(Token);
         await cluster.AddMemberAsync(leader, places[3].PeerUrl, isLearner: false, Token);
@@ -71,11 +71,11 @@ public sealed class UserClusterTests
         issuer.Map("certified");
         ours.Flags = [.. OursFlags, "--claimed-version=3.5", $"--auth-issuers={issuer.ListFile}"];
         await ours.StartAsync(Token);
-        await Setup.WriteAsync(ours.Place.Client);
-        await Setup.RequireAsync(ours.Place.Client);
-        await Setup.RequireAsync(cluster.Members[0].Place.Client);
-        await Setup.OkAsync(cluster.Members[1].Place.Client, "--user root:toor user add from-etcd:pw");
-        await Setup.OkAsync(ours.Place.Client, "--user root:toor user grant-role from-etcd app");
+        await AuthScenario.WriteAsync(ours.Addresses.Client);
+        await AuthScenario.RequireAsync(ours.Addresses.Client);
+        await AuthScenario.RequireAsync(cluster.Members[0].Addresses.Client);
+        await AuthScenario.OkAsync(cluster.Members[1].Addresses.Client, "--user root:toor user add from-etcd:pw");
+        await AuthScenario.OkAsync(ours.Addresses.Client, "--user root:toor user grant-role from-etcd app");
         string token = await SignInAsync(cluster.Members[0]);
         await new KV.KVClient(ours.Channel).PutAsync(
             new PutRequest { Key = ByteString.CopyFromUtf8("app/k"), Value = ByteString.CopyFromUtf8("v") }, [new("token", token)], cancellationToken: Token);
@@ -88,16 +88,16 @@ public sealed class UserClusterTests
 
         // etcd refuses an external token, but applies what its user has written.
         string external = $"--user certified:{issuer.Token("certified")} put app/k external";
-        await Setup.FailsAsync(ours.Place.Client, external);
-        await Setup.OkAsync(ours.Place.Client, "--user root:toor user grant-role certified app");
-        await Setup.FailsAsync(cluster.Members[0].Place.Client, external);
-        await Setup.OkAsync(ours.Place.Client, external);
+        await AuthScenario.FailsAsync(ours.Addresses.Client, external);
+        await AuthScenario.OkAsync(ours.Addresses.Client, "--user root:toor user grant-role certified app");
+        await AuthScenario.FailsAsync(cluster.Members[0].Addresses.Client, external);
+        await AuthScenario.OkAsync(ours.Addresses.Client, external);
 
         // Their databases differ in what is not about users, so only their hashes of the keys are equal.
         HashSet<uint> hashes = [];
         foreach (ClusterMember member in cluster.Members)
         {
-            Assert.Equal("app/k\nexternal\n", await Setup.OkAsync(member.Place.Client, "--user root:toor get app/k"));
+            Assert.Equal("app/k\nexternal\n", await AuthScenario.OkAsync(member.Addresses.Client, "--user root:toor get app/k"));
             Metadata root = [new("token", await SignInAsync(member, "root", "toor"))];
             hashes.Add((await new Maintenance.MaintenanceClient(member.Channel).HashKVAsync(new HashKVRequest(), root, cancellationToken: Token)).Hash);
         }
@@ -108,7 +108,7 @@ public sealed class UserClusterTests
         {
             string all = "";
             foreach (string question in new[] { "user list", "user get alice", "user get from-etcd", "role list", "role get app", "auth status" })
-                all += await Setup.OkAsync(member.Place.Client, "--user root:toor " + question);
+                all += await AuthScenario.OkAsync(member.Addresses.Client, "--user root:toor " + question);
 
             told.Add(all);
         }

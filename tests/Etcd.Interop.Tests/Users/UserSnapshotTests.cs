@@ -22,55 +22,55 @@ public sealed class UserSnapshotTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public async Task Ours_is_restored_by_etcdutl_and_etcd_enforces_it()
+    public async Task Our_auth_state_is_restored_by_etcdutl_and_enforced_by_etcd()
     {
         await using (ServerProcess ours = await ServerProcess.StartAsync(ServerProgram.Ours, [CheapPasswords, "--claimed-version", "3.5"], Token))
         {
-            await Setup.WriteAsync(ours.Endpoint);
-            await Setup.RequireAsync(ours.Endpoint);
-            Assert.Contains("etcdserver: permission denied", await Setup.FailsAsync(ours.Endpoint, $"--user alice:pw snapshot save {File}"), StringComparison.Ordinal);
-            await Setup.OkAsync(ours.Endpoint, $"--user root:toor snapshot save {File}");
+            await AuthScenario.WriteAsync(ours.Endpoint);
+            await AuthScenario.RequireAsync(ours.Endpoint);
+            Assert.Contains("etcdserver: permission denied", await AuthScenario.FailsAsync(ours.Endpoint, $"--user alice:pw snapshot save {File}"), StringComparison.Ordinal);
+            await AuthScenario.OkAsync(ours.Endpoint, $"--user root:toor snapshot save {File}");
         }
 
         await using var real = ServerProcess.Create(ServerProgram.Real, "--unsafe-no-fsync", CheapPasswords);
         await RunAsync(RealEtcd.Util, "snapshot", "restore", File, "--data-dir", real.DataFolder);
         await real.StartAsync(Token);
-        await Setup.RequireAsync(real.Endpoint);
-        await Setup.OkAsync(real.Endpoint, "--user root:toor auth disable");
+        await AuthScenario.RequireAsync(real.Endpoint);
+        await AuthScenario.OkAsync(real.Endpoint, "--user root:toor auth disable");
     }
 
     [Fact]
-    public async Task Etcds_is_restored_and_enforced_by_ours_also_after_a_kill()
+    public async Task Etcd_auth_state_is_restored_and_enforced_even_after_a_kill()
     {
         await using (ServerProcess real = await ServerProcess.StartAsync(ServerProgram.Real, [CheapPasswords], Token))
         {
-            await Setup.WriteAsync(real.Endpoint);
-            await Setup.OkAsync(real.Endpoint, $"--user root:toor snapshot save {File}");
+            await AuthScenario.WriteAsync(real.Endpoint);
+            await AuthScenario.OkAsync(real.Endpoint, $"--user root:toor snapshot save {File}");
         }
 
         await using var ours = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync", CheapPasswords);
         await RunAsync(ServerProgram.Ours.Executable, "snapshot", "restore", File, "--data-dir", ours.DataFolder);
         await ours.StartAsync(Token);
-        await Setup.RequireAsync(ours.Endpoint);
-        await Setup.OkAsync(ours.Endpoint, "--user root:toor user add late:pw");
+        await AuthScenario.RequireAsync(ours.Endpoint);
+        await AuthScenario.OkAsync(ours.Endpoint, "--user root:toor user add late:pw");
         await ours.KillAsync(Token);
         await ours.StartAsync(Token);
-        Assert.Equal("alice\ncertified\nlate\nroot\n", await Setup.OkAsync(ours.Endpoint, "--user root:toor user list"));
-        await Setup.OkAsync(ours.Endpoint, "--user root:toor user delete late");
-        await Setup.RequireAsync(ours.Endpoint);
+        Assert.Equal("alice\ncertified\nlate\nroot\n", await AuthScenario.OkAsync(ours.Endpoint, "--user root:toor user list"));
+        await AuthScenario.OkAsync(ours.Endpoint, "--user root:toor user delete late");
+        await AuthScenario.RequireAsync(ours.Endpoint);
     }
 
     [Fact]
-    public async Task It_is_there_after_a_kill_from_the_log_and_from_a_checkpoint()
+    public async Task Auth_state_survives_kills_with_frequent_checkpoints()
     {
         await using var ours = ServerProcess.Create(ServerProgram.Ours, "--unsafe-no-fsync", CheapPasswords, "--snapshot-count", "5");
         await ours.StartAsync(Token);
-        await Setup.WriteAsync(ours.Endpoint);
+        await AuthScenario.WriteAsync(ours.Endpoint);
         for (int i = 0; i < 2; i++)
         {
             await ours.KillAsync(Token);
             await ours.StartAsync(Token);
-            await Setup.RequireAsync(ours.Endpoint);
+            await AuthScenario.RequireAsync(ours.Endpoint);
         }
     }
 

@@ -59,7 +59,7 @@ public sealed class WalInteropTests : IDisposable
     }
 
     [Fact]
-    public async Task The_real_etcd_goes_on_with_its_log_after_ours_did()
+    public async Task Etcd_continues_its_WAL_after_we_appended_to_it()
     {
         await WriteWithTheRealEtcdAsync(puts: 3);
         WalOpenResult opened = WriteAheadLog.OpenForAppend(Files, Wal, WalSnapshotMark.Beginning, WalOptions.Default);
@@ -114,7 +114,7 @@ public sealed class WalInteropTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_that_runs_keeps_ours_out()
+    public async Task Running_etcd_locks_us_out_of_its_WAL()
     {
         await using ReferenceMember real = await ReferenceMember.StartAsync(Data, Cancellation);
         WalException refused = Assert.Throws<WalException>(

@@ -138,7 +138,7 @@ public sealed class WireTests
     }
 
     [Fact]
-    public void Fixed_fields_and_flags_come_back()
+    public void Fixed_fields_and_flags_round_trip()
     {
         byte[] buffer = new byte[64];
         int length = ProtoWriter.WriteFixed32Field(buffer, 1, 0xdeadbeef);

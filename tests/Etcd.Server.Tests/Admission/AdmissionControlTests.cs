@@ -15,8 +15,8 @@ public sealed class AdmissionControlTests
     private readonly FakeTimeProvider _clock = new();
     private readonly FakeLogCollector _log = new();
     private readonly AdmissionControl _control;
-    private readonly Slots _calls = new("short", 1000);
-    private readonly Slots _streams = new("lasting", 1000, SlotKind.Lasting);
+    private readonly SlotPool _calls = new("short", 1000);
+    private readonly SlotPool _streams = new("lasting", 1000, SlotKind.Lasting);
 
     public AdmissionControlTests() => _control = new AdmissionControl(new MemoryBudget(384 * MiB), _clock, new FakeLogger(_log));
 
@@ -32,29 +32,29 @@ public sealed class AdmissionControlTests
     }
 
     [Fact]
-    public void Large_calls_leave_room_for_smaller_ones()
+    public void Large_calls_leave_capacity_for_smaller_ones()
     {
         foreach (long bytes in new[] { 10 * MiB, MiB, MiB / 10 })
-            Assert.NotEmpty(Fill(_calls, Use.Request, bytes));
+            Assert.NotEmpty(Fill(_calls, MemoryUse.Request, bytes));
 
         Assert.InRange(_control.UsedBytes, _control.LimitBytes - MiB, _control.LimitBytes);
     }
 
     [Fact]
-    public void Watchers_leave_room_for_calls_and_for_keep_alives()
+    public void Watchers_leave_capacity_for_calls_and_keep_alives()
     {
-        Fill(_streams, Use.Kept, MiB);
-        Assert.NotEmpty(Fill(_calls, Use.Request, 3 * MiB));
-        Fill(_calls, Use.Request, 20_000);
+        Fill(_streams, MemoryUse.Kept, MiB);
+        Assert.NotEmpty(Fill(_calls, MemoryUse.Request, 3 * MiB));
+        Fill(_calls, MemoryUse.Request, 20_000);
 
-        var renewals = new Slots("essential", 1000, SlotKind.Essential);
+        var renewals = new SlotPool("essential", 1000, SlotKind.Essential);
         Assert.All(Enumerable.Range(0, 1000), _ => Assert.NotNull(_control.Open(renewals)));
     }
 
     [Fact]
     public void The_oldest_stalled_holder_is_evicted_before_a_call_is_refused()
     {
-        List<(Reservation Memory, Client Client)> holders = Fill(_calls, Use.Request, 10 * MiB);
+        List<(Reservation Memory, Client Client)> holders = Fill(_calls, MemoryUse.Request, 10 * MiB);
         foreach (int stalls in new[] { 3, 1, 2, 4, 5, 6 })
         {
             holders[stalls].Memory.AwaitRead();
@@ -62,20 +62,20 @@ public sealed class AdmissionControlTests
         }
 
         using Reservation call = _control.Open(_calls)!;
-        Assert.Equal(EtcdErrors.TooManyRequests, call.Add(Use.Request, 10 * MiB));
-        _clock.Advance(AdmissionControl.Patience);
-        Assert.Null(call.Add(Use.Request, 10 * MiB));
+        Assert.Equal(EtcdErrors.TooManyRequests, call.Add(MemoryUse.Request, 10 * MiB));
+        _clock.Advance(AdmissionControl.StallTimeout);
+        Assert.Null(call.Add(MemoryUse.Request, 10 * MiB));
         Assert.Equal([holders[3]], holders.Where(static holder => holder.Client.IsEvicted));
-        Assert.Equal(EtcdErrors.TooManyRequests, holders[3].Memory.Add(Use.Work, MiB));
+        Assert.Equal(EtcdErrors.TooManyRequests, holders[3].Memory.Add(MemoryUse.Work, MiB));
     }
 
     [Fact]
     public void Small_calls_get_through_while_unsent_responses_of_their_method_overdraw_the_limit()
     {
-        List<(Reservation Memory, Client Client)> holders = Fill(_calls, Use.Response, 10 * MiB);
-        holders[0].Memory.Set(Use.Unsent, (10 * MiB) + _control.FreeBytes + MiB);
+        List<(Reservation Memory, Client Client)> holders = Fill(_calls, MemoryUse.Response, 10 * MiB);
+        holders[0].Memory.Set(MemoryUse.Unsent, (10 * MiB) + _control.FreeBytes + MiB);
 
-        Assert.Equal(_control.LimitBytes / 32 / Slots.CallBytes, Fill(_calls, Use.Request, 0).Count);
+        Assert.Equal(_control.LimitBytes / 32 / SlotPool.CallBytes, Fill(_calls, MemoryUse.Request, 0).Count);
     }
 
     [Fact]
@@ -84,11 +84,11 @@ public sealed class AdmissionControlTests
         var late = new Client();
         _control.Open(_calls, late)!.AwaitRequest(0);
         _clock.Advance(TimeSpan.FromMilliseconds(100));
-        List<(Reservation Memory, Client Client)> holders = Fill(_calls, Use.Request, 10 * MiB);
+        List<(Reservation Memory, Client Client)> holders = Fill(_calls, MemoryUse.Request, 10 * MiB);
         holders.ForEach(static holder => holder.Memory.AwaitRead());
-        _clock.Advance(AdmissionControl.Patience);
+        _clock.Advance(AdmissionControl.StallTimeout);
 
-        Assert.Null(_control.Open(_calls)!.Add(Use.Request, 10 * MiB));
+        Assert.Null(_control.Open(_calls)!.Add(MemoryUse.Request, 10 * MiB));
         Assert.Single(holders, static holder => holder.Client.IsEvicted);
         Assert.False(late.IsEvicted);
     }
@@ -99,15 +99,15 @@ public sealed class AdmissionControlTests
     public void A_late_keep_alive_is_evicted_only_if_stalled_keep_alives_hold_the_memory(bool floodsKeepAlives)
     {
         var late = new Client();
-        var renewals = new Slots("essential", 100_000, SlotKind.Essential);
+        var renewals = new SlotPool("essential", 100_000, SlotKind.Essential);
         _control.Open(renewals, late)!.AwaitRequest(0);
         _clock.Advance(TimeSpan.FromMilliseconds(100));
-        List<(Reservation Memory, Client Client)> holders = Fill(floodsKeepAlives ? renewals : new Slots("flood", 100_000), Use.Request, 20_000);
-        Fill(_calls, Use.Request, MiB);
+        List<(Reservation Memory, Client Client)> holders = Fill(floodsKeepAlives ? renewals : new SlotPool("flood", 100_000), MemoryUse.Request, 20_000);
+        Fill(_calls, MemoryUse.Request, MiB);
         holders.ForEach(static holder => holder.Memory.AwaitRequest(0));
-        _clock.Advance(AdmissionControl.Patience);
+        _clock.Advance(AdmissionControl.StallTimeout);
 
-        Assert.Null(_control.Open(_calls)!.Add(Use.Request, 2 * MiB));
+        Assert.Null(_control.Open(_calls)!.Add(MemoryUse.Request, 2 * MiB));
         Assert.Contains(holders, static holder => holder.Client.IsEvicted);
         Assert.Equal(floodsKeepAlives, late.IsEvicted);
     }
@@ -115,16 +115,16 @@ public sealed class AdmissionControlTests
     [Theory]
     [InlineData(1, true)]
     [InlineData(20_000, false)]
-    public void A_trickle_is_no_progress(int bytesPerStep, bool isEvicted)
+    public void A_trickle_of_bytes_does_not_count_as_progress(int bytesPerStep, bool isEvicted)
     {
-        (Reservation sender, Client client) = Fill(_calls, Use.Request, 10 * MiB)[0];
+        (Reservation sender, Client client) = Fill(_calls, MemoryUse.Request, 10 * MiB)[0];
         for (int step = 0; step < 10; step++)
         {
             sender.AwaitRequest(step * bytesPerStep);
-            _clock.Advance(AdmissionControl.PatienceWithFew / 2);
+            _clock.Advance(AdmissionControl.LongStallTimeout / 2);
         }
 
-        _control.Open(_calls)!.Add(Use.Request, 10 * MiB);
+        _control.Open(_calls)!.Add(MemoryUse.Request, 10 * MiB);
         Assert.Equal(isEvicted, client.IsEvicted);
     }
 
@@ -133,12 +133,12 @@ public sealed class AdmissionControlTests
     [InlineData(0.8, true)]
     public void A_reader_at_the_minimum_rate_is_spared_although_buffers_hide_its_progress(double ofMinimum, bool isEvicted)
     {
-        List<(Reservation Memory, Client Client)> readers = Fill(_calls, Use.Response, 10 * MiB);
+        List<(Reservation Memory, Client Client)> readers = Fill(_calls, MemoryUse.Response, 10 * MiB);
         for (int step = 0; step < 5; step++)
         {
             readers.ForEach(static reader => Send(reader.Memory, MiB));
             _clock.Advance(TimeSpan.FromSeconds(MiB / ofMinimum / Reservation.ReadBytesPerSecondMin));
-            _control.Open(_calls)!.Add(Use.Response, 10 * MiB);
+            _control.Open(_calls)!.Add(MemoryUse.Response, 10 * MiB);
         }
 
         Assert.Equal(isEvicted, readers.Exists(static reader => reader.Client.IsEvicted));
@@ -147,20 +147,20 @@ public sealed class AdmissionControlTests
     [Fact]
     public void A_fast_reader_that_stops_has_only_limited_credit()
     {
-        Fill(_calls, Use.Response, 10 * MiB).ForEach(static reader => Send(reader.Memory, 100 * MiB));
-        _clock.Advance(AdmissionControl.ReadCreditMax + (2 * AdmissionControl.Patience));
-        Assert.Null(_control.Open(_calls)!.Add(Use.Response, 10 * MiB));
+        Fill(_calls, MemoryUse.Response, 10 * MiB).ForEach(static reader => Send(reader.Memory, 100 * MiB));
+        _clock.Advance(AdmissionControl.ReadCreditMax + (2 * AdmissionControl.StallTimeout));
+        Assert.Null(_control.Open(_calls)!.Add(MemoryUse.Response, 10 * MiB));
     }
 
     [Fact]
     public void A_slow_client_is_spared_while_busy_ones_hold_the_memory()
     {
-        (Reservation slow, Client client) = Fill(_calls, Use.Request, 10 * MiB)[0];
+        (Reservation slow, Client client) = Fill(_calls, MemoryUse.Request, 10 * MiB)[0];
         slow.AwaitRead();
         foreach (bool isEvicted in new[] { false, true })
         {
-            _clock.Advance(AdmissionControl.PatienceWithFew * 0.6);
-            _control.Open(_calls)!.Add(Use.Request, 10 * MiB);
+            _clock.Advance(AdmissionControl.LongStallTimeout * 0.6);
+            _control.Open(_calls)!.Add(MemoryUse.Request, 10 * MiB);
             Assert.Equal(isEvicted, client.IsEvicted);
         }
     }
@@ -168,9 +168,9 @@ public sealed class AdmissionControlTests
     [Fact]
     public void Eight_small_calls_of_a_method_are_served_whatever_others_hold()
     {
-        _control.Open(_streams)!.Set(Use.Unsent, _control.LimitBytes);
-        Fill(new Slots("other", 10_000), Use.Request, 0);
-        Assert.Equal(8, Fill(_calls, Use.Request, 20_000).Count);
+        _control.Open(_streams)!.Set(MemoryUse.Unsent, _control.LimitBytes);
+        Fill(new SlotPool("other", 10_000), MemoryUse.Request, 0);
+        Assert.Equal(8, Fill(_calls, MemoryUse.Request, 20_000).Count);
     }
 
     [Theory]
@@ -179,19 +179,19 @@ public sealed class AdmissionControlTests
     [InlineData(5000, 1)]
     public void Many_modest_transactions_run_at_once_and_few_large_ones(long steps, int admitted)
     {
-        var slots = new Slots("txn", 10_000);
-        Assert.Equal(admitted, Enumerable.Range(0, 10_000).TakeWhile(_ => Record.Exception(() => _control.Spend(_control.Open(slots)!, steps, 6400)) is null).Count());
+        var slotPool = new SlotPool("txn", 10_000);
+        Assert.Equal(admitted, Enumerable.Range(0, 10_000).TakeWhile(_ => Record.Exception(() => _control.ReserveSteps(_control.Open(slotPool)!, steps, 6400)) is null).Count());
     }
 
     [Fact]
     public void A_stalled_call_gives_up_its_slot()
     {
-        var slots = new Slots("few", 10);
-        Reservation[] open = [.. Enumerable.Range(0, 10).Select(_ => _control.Open(slots)!)];
+        var slotPool = new SlotPool("few", 10);
+        Reservation[] open = [.. Enumerable.Range(0, 10).Select(_ => _control.Open(slotPool)!)];
         open[4].AwaitRequest(0);
-        Assert.Null(_control.Open(slots));
-        _clock.Advance(AdmissionControl.Patience);
-        Assert.NotNull(_control.Open(slots));
+        Assert.Null(_control.Open(slotPool));
+        _clock.Advance(AdmissionControl.StallTimeout);
+        Assert.NotNull(_control.Open(slotPool));
         Assert.Equal([open[4]], open.Where(static call => call.HasEnded));
     }
 
@@ -214,13 +214,13 @@ public sealed class AdmissionControlTests
     public void A_growing_state_displaces_the_largest_watchers()
     {
         Reservation small = _control.Open(_streams)!;
-        small.Hold(Use.Kept, 10_000);
-        Fill(_streams, Use.Kept, 10 * MiB);
+        small.Hold(MemoryUse.Kept, 10_000);
+        Fill(_streams, MemoryUse.Kept, 10 * MiB);
 
         _control.Tick(_control.Budget.StateBytes);
         Assert.InRange(_control.UsedBytes, _control.LimitBytes - (10 * MiB), _control.LimitBytes);
         Assert.False(small.HasEnded);
-        Assert.NotEqual(0, _control.Refusals[Refusal.Displaced]);
+        Assert.NotEqual(0, _control.RefusalRecorder[Refusal.Displaced]);
     }
 
     [Fact]
@@ -229,17 +229,17 @@ public sealed class AdmissionControlTests
         using Reservation call = _control.Open(_calls)!;
         for (int second = 0; second < 15; second++)
         {
-            Assert.Equal(EtcdErrors.RequestTooLarge, call.Add(Use.Work, _control.LimitBytes));
+            Assert.Equal(EtcdErrors.RequestTooLarge, call.Add(MemoryUse.Work, _control.LimitBytes));
             _clock.Advance(TimeSpan.FromSeconds(1));
         }
 
-        Assert.Equal([("call_size", 15L)], _control.Refusals.All.Where(static counted => counted.Count > 0));
+        Assert.Equal([("call_size", 15L)], _control.RefusalRecorder.All.Where(static counted => counted.Count > 0));
         Assert.Equal(["1", "11"], _log.GetSnapshot().Select(static line => line.GetStructuredStateValue("total")));
     }
 
     [Fact]
     public void Every_reason_is_documented() => Assert.All(
-        _control.Refusals.All, counted => Assert.Contains($"| `{counted.Reason}` |", File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/limits.md")), StringComparison.Ordinal));
+        _control.RefusalRecorder.All, counted => Assert.Contains($"| `{counted.Reason}` |", File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/limits.md")), StringComparison.Ordinal));
 
     [Fact]
     public void A_new_method_is_assumed_to_be_expensive()
@@ -247,12 +247,12 @@ public sealed class AdmissionControlTests
         Marshaller<byte[]> bytes = Marshallers.Create(static b => b, static b => b);
         var policy = MethodPolicy.Of(new Method<byte[], byte[]>(MethodType.Unary, "etcdserverpb.KV", "New", bytes, bytes), _control, null!);
 
-        Assert.InRange(Fill(policy.Slots, Use.Work, policy.WorkBytes!()).Count, 1, 2);
+        Assert.InRange(Fill(policy.SlotPool, MemoryUse.Work, policy.WorkBytes!()).Count, 1, 2);
     }
 
     [Fact]
     [Trait("Category", "Random")]
-    public void Whatever_happens_the_limit_holds_and_everything_is_released() => Seeded.EachRandom(1, random =>
+    public void Memory_limit_always_holds_and_every_reservation_is_released() => Seeded.EachRandom(1, random =>
     {
         List<Reservation> open = [];
         for (int step = 0; step < 20_000; step++)
@@ -263,11 +263,11 @@ public sealed class AdmissionControlTests
                 continue;
 
             Reservation any = open[random.Next(Math.Max(0, open.Count - 100), open.Count)];
-            var use = (Use)random.Next(5);
+            var memoryUse = (MemoryUse)random.Next(5);
             Action[] actions =
             [
-                () => any.Add(use, 1L << random.Next(26)), () => any.TryHold(use, 1L << random.Next(26)), () => any.Release(use),
-                any.Rest, () => any.AwaitRead(), any.ClientRead, any.Dispose, () => _clock.Advance(TimeSpan.FromMilliseconds(50)),
+                () => any.Add(memoryUse, 1L << random.Next(26)), () => any.TryHold(memoryUse, 1L << random.Next(26)), () => any.Release(memoryUse),
+                any.ReleaseStep, () => any.AwaitRead(), any.ClientRead, any.Dispose, () => _clock.Advance(TimeSpan.FromMilliseconds(50)),
             ];
             actions[random.Next(actions.Length)]();
             Assert.InRange(_control.UsedBytes, 0, _control.LimitBytes + (_control.LimitBytes / 32) + MiB);
@@ -279,18 +279,18 @@ public sealed class AdmissionControlTests
 
     private static void Send(Reservation reader, long bytes)
     {
-        for (; bytes > 0; bytes -= ResponseBody.PieceBytes)
-            reader.Sent(ResponseBody.PieceBytes);
+        for (; bytes > 0; bytes -= ResponseBody.ChunkBytes)
+            reader.Sent(ResponseBody.ChunkBytes);
 
         reader.AwaitRead();
     }
 
-    private List<(Reservation Memory, Client Client)> Fill(Slots slots, Use use, long bytes)
+    private List<(Reservation Memory, Client Client)> Fill(SlotPool slotPool, MemoryUse memoryUse, long bytes)
     {
         List<(Reservation, Client)> holders = [];
-        for (var client = new Client(); _control.Open(slots, client) is { } memory; client = new Client())
+        for (var client = new Client(); _control.Open(slotPool, client) is { } memory; client = new Client())
         {
-            if (memory.Add(use, bytes) is not null)
+            if (memory.Add(memoryUse, bytes) is not null)
             {
                 memory.Dispose();
                 break;
@@ -302,7 +302,7 @@ public sealed class AdmissionControlTests
         return holders;
     }
 
-    private sealed class Client : IClient
+    private sealed class Client : IReservationHolder
     {
         public bool IsEvicted { get; private set; }
 

@@ -14,58 +14,58 @@ public sealed class BorrowingTests
     [Fact]
     public void Short_calls_beyond_the_slots_are_admitted_only_for_others_and_only_up_to_the_headroom()
     {
-        var slots = new Slots("put", 160);
-        List<Reservation> heavy = Fill(slots, "heavy");
-        List<Reservation> light = Fill(slots, "light");
+        var slotPool = new SlotPool("put", 160);
+        List<Reservation> heavy = Fill(slotPool, "heavy");
+        List<Reservation> light = Fill(slotPool, "light");
         _control.Tick(0);
 
         Assert.Equal((160, 10), (heavy.Count, light.Count));
         Assert.DoesNotContain(heavy, static call => call.HasEnded);
         heavy[0].Dispose();
-        Assert.Null(Open(slots, "heavy"));
-        Assert.NotNull(Open(slots, "light"));
+        Assert.Null(Open(slotPool, "heavy"));
+        Assert.NotNull(Open(slotPool, "light"));
     }
 
     [Theory]
     [InlineData(160)]
     [InlineData(100_000)]
-    public void The_heaviest_loses_its_newest_streams_until_the_other_has_its_share(int slotsMax)
+    public void Heaviest_caller_loses_its_newest_streams_until_the_other_has_its_share(int slotsMax)
     {
-        var slots = new Slots("watch", slotsMax, SlotKind.Lasting);
-        List<Reservation> heavy = Fill(slots, "heavy");
+        var slotPool = new SlotPool("watch", slotsMax, SlotKind.Lasting);
+        List<Reservation> heavy = Fill(slotPool, "heavy");
         _control.Tick(0);
         Assert.DoesNotContain(heavy, static stream => stream.HasEnded);
 
         List<Reservation> light = [];
         for (int i = 0; i < 100; i++)
         {
-            light.AddRange(Fill(slots, "light"));
+            light.AddRange(Fill(slotPool, "light"));
             _control.Tick(0);
         }
 
         int kept = heavy.Count(static stream => !stream.HasEnded);
         Assert.InRange(light.Count, (kept / 2) - 1, kept);
         Assert.DoesNotContain(light.Concat(heavy.Take(kept)), static stream => stream.HasEnded);
-        Assert.True(((FakeCall)heavy[^1].Client!).IsEvicted);
+        Assert.True(((FakeCall)heavy[^1].ReservationHolder!).IsEvicted);
         Assert.InRange(_control.UsedBytes, 0, _control.LimitBytes);
     }
 
     [Fact]
     public void A_flood_of_small_calls_leaves_memory_for_another_caller()
     {
-        var slots = new Slots("put", 100_000);
-        Fill(slots, "heavy");
+        var slotPool = new SlotPool("put", 100_000);
+        Fill(slotPool, "heavy");
 
-        Assert.Null(Open(slots, "light")!.Add(Use.Request, 200_000));
-        Fill(slots, "light");
+        Assert.Null(Open(slotPool, "light")!.Add(MemoryUse.Request, 200_000));
+        Fill(slotPool, "light");
         Assert.InRange(_control.UsedBytes, _control.LimitBytes, _control.LimitBytes / 16 * 17);
     }
 
     [Fact]
-    public void Watchers_are_taken_from_the_heaviest_too()
+    public void Watchers_are_also_evicted_from_the_heaviest_caller()
     {
-        var slots = new Slots("watch", 100, SlotKind.Lasting);
-        (Reservation older, Reservation newer, Reservation light) = (Open(slots, "heavy")!, Open(slots, "heavy")!, Open(slots, "light")!);
+        var slotPool = new SlotPool("watch", 100, SlotKind.Lasting);
+        (Reservation older, Reservation newer, Reservation light) = (Open(slotPool, "heavy")!, Open(slotPool, "heavy")!, Open(slotPool, "light")!);
         int limit = _control.Budget.Watchers;
 
         Assert.Equal((limit - 2000, 2000, limit / 16), (Watch(older, limit - 2000), Watch(newer, limit), Watch(light, limit)));
@@ -80,10 +80,10 @@ public sealed class BorrowingTests
     [Fact]
     public void A_connection_that_turns_out_to_be_the_heaviest_users_is_closed()
     {
-        var slots = new Slots("connect", 160, SlotKind.Essential) { Refusal = Refusal.Connections };
-        Fill(slots, "heavy");
+        var slotPool = new SlotPool("connect", 160, SlotKind.Essential) { Refusal = Refusal.Connections };
+        Fill(slotPool, "heavy");
         Caller address = _control.CallerOf("192.0.2.1", isUser: false);
-        (Reservation first, Reservation second) = (_control.Open(slots, new FakeCall(address))!, _control.Open(slots, new FakeCall(address))!);
+        (Reservation first, Reservation second) = (_control.Open(slotPool, new FakeCall(address))!, _control.Open(slotPool, new FakeCall(address))!);
 
         _control.Assign(first, _control.CallerOf("heavy", isUser: true));
         _control.Assign(second, _control.CallerOf("light", isUser: true));
@@ -94,10 +94,10 @@ public sealed class BorrowingTests
     [Fact]
     public void A_user_loses_no_working_connection_to_ones_that_have_not_signed_in()
     {
-        var slots = new Slots("connect", 160, SlotKind.Essential) { Refusal = Refusal.Connections };
-        List<Reservation> working = Fill(slots, "only");
+        var slotPool = new SlotPool("connect", 160, SlotKind.Essential) { Refusal = Refusal.Connections };
+        List<Reservation> working = Fill(slotPool, "only");
         Caller address = _control.CallerOf("192.0.2.1", isUser: false);
-        Reservation[] fresh = [.. Enumerable.Range(0, 100).Select(_ => _control.Open(slots, new FakeCall(address))).OfType<Reservation>()];
+        Reservation[] fresh = [.. Enumerable.Range(0, 100).Select(_ => _control.Open(slotPool, new FakeCall(address))).OfType<Reservation>()];
 
         _control.Tick(0);
 
@@ -108,18 +108,18 @@ public sealed class BorrowingTests
     [Fact]
     public void The_table_of_callers_is_bounded_and_forgets_only_the_idle()
     {
-        using Reservation held = Open(new Slots("put", 100), "user")!;
-        Caller[] addresses = [.. Enumerable.Range(0, 2 * Callers.CountMax).Select(i => _control.CallerOf($"{i}", isUser: false))];
+        using Reservation held = Open(new SlotPool("put", 100), "user")!;
+        Caller[] addresses = [.. Enumerable.Range(0, 2 * CallerTable.CountMax).Select(i => _control.CallerOf($"{i}", isUser: false))];
 
-        Assert.Equal((Callers.CountMax + 1, Callers.Others), (addresses.Distinct().Count(), addresses[^1].Name));
+        Assert.Equal((CallerTable.CountMax + 1, CallerTable.Others), (addresses.Distinct().Count(), addresses[^1].Name));
         Assert.Equal("another", _control.CallerOf("another", isUser: true).Name);
         _clock.Advance(TimeSpan.FromMinutes(11));
         _control.Tick(0);
         Assert.Equal(["user"], _control.Usage().Select(static caller => caller.Name));
     }
 
-    private Reservation? Open(Slots slots, string user) => _control.Open(slots, new FakeCall(_control.CallerOf(user, isUser: true)));
+    private Reservation? Open(SlotPool slotPool, string user) => _control.Open(slotPool, new FakeCall(_control.CallerOf(user, isUser: true)));
 
-    private List<Reservation> Fill(Slots slots, string user) =>
-        [.. Enumerable.Range(0, 100_000).Select(_ => Open(slots, user)).TakeWhile(static call => call is not null).OfType<Reservation>()];
+    private List<Reservation> Fill(SlotPool slotPool, string user) =>
+        [.. Enumerable.Range(0, 100_000).Select(_ => Open(slotPool, user)).TakeWhile(static call => call is not null).OfType<Reservation>()];
 }

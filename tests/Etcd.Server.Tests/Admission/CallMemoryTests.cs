@@ -64,7 +64,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
             await UntilAsync(() =>
             {
                 Stall();
-                return Admission.Refusals[Refusal.Memory] + Admission.Refusals[Refusal.Stalled] > 0;
+                return Admission.RefusalRecorder[Refusal.Memory] + Admission.RefusalRecorder[Refusal.Stalled] > 0;
             }, "the memory to be full");
 
             // More than any of the stalled calls holds.
@@ -73,7 +73,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
             await UntilAsync(async () =>
             {
                 bool isServed = await Record.ExceptionAsync(async () => await new KV.KVClient(channel).TxnAsync(read, Call)) is null;
-                bool hasEvicted = Admission.Refusals[Refusal.Stalled] > 0;
+                bool hasEvicted = Admission.RefusalRecorder[Refusal.Stalled] > 0;
                 // A call holds more while it builds its response than after it stalls, so there may be room again.
                 if (isServed && !hasEvicted)
                     Stall();
@@ -106,15 +106,15 @@ public sealed class CallMemoryTests : IAsyncLifetime
         byte[] step = new byte[3 * Reservation.ReadBytesPerSecondMin];
 
         // Lasting memory leaves so small a share that this one reader is the cause of the shortage.
-        using Reservation streams = Admission.Open(new Slots("streams", 1, SlotKind.Lasting))!;
-        streams.Set(Use.Kept, Admission.LimitBytes - 300_000);
+        using Reservation streams = Admission.Open(new SlotPool("streams", 1, SlotKind.Lasting))!;
+        streams.Set(MemoryUse.Kept, Admission.LimitBytes - 300_000);
         while (await body.ReadAtLeastAsync(step, step.Length, throwOnEndOfStream: false, Cancel) > 0)
         {
             clock.Advance(TimeSpan.FromSeconds(3));
             Admission.Tick(0);
         }
 
-        Assert.Equal(0, Admission.Refusals[Refusal.Stalled]);
+        Assert.Equal(0, Admission.RefusalRecorder[Refusal.Stalled]);
     }
 
     [Fact]
@@ -129,8 +129,8 @@ public sealed class CallMemoryTests : IAsyncLifetime
         {
             await UntilAsync(() =>
             {
-                clock.Advance(AdmissionControl.Patience);
-                return Admission.Refusals[Refusal.Stalled] > 0;
+                clock.Advance(AdmissionControl.StallTimeout);
+                return Admission.RefusalRecorder[Refusal.Stalled] > 0;
             }, "the eviction");
         }
 
@@ -139,7 +139,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_room_large_calls_are_refused_without_effect_and_small_ones_are_served()
+    public async Task Without_memory_large_calls_are_refused_without_effect_and_small_ones_are_served()
     {
         var delete = new DeleteRangeRequest { Key = Key(0), RangeEnd = Key(10), PrevKv = true };
         using (TakeAll())
@@ -167,7 +167,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
         var nested = new RequestOp { RequestTxn = new() { Compare = { Enumerable.Repeat(compare, 64) } } };
 
         Assert.Equal(TooLarge, await RefusalAsync(Kv.TxnAsync(new() { Success = { Enumerable.Repeat(nested, 64) } }, Call)));
-        Assert.Equal(1, Admission.Refusals[Refusal.TxnSize]);
+        Assert.Equal(1, Admission.RefusalRecorder[Refusal.TxnSize]);
         await Kv.TxnAsync(new() { Success = { nested } }, Call);
     }
 
@@ -194,12 +194,12 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Connections_that_never_call_give_way()
+    public async Task Connections_that_never_call_are_evicted()
     {
         List<TcpClient> idle = [];
         try
         {
-            while (Admission.Refusals[Refusal.Connections] + Admission.Refusals[Refusal.Stalled] == 0)
+            while (Admission.RefusalRecorder[Refusal.Connections] + Admission.RefusalRecorder[Refusal.Stalled] == 0)
             {
                 idle.Add(new TcpClient());
 
@@ -225,7 +225,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Streams_that_never_send_give_way()
+    public async Task Streams_that_never_send_are_evicted()
     {
         using var channel = GrpcChannel.ForAddress(_host.Http.BaseAddress!);
         var leases = new Protocol.Etcdserverpb.Lease.LeaseClient(channel);
@@ -244,12 +244,12 @@ public sealed class CallMemoryTests : IAsyncLifetime
     public async Task A_message_beyond_the_limit_of_grpc_is_counted()
     {
         await RefusalAsync(Kv.PutAsync(new() { Key = Text("large"), Value = ByteString.CopyFrom(new byte[5_000_000]) }, Call));
-        Assert.Equal(1, Admission.Refusals[Refusal.RequestSize]);
+        Assert.Equal(1, Admission.RefusalRecorder[Refusal.RequestSize]);
     }
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task The_remembered_response_of_a_repeated_write_waits_for_room()
+    public async Task Cached_response_of_a_retried_write_waits_for_memory()
     {
         var once = new Protocol.Oncepb.KV.KVClient(_host.Channel);
         var delete = new Protocol.Oncepb.WriteRequest
@@ -331,7 +331,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
         await UntilAsync(() => _host.Member.Watches.Metrics.Watchers == Admission.Budget.Watchers + 2, "the waiter's watch");
         await locks.UnlockAsync(new() { Key = held }, Call);
         await waiting;
-        Assert.Equal(1, Admission.Refusals[Refusal.Watchers]);
+        Assert.Equal(1, Admission.RefusalRecorder[Refusal.Watchers]);
     }
 
     /// <summary>Counts bytes rather than time: what the connection has carried when the put's response arrives.</summary>
@@ -374,7 +374,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
         long began = TimeProvider.System.GetTimestamp();
         Exception? refusal = null;
         await UntilAsync(async () => (refusal = await Record.ExceptionAsync(call)) is null, "a call that is served", () => $"{refusal}");
-        Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, AdmissionControl.PatienceWithFew * 2 / 3);
+        Assert.InRange(TimeProvider.System.GetElapsedTime(began), TimeSpan.Zero, AdmissionControl.LongStallTimeout * 2 / 3);
     }
 
     private static HttpRequestMessage Stalling(string stops)
@@ -397,8 +397,8 @@ public sealed class CallMemoryTests : IAsyncLifetime
 
     private Reservation TakeAll()
     {
-        Reservation others = Admission.Open(new Slots("others", 1))!;
-        others.Set(Use.Work, Admission.LimitBytes);
+        Reservation others = Admission.Open(new SlotPool("others", 1))!;
+        others.Set(MemoryUse.Work, Admission.LimitBytes);
         return others;
     }
 

@@ -3,7 +3,7 @@ using Etcd.Server.Admission;
 namespace Etcd.Server.Tests.Admission;
 
 /// <summary>The client of one reservation, which remembers what admission has told it.</summary>
-internal sealed class FakeCall(Caller caller) : IClient
+internal sealed class FakeCall(Caller caller) : IReservationHolder
 {
     public string Address => "";
 

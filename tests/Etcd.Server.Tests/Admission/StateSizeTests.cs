@@ -44,7 +44,7 @@ public sealed class StateSizeTests
         for (int group = 0; group < groups; group++)
         {
             WriteTxn txn = _store.Begin();
-            txn.DeleteRange(StoreHelp.Bytes($"{group:D3}"), StoreHelp.Bytes($"{group + 1:D3}"));
+            txn.DeleteRange(StoreTestExtensions.Bytes($"{group:D3}"), StoreTestExtensions.Bytes($"{group + 1:D3}"));
             txn.End();
             _store.Publish();
         }

@@ -11,7 +11,7 @@ public sealed class UserLimitTests
 {
     private readonly FakeTimeProvider _clock = new();
     private readonly FakeLogCollector _log = new();
-    private readonly Slots _slots = new("put", 1000);
+    private readonly SlotPool _slotPool = new("put", 1000);
 
     [Fact]
     public void Repeated_flags_add_up()
@@ -45,7 +45,7 @@ public sealed class UserLimitTests
     [InlineData("orders:requests=5/0s", "such as 500/1s")]
     [InlineData("orders:mode=log", "enforce or report")]
     [InlineData("orders:leases=1,orders:leases=2", "orders:leases is set twice")]
-    public void A_mistake_is_named(string flag, string message) =>
+    public void Invalid_limit_is_reported(string flag, string message) =>
         Assert.Contains(message, Assert.Throws<FlagException>(() => Parse(flag)).Message, StringComparison.Ordinal);
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class UserLimitTests
 
         Assert.Null(control.ChargeWrite(call, 900));
         Assert.Equal(EtcdErrors.TooManyRequests, control.ChargeWrite(call, 600));
-        Assert.Equal((Refusal.UserWriteBytes, TimeSpan.FromSeconds(5)), ((FakeCall)call.Client!).Refused);
+        Assert.Equal((Refusal.UserWriteBytes, TimeSpan.FromSeconds(5)), ((FakeCall)call.ReservationHolder!).Refused);
         Assert.Null(control.ChargeWrite(Open(control, "other"), 5000));
         _clock.Advance(TimeSpan.FromSeconds(5));
         Assert.Null(control.ChargeWrite(call, 600));
@@ -82,15 +82,15 @@ public sealed class UserLimitTests
     {
         AdmissionControl control = New($"orders:requests=2/1s,orders:mode={mode}");
 
-        int failed = Enumerable.Range(0, 5).Count(_ => Take(TurnKind.Read) is { IsFaulted: true, Exception: not null });
+        int failed = Enumerable.Range(0, 5).Count(_ => Take(WorkKind.Read) is { IsFaulted: true, Exception: not null });
 
-        Assert.Equal((refused, refused, reported), (failed, control.Refusals[Refusal.UserRequests], control.Usage().Single().Reports.Total));
+        Assert.Equal((refused, refused, reported), (failed, control.RefusalRecorder[Refusal.UserRequests], control.Usage().Single().Reports.Total));
         Assert.Equal([mode == "report" ? "a client has exceeded a limit that is only reported" : "a client has reached a limit"], _log.Messages);
-        Assert.Null(Take(TurnKind.Relief));
+        Assert.Null(Take(WorkKind.Relief));
         _clock.Advance(TimeSpan.FromSeconds(0.5));
-        Assert.Null(Take(TurnKind.Read));
+        Assert.Null(Take(WorkKind.Read));
 
-        Task? Take(TurnKind kind) => control.TakeTurn(Open(control, "orders"), kind, 0, CancellationToken.None);
+        Task? Take(WorkKind kind) => control.AcquireFairShareSlot(Open(control, "orders"), kind, 0, CancellationToken.None);
     }
 
     private static IReadOnlyDictionary<string, UserLimits> Parse(string flag) =>
@@ -98,5 +98,5 @@ public sealed class UserLimitTests
 
     private AdmissionControl New(string flag) => new(MemoryBudget.Unlimited, _clock, new FakeLogger(_log), Parse(flag));
 
-    private Reservation Open(AdmissionControl control, string user) => control.Open(_slots, new FakeCall(control.CallerOf(user, isUser: true)))!;
+    private Reservation Open(AdmissionControl control, string user) => control.Open(_slotPool, new FakeCall(control.CallerOf(user, isUser: true)))!;
 }

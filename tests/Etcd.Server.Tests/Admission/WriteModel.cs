@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Etcd.Server.Tests.Admission;
 
 /// <summary>
-/// A queueing model of a cluster, on a fake clock, with the real <see cref="Turns"/> in each member. A write waits for a shared CPU, and then for
+/// A queueing model of a cluster, on a fake clock, with the real <see cref="FairShareLimiter"/> in each member. A write waits for a shared CPU, and then for
 /// two disks in a row, each of which syncs all that is pending at once. Writers run in a closed loop, and a light caller puts at a fixed rate.
 /// </summary>
 internal sealed class WriteModel
@@ -17,7 +17,7 @@ internal sealed class WriteModel
     private readonly FakeTimeProvider _clock = new();
     private readonly PriorityQueue<Action, (double At, long Order)> _events = new();
     private readonly Disk[] _disks = [new(), new()];
-    private readonly Slots _slots = new("put", int.MaxValue);
+    private readonly SlotPool _slotPool = new("put", int.MaxValue);
     private readonly AdmissionControl _reservations;
     private readonly Member[] _members;
     private readonly Random _random;
@@ -34,7 +34,7 @@ internal sealed class WriteModel
         _origin = _clock.GetUtcNow();
         SyncMilliseconds = syncMilliseconds;
         _reservations = new AdmissionControl(MemoryBudget.Unlimited, _clock, NullLogger.Instance);
-        _members = [.. Enumerable.Range(0, members).Select(_ => new Member(new Turns(_clock, new ClusterWriters())))];
+        _members = [.. Enumerable.Range(0, members).Select(_ => new Member(new FairShareLimiter(_clock, new ClusterWriters())))];
         foreach (Member member in _members)
             After(_random.NextDouble() * TickSeconds, () => Tick(member));
     }
@@ -55,7 +55,7 @@ internal sealed class WriteModel
     {
         for (int i = 0; i < count; i++)
         {
-            (int writer, Member member, Reservation call) = (i, _members[i % _members.Length], _reservations.Open(_slots)!);
+            (int writer, Member member, Reservation call) = (i, _members[i % _members.Length], _reservations.Open(_slotPool)!);
             After(_random.NextDouble() * TickSeconds, Repeat);
 
             void Repeat() => Put(member, member.Heavy, call, valueBytes, succeeded =>
@@ -79,7 +79,7 @@ internal sealed class WriteModel
 
             void Repeat()
             {
-                (double began, Reservation call) = (_now, _reservations.Open(_slots)!);
+                (double began, Reservation call) = (_now, _reservations.Open(_slotPool)!);
                 Put(member, IsOneCaller ? member.Heavy : member.Light, call, 0, _ =>
                 {
                     _seen.Latencies.Add(_now - began);
@@ -110,15 +110,15 @@ internal sealed class WriteModel
 
     private void Tick(Member member)
     {
-        member.Turns.Tick([member.Heavy, member.Light]);
+        member.FairShareLimiter.Tick([member.Heavy, member.Light]);
         member.Resume();
-        _seen.WasSaturated |= member.Turns.IsSaturated;
+        _seen.WasSaturated |= member.FairShareLimiter.IsSaturated;
         After(TickSeconds, () => Tick(member));
     }
 
     private void Put(Member member, Caller caller, Reservation call, int bytes, Action<bool> ended)
     {
-        if (member.Turns.Take(call, caller.Turns, TurnKind.Write, Turns.CallCost + bytes) is { } turn)
+        if (member.FairShareLimiter.Acquire(call, caller.Queue, WorkKind.Write, FairShareLimiter.CallCost + bytes) is { } turn)
             member.Waiting[caller].Enqueue((turn, Begin));
         else
             Begin(true);
@@ -137,7 +137,7 @@ internal sealed class WriteModel
 
         void End()
         {
-            member.Turns.End(call, caller.Turns);
+            member.FairShareLimiter.Release(call, caller.Queue);
             member.Resume();
             ended(true);
         }
@@ -191,9 +191,9 @@ internal sealed class WriteModel
 
     private sealed class Member
     {
-        public Member(Turns turns) => (Turns, Waiting) = (turns, new() { [Heavy] = [], [Light] = [] });
+        public Member(FairShareLimiter fairShareLimiter) => (FairShareLimiter, Waiting) = (fairShareLimiter, new() { [Heavy] = [], [Light] = [] });
 
-        public Turns Turns { get; }
+        public FairShareLimiter FairShareLimiter { get; }
 
         public Caller Heavy { get; } = new("heavy", isUser: false, limits: null);
 

@@ -19,7 +19,7 @@ public sealed class AlarmTests
 {
     private const ulong Member = 5;
 
-    private readonly StateBench _bench = new();
+    private readonly StateHarness _bench = new();
 
     public static TheoryData<string, InternalRaftRequest, bool, bool> Commands => new()
     {
@@ -40,7 +40,7 @@ public sealed class AlarmTests
 
     [Theory]
     [MemberData(nameof(Commands))]
-    public void Without_space_what_takes_more_is_refused(string name, InternalRaftRequest command, bool takesSpace, bool changesData)
+    public void NOSPACE_alarm_refuses_requests_that_need_more_space(string name, InternalRaftRequest command, bool takesSpace, bool changesData)
     {
         Assert.True(changesData || !takesSpace, name);
         Check(command, takesSpace ? EtcdErrors.NoSpace : null, AlarmKind.NoSpace);
@@ -48,7 +48,7 @@ public sealed class AlarmTests
 
     [Theory]
     [MemberData(nameof(Commands))]
-    public void While_data_differ_all_changes_of_keys_and_leases_are_refused(string name, InternalRaftRequest command, bool takesSpace, bool changesData)
+    public void CORRUPT_alarm_refuses_all_key_and_lease_changes(string name, InternalRaftRequest command, bool takesSpace, bool changesData)
     {
         Assert.True(changesData || !takesSpace, name);
         Check(command, changesData ? EtcdErrors.Corrupt : null, AlarmKind.Corrupt);
@@ -56,7 +56,7 @@ public sealed class AlarmTests
     }
 
     [Fact]
-    public void An_alarm_of_a_kind_that_nobody_knows_is_listed_and_refuses_nothing()
+    public void Unknown_alarm_type_is_listed_and_refuses_nothing()
     {
         Alarm(AlarmAction.Activate, (AlarmType)7);
         Assert.Equal([new AlarmMember { MemberID = Member, Alarm = (AlarmType)7 }], Alarm(AlarmAction.Get, AlarmType.None, 0));
@@ -64,7 +64,7 @@ public sealed class AlarmTests
     }
 
     [Fact]
-    public void Alarms_are_raised_listed_and_lowered_as_in_etcd()
+    public void Alarms_are_raised_listed_and_disarmed_as_in_etcd()
     {
         var noSpace = new AlarmMember { MemberID = Member, Alarm = AlarmType.Nospace };
         var corrupt = new AlarmMember { MemberID = 0, Alarm = AlarmType.Corrupt };
@@ -84,7 +84,7 @@ public sealed class AlarmTests
     }
 
     [Fact]
-    public void Each_alarm_of_a_kind_must_be_lowered()
+    public void Each_alarm_of_a_type_must_be_disarmed()
     {
         Alarm(AlarmAction.Activate, AlarmType.Nospace, 1);
         Alarm(AlarmAction.Activate, AlarmType.Nospace, 2);
@@ -95,7 +95,7 @@ public sealed class AlarmTests
     }
 
     [Fact]
-    public void Snapshots_have_alarms_in_etcds_bytes()
+    public void Snapshots_encode_alarms_as_etcd_does()
     {
         Alarm(AlarmAction.Activate, AlarmType.Nospace);
         Alarm(AlarmAction.Activate, AlarmType.Corrupt, 0);
@@ -107,11 +107,11 @@ public sealed class AlarmTests
     [Fact]
     public void An_installed_state_has_its_own_alarms_and_no_others()
     {
-        byte[] quiet = new StateBench().Export();
+        byte[] quiet = new StateHarness().Export();
         Alarm(AlarmAction.Activate, AlarmType.Nospace);
         byte[] alarmed = _bench.Export();
 
-        var other = new StateBench();
+        var other = new StateHarness();
         other.Install(alarmed);
         Assert.Equal([new RaisedAlarm(new MemberId(Member), AlarmKind.NoSpace)], other.Machine.Alarms.Raised);
         Assert.Same(EtcdErrors.NoSpace, other.Apply(new() { Put = Put("a") })!.Error);
@@ -185,7 +185,7 @@ public sealed class AlarmTests
     /// <summary>On a state of its own: a refused command changes nothing of the keys and leases, and one that is let through works.</summary>
     private static void Check(InternalRaftRequest command, EtcdError? expected, params AlarmKind[] kinds)
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Apply(new() { LeaseGrant = new() { ID = 7, TTL = 60 } });
         bench.Put("a", "1");
         bench.Put("a", "2");

@@ -38,7 +38,7 @@ public sealed class AccessRulesTests
     [Theory]
     [InlineData("application/grpc")]
     [InlineData("Application/gRPC+proto")]
-    public async Task A_call_is_no_pages_request(string type)
+    public async Task Grpc_call_is_not_treated_as_a_browser_request(string type)
     {
         await using ApiHost host = await ApiHost.StartAsync(options => options with { HostWhitelist = Set("etcd.example") });
         var request = new HttpRequestMessage(HttpMethod.Post, "/etcdserverpb.KV/Put")
@@ -58,7 +58,7 @@ public sealed class AccessRulesTests
     [Theory]
     [InlineData("/version")]
     [InlineData("/v3/kv/range")]
-    public async Task A_page_does_not_pass_for_a_call(string path)
+    public async Task Browser_request_cannot_pose_as_a_grpc_call(string path)
     {
         await using ApiHost host = await ApiHost.StartAsync(options => options with { HostWhitelist = Set("etcd.example") });
         var request = new HttpRequestMessage(HttpMethod.Post, path) { Content = new StringContent("{}"), Version = HttpVersion.Version11 };
@@ -96,7 +96,7 @@ public sealed class AccessRulesTests
     }
 
     [Fact]
-    public void The_flags_are_etcds()
+    public void Access_flags_match_etcd()
     {
         ServerOptions options = ServerFlags.Parse(
             [

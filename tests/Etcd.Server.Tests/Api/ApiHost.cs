@@ -22,11 +22,11 @@ namespace Etcd.Server.Tests.Api;
 internal sealed class ApiHost : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder;
-    private readonly EtcdMember _member;
+    private readonly ServerMember _member;
     private readonly WebApplication _server;
     private GrpcChannel? _channel;
 
-    private ApiHost(DirectoryInfo folder, EtcdMember member, WebApplication server)
+    private ApiHost(DirectoryInfo folder, ServerMember member, WebApplication server)
     {
         _folder = folder;
         _member = member;
@@ -37,7 +37,7 @@ internal sealed class ApiHost : IAsyncDisposable
     public HttpClient Http { get; } = new();
 
     /// <summary>The member.</summary>
-    public EtcdMember Member => _member;
+    public ServerMember Member => _member;
 
     public IServiceProvider Services => _server.Services;
 
@@ -60,7 +60,7 @@ internal sealed class ApiHost : IAsyncDisposable
         DirectoryInfo folder = Directory.CreateTempSubdirectory("etcd-api-");
         var options = new ServerOptions { DataDir = folder.FullName, ListenClientUrls = [EtcdUrl.Parse("http://127.0.0.1:0")], UnsafeNoFsync = true };
         options = configure?.Invoke(options) ?? options;
-        EtcdMember member = MemberThreads.Open(options, files ?? OsFileSystem.Instance, clock ?? TimeProvider.System, log ?? NullLogger.Instance);
+        ServerMember member = MemberThreads.Open(options, files ?? OsFileSystem.Instance, clock ?? TimeProvider.System, log ?? NullLogger.Instance);
         WebApplication server = ClientServer.Build(options, member, serverLog ?? NullLoggerFactory.Instance, load);
         await server.StartAsync(Cancel);
         member.Start();

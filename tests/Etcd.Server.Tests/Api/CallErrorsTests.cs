@@ -9,10 +9,10 @@ public sealed class CallErrorsTests
     [InlineData("Can't read messages after the request is complete.", true)]
     [InlineData("Can't write the message because the request is complete.", true)]
     [InlineData("Sequence contains no elements", false)]
-    public async Task A_failure_that_was_never_thrown_is_known_by_its_text(string text, bool isOfConnection)
+    public async Task Unthrown_exception_is_recognized_by_its_message(string text, bool isOfConnection)
     {
         InvalidOperationException failure = await Assert.ThrowsAsync<InvalidOperationException>(() => Task.FromException(new InvalidOperationException(text)));
 
-        Assert.Equal(isOfConnection, CallErrors.IsOfConnection(failure));
+        Assert.Equal(isOfConnection, CallErrors.IsConnectionError(failure));
     }
 }

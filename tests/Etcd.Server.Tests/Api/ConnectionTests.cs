@@ -139,7 +139,7 @@ public sealed class ConnectionTests
     [InlineData("etcd_members:2379", null)]
     [InlineData("who are you?", null)]
     [Trait("Category", "CI")]
-    public async Task Whatever_authority_a_client_names_it_is_served(string authority, string? packed)
+    public async Task Any_authority_header_is_accepted(string authority, string? packed)
     {
         await using ApiHost host = await ApiHost.StartAsync();
         byte[] packedText = packed is null ? [] : Convert.FromHexString(packed);

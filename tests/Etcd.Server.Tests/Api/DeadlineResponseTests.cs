@@ -30,7 +30,7 @@ public sealed class DeadlineResponseTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task What_is_written_after_the_deadline_stays_out_of_the_memory_that_the_connection_has_taken_back()
+    public async Task Writes_after_the_deadline_do_not_touch_reclaimed_connection_memory()
     {
         using var memory = new OneBlock();
         using var aborted = new CancellationTokenSource();
@@ -51,7 +51,7 @@ public sealed class DeadlineResponseTests
 
         Assert.Equal(-1, memory.Block.AsSpan().IndexOf("late"u8));
         body.Advance(4);
-        Assert.True(CallErrors.IsOfConnection(await Assert.ThrowsAnyAsync<Exception>(async () => await body.FlushAsync(Cancel))));
+        Assert.True(CallErrors.IsConnectionError(await Assert.ThrowsAnyAsync<Exception>(async () => await body.FlushAsync(Cancel))));
     }
 
     [Theory]

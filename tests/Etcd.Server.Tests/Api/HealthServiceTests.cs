@@ -26,7 +26,7 @@ public sealed class HealthServiceTests
     }
 
     [Fact]
-    public async Task Who_watches_is_told_the_state_and_each_change()
+    public async Task Health_watch_reports_the_status_and_each_change()
     {
         await using ApiHost host = await ApiHost.StartAsync();
         var state = new ServingState();
@@ -47,7 +47,7 @@ public sealed class HealthServiceTests
     }
 
     [Fact]
-    public async Task Who_watches_another_service_is_told_that_there_is_none()
+    public async Task Health_watch_of_another_service_reports_it_as_unknown()
     {
         await using ApiHost host = await ApiHost.StartAsync();
         using AsyncServerStreamingCall<HealthCheckResponse> watch = new Health.HealthClient(host.Channel).Watch(

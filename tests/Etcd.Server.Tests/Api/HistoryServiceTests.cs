@@ -58,7 +58,7 @@ public sealed class HistoryServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_gateway_answers_the_same()
+    public async Task Gateway_returns_the_same_revision()
     {
         await PutAsync();
         _clock.Advance(TimeSpan.FromMinutes(10));

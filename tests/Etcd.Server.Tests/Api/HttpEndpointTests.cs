@@ -108,7 +108,7 @@ public sealed class HttpEndpointTests
     [InlineData("/livez/no_such_check")]
     [InlineData("/readyz/")]
     [InlineData("/health/")]
-    public async Task What_is_no_check_is_not_found(string path)
+    public async Task Unknown_health_check_is_not_found(string path)
     {
         await using ApiHost host = await ApiHost.StartAsync();
         using HttpResponseMessage answer = await host.Http.GetAsync(path, Cancel);

@@ -28,7 +28,7 @@ public sealed class MalformedRequestTests
 
     [Theory]
     [MemberData(nameof(Calls))]
-    public async Task Bytes_that_are_no_request_are_internal_and_the_member_goes_on(string method, byte[] request)
+    public async Task Malformed_request_fails_as_internal_and_the_member_keeps_serving(string method, byte[] request)
     {
         await using ApiHost host = await ApiHost.StartAsync();
 

@@ -23,7 +23,7 @@ public sealed class MemberMeterTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Each_documented_instrument_says_what_the_page_says()
+    public async Task Each_documented_instrument_matches_the_metrics_page()
     {
         await using ApiHost host = await StartAsync();
         // Not over HTTP: the request would hold memory, and so change a figure.
@@ -65,7 +65,7 @@ public sealed class MemberMeterTests
     }
 
     [Fact]
-    public async Task Values_say_what_they_are_about()
+    public async Task Measurements_carry_identifying_attributes()
     {
         await using ApiHost host = await StartAsync();
         using var heard = new Heard(host.Member.MemberId.ToString());
@@ -91,10 +91,10 @@ public sealed class MemberMeterTests
     }
 
     [Fact]
-    public async Task Figures_can_be_collected_before_the_member_starts()
+    public async Task Metrics_can_be_collected_before_the_member_starts()
     {
-        var options = new ServerOptions { DataDir = "/data", InitialClusterToken = nameof(Figures_can_be_collected_before_the_member_starts) };
-        await using EtcdMember member = MemberThreads.Open(options, new SimDisk(), TimeProvider.System, NullLogger.Instance);
+        var options = new ServerOptions { DataDir = "/data", InitialClusterToken = nameof(Metrics_can_be_collected_before_the_member_starts) };
+        await using ServerMember member = MemberThreads.Open(options, new SimDisk(), TimeProvider.System, NullLogger.Instance);
         using var heard = new Heard(member.MemberId.ToString());
 
         heard.Collect();
@@ -128,7 +128,7 @@ public sealed class MemberMeterTests
         Assert.Equal(0, Lags(other)[away.Id.ToString()]);
 
         static Dictionary<string, double> Lags(TestMember member) =>
-            new MemberFigures(member.Member.Api).All.Single(f => f.Instrument == "etcd.server.peer.lag").Samples.ToDictionary(s => s.Labels[0].Value, s => s.Value);
+            new MetricCatalog(member.Member.Api).All.Single(f => f.Instrument == "etcd.server.peer.lag").Samples.ToDictionary(s => s.Labels[0].Value, s => s.Value);
     }
 
     [Fact]
@@ -143,9 +143,9 @@ public sealed class MemberMeterTests
     }
 
     [Fact]
-    public void A_value_costs_no_memory_whether_or_not_somebody_listens()
+    public void Recording_a_value_allocates_nothing_with_or_without_a_listener()
     {
-        using var meter = new Meter(nameof(A_value_costs_no_memory_whether_or_not_somebody_listens));
+        using var meter = new Meter(nameof(Recording_a_value_allocates_nothing_with_or_without_a_listener));
         Histogram<double> instrument = meter.CreateHistogram<double>("h");
         var histogram = new DurationHistogram(0.001, 14);
         histogram.CopyTo(instrument, [new("a", "1"), new("b", "2")]);

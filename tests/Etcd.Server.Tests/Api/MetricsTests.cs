@@ -36,20 +36,20 @@ public sealed partial class MetricsTests
     [InlineData(-2.5e-9, "-2.5e-09")]
     [InlineData(double.PositiveInfinity, "+Inf")]
     [InlineData(double.NaN, "NaN")]
-    public void Numbers_are_gos(double value, string text) => Assert.Equal(text, GoNumber.Format(value));
+    public void Numbers_are_formatted_as_in_Go(double value, string text) => Assert.Equal(text, GoNumber.Format(value));
 
     [Fact]
     public void A_page_has_families_by_name_and_nothing_without_samples()
     {
-        var text = new MetricText();
-        text.Write(new Figure(FigureType.Gauge, "b", "Second.", () => [new(1, ("z", "x\"y\\\n"), ("a", "1"))]));
-        text.Write(new Figure(FigureType.Counter, "nothing", "Is not written.", () => []));
+        var text = new PrometheusWriter();
+        text.Write(new Metric(MetricKind.Gauge, "b", "Second.", () => [new(1, ("z", "x\"y\\\n"), ("a", "1"))]));
+        text.Write(new Metric(MetricKind.Counter, "nothing", "Is not written.", () => []));
         var histogram = new DurationHistogram(0.5, 2);
         // Exact in binary: the sum does not depend on the order, nor on the cores that the thread runs on.
         histogram.Observe(0.25);
         histogram.Observe(0.75);
         histogram.Observe(9);
-        text.Write(new Figure(FigureType.Histogram, "a_seconds", "First.", () => [new(histogram)]));
+        text.Write(new Metric(MetricKind.Histogram, "a_seconds", "First.", () => [new(histogram)]));
 
         Assert.Equal(
             """
@@ -69,17 +69,17 @@ public sealed partial class MetricsTests
     }
 
     [Fact]
-    public void A_tally_loses_nothing()
+    public void Counter_loses_no_increments()
     {
-        var tally = new Tally();
+        var stripedCounter = new StripedCounter();
         Parallel.For(0, 8, new ParallelOptions { CancellationToken = Cancel }, _ =>
         {
             for (int i = 0; i < 10_000; i++)
             {
-                tally.Add();
+                stripedCounter.Add();
             }
         });
-        Assert.Equal(80_000, tally.Value);
+        Assert.Equal(80_000, stripedCounter.Value);
     }
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed partial class MetricsTests
     }
 
     [Fact]
-    public async Task No_name_of_etcds_is_missing()
+    public async Task No_etcd_metric_name_is_missing()
     {
         await using ApiHost host = await ApiHost.StartAsync();
         string[] absent = OperatingSystem.IsLinux() ? [] : ["os_fd_limit", "os_fd_used"];
@@ -560,7 +560,7 @@ public sealed partial class MetricsTests
         public double Sum(string name) =>
             _values.Where(v => v.Key == name || v.Key.StartsWith(name + "|", StringComparison.Ordinal)).Sum(v => v.Value);
 
-        public static Page Of(EtcdMember member) => new(new MetricsPage(member.Api).Write());
+        public static Page Of(ServerMember member) => new(new MetricsPage(member.Api).Write());
 
         public static async Task<Page> ReadAsync(ApiHost host) => new(await host.Http.GetStringAsync("/metrics", Cancel));
     }

@@ -50,7 +50,7 @@ public sealed class RefusedCallTests
 
     [Theory]
     [MemberData(nameof(Unknown))]
-    public async Task What_is_not_served_is_unimplemented(string path, string what, int status, string text)
+    public async Task Unknown_method_is_unimplemented(string path, string what, int status, string text)
     {
         await using ApiHost host = await StartAsync();
         Assert.True((status, text) == await CallAsync(host, path, Request), what);
@@ -74,7 +74,7 @@ public sealed class RefusedCallTests
     }
 
     [Fact]
-    public async Task A_watch_hears_of_its_too_large_request_behind_its_responses()
+    public async Task Watch_reports_an_oversized_request_after_its_pending_responses()
     {
         await using ApiHost host = await StartAsync();
         byte[] create = [0, 0, 0, 0, 5, 0x0a, 3, 0x0a, 1, (byte)'k'];
@@ -83,7 +83,7 @@ public sealed class RefusedCallTests
     }
 
     [Fact]
-    public async Task The_limit_holds_for_what_comes_out_of_a_compressed_message()
+    public async Task Size_limit_applies_to_the_decompressed_message()
     {
         await using ApiHost host = await StartAsync();
         Assert.Equal((0, ""), await CallAsync(host, RangeMethod, Frame(Gzip(Request[5..])), ("grpc-encoding", "gzip")));
@@ -101,7 +101,7 @@ public sealed class RefusedCallTests
     public void A_status_fits_into_a_header(string path, string text)
     {
         IHeaderDictionary headers = new HeaderDictionary();
-        CallAnswer.Write(headers, UnknownCall.Refuse(Uri.UnescapeDataString(path), _ => false));
+        CallStatus.Write(headers, UnknownCall.Refuse(Uri.UnescapeDataString(path), _ => false));
         string written = headers.GrpcMessage.ToString();
         Assert.All(written, c => Assert.InRange(c, ' ', '~'));
         Assert.StartsWith(text, Uri.UnescapeDataString(written), StringComparison.Ordinal);

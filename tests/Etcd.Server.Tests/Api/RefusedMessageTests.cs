@@ -17,7 +17,7 @@ public sealed class RefusedMessageTests
     private const int Sent = 100_000;
 
     [Fact]
-    public async Task What_was_examined_of_a_too_long_message_stays_examined()
+    public async Task Examined_bytes_of_an_oversized_message_stay_examined()
     {
         var body = new ExaminedBody();
         var http = new DefaultHttpContext();
@@ -33,7 +33,7 @@ public sealed class RefusedMessageTests
     }
 
     [Fact]
-    public async Task What_arrives_when_there_is_no_memory_for_it_counts_as_examined()
+    public async Task Bytes_received_without_available_memory_count_as_examined()
     {
         var body = new ExaminedBody();
         var http = new DefaultHttpContext();

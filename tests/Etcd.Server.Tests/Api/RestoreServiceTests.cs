@@ -59,7 +59,7 @@ public sealed class RestoreServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_gateway_does_the_same()
+    public async Task Restore_works_through_the_gateway()
     {
         await PutAsync("old");
         byte[] snapshot = await SaveAsync();

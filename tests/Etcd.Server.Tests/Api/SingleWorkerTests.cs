@@ -8,7 +8,7 @@ public sealed class SingleWorkerTests
     private SingleWorker _turn;
 
     [Fact]
-    public void Who_asks_while_it_is_taken_is_heard_at_the_end()
+    public void Request_made_while_the_worker_is_busy_is_seen_when_it_finishes()
     {
         Assert.False(_turn.TryTake());
         Assert.False(_turn.TryTake());
@@ -18,7 +18,7 @@ public sealed class SingleWorkerTests
     }
 
     [Fact]
-    public void Who_asks_while_it_is_free_has_it()
+    public void Request_made_while_the_worker_is_free_acquires_it()
     {
         Assert.True(_turn.TryEnd());
 
@@ -28,7 +28,7 @@ public sealed class SingleWorkerTests
 
     /// <summary>Two ask, as the watch room and the call's end do; whatever was counted before an ask is seen by who works after it.</summary>
     [Fact]
-    public void Asks_of_two_threads_are_seen()
+    public void Requests_from_two_threads_are_not_lost()
     {
         const int Each = 100_000;
         int counted = 0;

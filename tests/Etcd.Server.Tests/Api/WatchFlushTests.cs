@@ -43,7 +43,7 @@ public sealed class WatchFlushTests
         try
         {
             var options = new ServerOptions { DataDir = folder.FullName, UnsafeNoFsync = true };
-            await using EtcdMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance);
+            await using ServerMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance);
             member.Start();
             await member.Started.WaitAsync(TestContext.Current.CancellationToken);
             await FillAsync(member);
@@ -56,7 +56,7 @@ public sealed class WatchFlushTests
         }
     }
 
-    private static async Task FillAsync(EtcdMember member)
+    private static async Task FillAsync(ServerMember member)
     {
         for (int i = 0; i < Puts; i++)
         {

@@ -11,7 +11,7 @@ namespace Etcd.Server.Tests.Apply;
 public class KvApplierTests
 {
     [Fact]
-    public void A_put_answers_with_the_revision_and_the_key_as_it_was_if_asked()
+    public void Put_returns_the_revision_and_the_previous_value_if_requested()
     {
         var kv = new KvHarness();
         Assert.Equal(new PutResponse { Header = new ResponseHeader { Revision = 2 } }, kv.Put("k", "1"));
@@ -72,7 +72,7 @@ public class KvApplierTests
     }
 
     [Fact]
-    public void A_delete_answers_how_many_and_the_keys_as_they_were_and_none_takes_no_revision()
+    public void Delete_returns_the_count_and_previous_values_and_an_empty_delete_takes_no_revision()
     {
         var kv = new KvHarness();
         foreach (string key in (string[])["a", "b", "c"])

@@ -38,7 +38,7 @@ public class TxnTests
 
     /// <summary>An encoded union may have its message in pieces, as after two encodings were put one behind the other.</summary>
     [Fact]
-    public void An_operation_in_pieces_is_what_a_codec_makes_of_it()
+    public void Operation_encoded_in_chunks_matches_the_codec_output()
     {
         byte[] pieces =
         [
@@ -118,7 +118,7 @@ public class TxnTests
     }
 
     [Fact]
-    public void A_union_of_another_kind_than_the_target_stands_for_zero()
+    public void Compare_value_of_another_type_than_the_target_counts_as_zero()
     {
         KvHarness kv = WithKey();
         var compare = new Compare { Key = ByteString.CopyFromUtf8("k"), Target = CompareTarget.Version, ModRevision = 2 };
@@ -247,7 +247,7 @@ public class TxnTests
     }
 
     [Fact]
-    public void What_writes_or_nests_is_no_reading_transaction()
+    public void Transaction_with_writes_or_nesting_is_not_read_only()
     {
         Assert.False(Tree(new TxnRequest { Success = { PutOp("a") } }).IsReadOnly);
         Assert.False(Tree(new TxnRequest { Failure = { DeleteOp("a") } }).IsReadOnly);
@@ -260,7 +260,7 @@ public class TxnTests
     }
 
     [Fact]
-    public void Answers_longer_than_a_length_byte_are_encoded_right()
+    public void Responses_with_multibyte_lengths_are_encoded_correctly()
     {
         var kv = new KvHarness();
         var request = new TxnRequest();

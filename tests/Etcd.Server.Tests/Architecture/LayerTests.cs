@@ -58,7 +58,7 @@ public sealed class LayerTests
 
     /// <summary>The network and entry points, which may depend on the core, on each other, and on flags and listeners.</summary>
     private static readonly string[] Network =
-        ["Diagnostics.Causes", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading"];
+        ["Diagnostics.ConnectionErrors", "Tls", "Peers.Http", "Snapshots.Transfer", "Snapshots.OfflineRestore", "Archive.Reading"];
 
     /// <summary>
     /// Token validation is under Auth, but outside the core, which must not use it: it fetches keys over HTTP and waits for the node.
@@ -71,7 +71,7 @@ public sealed class LayerTests
 
     /// <summary>The layers that compose the others, and may depend on all of them.</summary>
     private static readonly string[] Composition =
-        ["Composition", "Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Upkeep", "Peers.Services", "Lifecycle"];
+        ["Composition", "Hosting", "Hosting.Flags", "Hosting.Listeners", "Hosting.SocketThread", "Diagnostics", "Peers.Services", "Lifecycle"];
 
     private static readonly Dictionary<string, string[]> AllowedDependencies = new(
         [

@@ -7,7 +7,7 @@ namespace Etcd.Server.Tests.Architecture;
 
 /// <summary>
 /// Keeps the threads of a node apart: a type in `Node/Owner`, `Node/Log` or `Node/Apply` is for one thread at a time, so other folders may not
-/// mention it. Exceptions are the types that admit that thread, those in <see cref="SharedParts"/>, and the items in their queues.
+/// mention it. Exceptions are the types that admit that thread, those in <see cref="NodeSharedState"/>, and the items in their queues.
 /// </summary>
 public sealed class NodeThreadTests
 {
@@ -16,12 +16,12 @@ public sealed class NodeThreadTests
     private static readonly HashSet<Type> Open =
     [
         typeof(RaftOwner), typeof(LogWriter), typeof(ApplyLoop),
-        .. typeof(SharedParts).GetProperties().Select(p => p.PropertyType),
-        typeof(AppendJob), typeof(ApplyNews), typeof(StateReplacement), typeof(LeaderTransfer),
+        .. typeof(NodeSharedState).GetProperties().Select(p => p.PropertyType),
+        typeof(AppendJob), typeof(ApplyNotification), typeof(StateReplacement), typeof(LeaderTransfer),
     ];
 
     [Fact]
-    public void A_type_for_one_thread_is_used_in_its_folder_only()
+    public void A_type_for_one_thread_is_used_in_its_directory_only()
     {
         (Type From, Type To)[] crossings =
         [

@@ -17,17 +17,17 @@ public sealed class ArchiveCrashTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void Every_revision_and_second_comes_back_whatever_fails() => Seeded.EachRandom(2, Run);
+    public void Every_revision_and_second_is_restorable_despite_faults() => Seeded.EachRandom(2, Run);
 
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "CI")]
-    public void Hundreds_of_restores() => Seeded.EachRandom(12, Run);
+    public void Hundreds_of_restores_succeed_despite_faults() => Seeded.EachRandom(12, Run);
 
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "Slow")]
-    public void A_thousand_restores() => Seeded.EachRandom(72, Run);
+    public void A_thousand_restores_succeed_despite_faults() => Seeded.EachRandom(72, Run);
 
     private static void Run(Random random)
     {

@@ -63,7 +63,7 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
-    public void Nothing_is_written_to_the_empty_folder_that_an_unmount_leaves()
+    public void Nothing_is_written_to_the_empty_directory_that_an_unmount_leaves()
     {
         _archive.Empty();
         _archive.IsMountPoint = true;
@@ -104,7 +104,7 @@ public sealed class ArchiveLossTests
     [Theory]
     [InlineData(true, 0)]
     [InlineData(false, 2)]
-    public void The_leader_names_members_with_a_separate_folder_within_a_minute(bool isShared, int warnings)
+    public void The_leader_names_members_with_a_separate_directory_within_a_minute(bool isShared, int warnings)
     {
         var cluster = new TestCluster(3, member => (isShared ? _archive : new SharedDisk()).Open(member));
         cluster.Announce();
@@ -149,7 +149,7 @@ public sealed class ArchiveLossTests
     }
 
     [Fact]
-    public void A_damaged_end_does_not_keep_the_next_leader_from_archiving()
+    public void Corrupt_tail_does_not_keep_the_next_leader_from_archiving()
     {
         var cluster = new TestCluster(1, _archive.Open, _archive.Clock);
         TestMember member = cluster.Elect();

@@ -17,12 +17,12 @@ public sealed class ArchivePointTests
     [InlineData(2, false)]
     [InlineData(4, true)]
     [InlineData(4, false)]
-    public void A_lost_piece_hides_what_follows_it_but_nothing_before(int lost, bool isDeleted)
+    public void Lost_chunk_hides_later_entries_but_not_earlier_ones(int lost, bool isDeleted)
     {
-        TestCluster cluster = _archive.Start(pace: TestCluster.QuickPace with { PiecesJoined = 60 });
+        TestCluster cluster = _archive.Start(pace: TestCluster.QuickPace with { ChunksPerMerge = 60 });
         (long Revision, ArchivePoint Time)[] writes = [.. Enumerable.Range(0, 5).Select(_ => (cluster.WriteAndWait(), _archive.Now))];
         Timeline timeline = _archive.Reader().List()[0];
-        string path = $"{SharedDisk.Folder}/{timeline.Name.Log}{timeline.Pieces.Single(p => p.Revision == writes[lost].Revision)}";
+        string path = $"{SharedDisk.Folder}/{timeline.Name.Log}{timeline.Chunks.Single(p => p.Revision == writes[lost].Revision)}";
         if (isDeleted)
             _archive.Disk.DeleteFile(path);
         else
@@ -37,7 +37,7 @@ public sealed class ArchivePointTests
     }
 
     [Fact]
-    public void The_entries_before_the_damage_in_a_piece_are_used()
+    public void Entries_before_the_corruption_in_a_chunk_are_used()
     {
         TestCluster cluster = _archive.Start();
         long[] revisions = [.. Enumerable.Range(0, 10).Select(i => cluster.Write($"key{i}"))];
@@ -50,20 +50,20 @@ public sealed class ArchivePointTests
     }
 
     [Fact]
-    public void An_older_state_and_the_log_replace_a_damaged_state()
+    public void Older_state_and_the_log_replace_a_corrupt_state()
     {
         TestCluster cluster = _archive.Start();
         cluster.Write();
         cluster.Idle(hours: 25);
         long last = cluster.WriteAndWait();
         Timeline timeline = _archive.Reader().List()[0];
-        string part = StateDescription.PartName(timeline.Name, timeline.States[1], 0);
+        string part = FullStateManifest.PartName(timeline.Name, timeline.States[1], 0);
         _archive.Disk.FlipBits($"{SharedDisk.Folder}/{part}", 20, 0xff);
 
         RestoredPoint restored = _archive.Restore(ArchivePoint.End).Point;
         Assert.Equal(last, restored.Revision);
-        Assert.Single(restored.Damage);
-        Assert.Equal(restored.Damage, _archive.Verify());
+        Assert.Single(restored.Corruption);
+        Assert.Equal(restored.Corruption, _archive.Verify());
     }
 
     [Fact]
@@ -194,7 +194,7 @@ public sealed class ArchivePointTests
     }
 
     [Fact]
-    public void What_a_copy_wrote_while_the_original_was_stopped_is_not_the_originals_history()
+    public void Writes_of_a_copy_while_the_original_was_stopped_are_not_in_the_originals_history()
     {
         TestCluster cluster = _archive.Start();
         cluster[1].Stop();

@@ -81,22 +81,22 @@ public sealed class ArchiveTests
     /// <summary>The restored state is not in the log. So the archive begins a new timeline with it, and each revision of both can be restored.</summary>
     [Fact]
     [Trait("Category", "Random")]
-    public Task An_archive_has_what_was_before_and_after_a_restore_into_the_running_cluster() => Seeded.EachAsync(2, async seed =>
+    public Task Archive_has_the_states_before_and_after_a_live_restore() => Seeded.EachAsync(2, async seed =>
     {
         await using ArchivedCluster cluster = await ArchivedCluster.StartAsync(3, seed);
         await cluster.WriteAsync(30);
-        EtcdMember leader = (await cluster.Members.WaitForLeaderAsync()).Member;
+        ServerMember leader = (await cluster.Members.WaitForLeaderAsync()).Member;
         // It may have applied less than the members that have answered.
         await leader.LinearizeAsync(Cancel);
         byte[] snapshot = await SavedSnapshot.OfAsync(leader);
         long saved = leader.Revision;
         IReadOnlyList<string> expected = RestoredStore.KeysAt(leader.Store, saved);
         await cluster.WriteAsync(30);
-        PreparedSnapshot prepared = await leader.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot prepared = await leader.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         await cluster.WriteAsync(10);
         await leader.LinearizeAsync(Cancel);
         IReadOnlyList<string> last = RestoredStore.KeysAt(leader.Store, leader.Revision);
-        SwitchedState switched = await leader.Api.Restores.SwitchAsync(prepared.Id, Cancel);
+        SwitchedState switched = await leader.Api.LiveRestores.SwitchAsync(prepared.Id, Cancel);
 
         // Nothing is written afterwards: the new timeline begins with the entry that has restored the state.
         Assert.Equal(switched.Revision, await cluster.WaitForArchiveAsync());

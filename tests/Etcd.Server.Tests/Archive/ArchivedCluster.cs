@@ -26,7 +26,7 @@ internal sealed class ArchivedCluster : IAsyncDisposable
 
     public string Archive => Path.Combine(_folder.FullName, "archive");
 
-    public ArchiveReader Reader => new(new FolderTarget(OsFileSystem.Instance, Archive, "reader"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
+    public ArchiveReader Reader => new(new DirectoryArchiveTarget(OsFileSystem.Instance, Archive, "reader"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -35,8 +35,8 @@ internal sealed class ArchivedCluster : IAsyncDisposable
         var cluster = new ArchivedCluster(seed);
         cluster.Members = await InProcessCluster.StartAsync(members, options => (configure ?? (static o => o))(options with
         {
-            Archive = new ArchivePlace(cluster.Archive, ""),
-            ArchivePace = pace ?? new ArchiveOptions { Interval = TimeSpan.FromMilliseconds(20), StateAfterBytes = 20_000, PieceBytes = 4_000 },
+            Archive = new ArchiveLocation(cluster.Archive, ""),
+            ArchivePace = pace ?? new ArchiveOptions { Interval = TimeSpan.FromMilliseconds(20), StateAfterBytes = 20_000, ChunkBytes = 4_000 },
         }));
         await cluster.WaitForArchiveAsync();
         return cluster;

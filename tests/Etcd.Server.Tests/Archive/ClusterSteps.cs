@@ -52,8 +52,8 @@ internal static class ClusterSteps
     public static SwitchedState RestoreLive(this TestCluster cluster, byte[] snapshot)
     {
         TestMember leader = cluster.Elect();
-        IRestores restores = leader.Member.Api.Restores;
-        PreparedSnapshot prepared = cluster.Finish(leader.InOrder(() => restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, default)));
-        return cluster.Finish(leader.InOrder(() => restores.SwitchKeepingLeasesAsync(prepared.Id, default)));
+        ILiveRestores liveRestores = leader.Member.Api.LiveRestores;
+        PreparedSnapshot prepared = cluster.Finish(leader.InOrder(() => liveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, default)));
+        return cluster.Finish(leader.InOrder(() => liveRestores.SwitchKeepingLeasesAsync(prepared.Id, default)));
     }
 }

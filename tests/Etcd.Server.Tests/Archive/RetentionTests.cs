@@ -15,7 +15,7 @@ public sealed class RetentionTests
     private readonly SharedDisk _archive = new();
 
     [Fact]
-    public void What_is_too_old_goes_and_the_rest_can_be_restored_after_each_deletion()
+    public void Expired_objects_are_deleted_and_the_rest_stays_restorable_after_each_deletion()
     {
         TestCluster cluster = _archive.Start();
         long[] revisions = WriteDaily(cluster, days: 5);

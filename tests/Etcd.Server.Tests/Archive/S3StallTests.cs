@@ -21,7 +21,7 @@ public sealed class S3StallTests
     public async Task A_stalled_call_fails_and_closes_its_connection_and_the_next_one_works(string verb, int? status)
     {
         await using FakeS3 store = await FakeS3.StartAsync();
-        using S3Target target = Open(store, Cancel);
+        using S3ArchiveTarget target = Open(store, Cancel);
         Task<Task> stalled = StallNextRequest(store, status);
         Action call = verb switch
         {
@@ -41,7 +41,7 @@ public sealed class S3StallTests
     public async Task Credentials_that_never_arrive_time_out()
     {
         await using FakeS3 store = await FakeS3.StartAsync();
-        using var target = new S3Target(store.Place.Name, store.Url, Cancel, new StalledCredentials()) { Clock = _clock };
+        using var target = new S3ArchiveTarget(store.Location.Name, store.Url, Cancel, new StalledCredentials()) { Clock = _clock };
         Assert.Contains("no progress", await TimeOutAsync(Task.Run(() => target.List(""), Cancel)), StringComparison.Ordinal);
     }
 
@@ -50,7 +50,7 @@ public sealed class S3StallTests
     {
         await using FakeS3 store = await FakeS3.StartAsync();
         using var stop = new CancellationTokenSource();
-        using S3Target target = Open(store, stop.Token);
+        using S3ArchiveTarget target = Open(store, stop.Token);
         Task<Task> stalled = StallNextRequest(store, 200);
         Task running = Task.Run(() => target.List(""), Cancel);
         _ = await stalled.WaitAsync(Patience, Cancel);
@@ -64,7 +64,7 @@ public sealed class S3StallTests
     public async Task A_slow_upload_finishes(int bytesPerSecond, int length, bool isAllBuffered)
     {
         await using FakeS3 store = await FakeS3.StartAsync();
-        using S3Target target = Open(store, Cancel);
+        using S3ArchiveTarget target = Open(store, Cancel);
         long received = 0;
         store.Fault = async http =>
         {
@@ -88,7 +88,7 @@ public sealed class S3StallTests
         const int seconds = 36;
         byte[] perSecond = new byte[2 << 20];
         await using FakeS3 store = await FakeS3.StartAsync();
-        using S3Target target = Open(store, Cancel);
+        using S3ArchiveTarget target = Open(store, Cancel);
         store.Fault = async http =>
         {
             http.Response.ContentLength = seconds * perSecond.Length;
@@ -138,8 +138,8 @@ public sealed class S3StallTests
         return (await Assert.ThrowsAsync<IOException>(() => call)).Message;
     }
 
-    private S3Target Open(FakeS3 store, CancellationToken stopping) =>
-        new(store.Place.Name, store.Url, stopping, store.Place.Credentials) { Clock = _clock };
+    private S3ArchiveTarget Open(FakeS3 store, CancellationToken stopping) =>
+        new(store.Location.Name, store.Url, stopping, store.Location.Credentials) { Clock = _clock };
 
     private sealed class StalledCredentials : AWSCredentials
     {

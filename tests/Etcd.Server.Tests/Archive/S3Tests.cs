@@ -17,10 +17,10 @@ public sealed class S3Tests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task Objects_are_listed_read_and_deleted_as_in_a_folder()
+    public async Task Objects_are_listed_read_and_deleted_as_in_a_directory()
     {
         await using FakeS3 store = await FakeS3.StartAsync();
-        using IArchiveTarget target = store.Place.Open(OsFileSystem.Instance, "", Cancel);
+        using IArchiveTarget target = store.Location.Open(OsFileSystem.Instance, "", Cancel);
         string[] names = ["a/1", "a/2", "a/b/1", "a/b/2", "a/c/1", "a/d", "b"];
         foreach (string name in names)
             target.Write(name, new byte[] { 1, 2, 3 });
@@ -41,7 +41,7 @@ public sealed class S3Tests
     {
         await using FakeS3 store = await FakeS3.StartAsync();
         (store.HasObjectLock, store.RefusesNewChecksums) = (true, true);
-        using IArchiveTarget target = store.Place.Open(OsFileSystem.Instance, "", Cancel);
+        using IArchiveTarget target = store.Location.Open(OsFileSystem.Instance, "", Cancel);
 
         target.Write("object", new byte[bytes]);
 
@@ -71,10 +71,10 @@ public sealed class S3Tests
     }
 
     [Fact]
-    public async Task An_answer_that_breaks_off_is_asked_for_again()
+    public async Task Truncated_response_is_retried()
     {
         await using FakeS3 store = await FakeS3.StartAsync();
-        using IArchiveTarget target = store.Place.Open(OsFileSystem.Instance, "", Cancel);
+        using IArchiveTarget target = store.Location.Open(OsFileSystem.Instance, "", Cancel);
         target.Write("long", new byte[100_000]);
         int breaks = 2;
         store.Fault = async http =>
@@ -123,7 +123,7 @@ public sealed class S3Tests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_store_that_does_not_answer_holds_up_nobody()
+    public async Task Unresponsive_store_blocks_nothing()
     {
         await using FakeS3 store = await FakeS3.StartAsync();
         await using InProcessCluster cluster = await StartAsync(store, new FakeLogger());
@@ -166,7 +166,7 @@ public sealed class S3Tests
     private static async Task<InProcessCluster> StartAsync(FakeS3 store, FakeLogger log)
     {
         var pace = new ArchiveOptions { Interval = TimeSpan.FromMilliseconds(20), RetryPause = TimeSpan.FromMilliseconds(50) };
-        InProcessCluster cluster = await InProcessCluster.StartAsync(0, options => options with { Archive = store.Place, ArchivePace = pace });
+        InProcessCluster cluster = await InProcessCluster.StartAsync(0, options => options with { Archive = store.Location, ArchivePace = pace });
         cluster.Log = log;
         cluster.Name("m1");
         await (await cluster.StartAsync("m1")).StartedAsync();
@@ -174,7 +174,7 @@ public sealed class S3Tests
     }
 
     private static ArchiveReader Reader(FakeS3 store) =>
-        new(store.Place.Open(OsFileSystem.Instance, "", Cancel), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
+        new(store.Location.Open(OsFileSystem.Instance, "", Cancel), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
 
     private static Task UntilArchivedAsync(FakeS3 store, RunningMember member) => UntilAsync(
         () => Reader(store).List() is [var newest, ..] && newest.End?.Revision >= member.Member.Store.CurrentRevision, "the archive");

@@ -11,7 +11,7 @@ public sealed class S3TracingTests
     public async Task Requests_to_the_archive_start_no_spans()
     {
         await using FakeS3 store = await FakeS3.StartAsync();
-        using var target = new S3Target(store.Place.Name, store.Url, TestContext.Current.CancellationToken, store.Place.Credentials);
+        using var target = new S3ArchiveTarget(store.Location.Name, store.Url, TestContext.Current.CancellationToken, store.Location.Credentials);
         bool? isTraced = null;
         store.Fault = http =>
         {

@@ -92,19 +92,19 @@ internal sealed class SharedDisk
     }
 
     public ArchiveReader Reader(SimDisk? files = null) =>
-        new(new FolderTarget(Disk, Folder, "reader"), files ?? new SimDisk(), Clock, static work => work());
+        new(new DirectoryArchiveTarget(Disk, Folder, "reader"), files ?? new SimDisk(), Clock, static work => work());
 
     private sealed class Remote(SharedDisk place, string user) : IArchiveTarget
     {
         private SimDisk? _disk;
-        private FolderTarget? _target;
+        private DirectoryArchiveTarget? _target;
 
-        private FolderTarget Target
+        private DirectoryArchiveTarget Target
         {
             get
             {
                 if (_disk != place.Disk)
-                    _target = new FolderTarget(_disk = place.Disk, Folder, user);
+                    _target = new DirectoryArchiveTarget(_disk = place.Disk, Folder, user);
 
                 return _target!;
             }

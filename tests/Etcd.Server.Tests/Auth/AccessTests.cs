@@ -162,7 +162,7 @@ public sealed class AccessTests
     [Trait("Category", "CI")]
     public async Task A_protected_peer_port_refuses_every_user()
     {
-        using var authority = new TestAuthority();
+        using var authority = new TestCa();
         TestCertificate peer = authority.Issue("peer", hosts: ["127.0.0.1"]);
         await using var cluster = new InProcessCluster { PeerScheme = "https" };
         cluster.Configure = o => ServerFlags.Parse(

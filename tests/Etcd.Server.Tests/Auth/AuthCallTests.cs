@@ -105,7 +105,7 @@ public sealed class AuthCallTests
     [InlineData("app/", "\0", false)]
     [InlineData("app/x", "app/y", true)]
     [InlineData("write", "", false)]
-    public async Task A_watch_needs_the_right_to_read_all_that_it_watches(string key, string end, bool isAllowed)
+    public async Task Watch_needs_read_permission_on_its_whole_range(string key, string end, bool isAllowed)
     {
         await using AuthHost host = await AuthHost.StartAsync();
         Metadata alice = await host.SignInAsync("alice");
@@ -129,7 +129,7 @@ public sealed class AuthCallTests
 
     /// <summary>CVE-2023-32082: the names of a lease's keys were told to whoever knew the lease.</summary>
     [Fact]
-    public async Task The_keys_of_a_lease_are_told_to_whoever_may_read_them()
+    public async Task Lease_keys_are_listed_only_with_read_permission()
     {
         await using AuthHost host = await AuthHost.StartAsync();
         Metadata root = await host.SignInAsync("root");
@@ -149,7 +149,7 @@ public sealed class AuthCallTests
     /// <summary>The end of a lease is no user's request, and takes keys of whatever user.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Leases_end_by_themselves_whoevers_keys_they_have()
+    public async Task Leases_expire_regardless_of_who_owns_their_keys()
     {
         await using AuthHost host = await AuthHost.StartAsync();
         Metadata root = await host.SignInAsync("root");
@@ -200,7 +200,7 @@ public sealed class AuthCallTests
 
     /// <summary>A web token of a member that is ahead: this one knows older rights, and must not answer by them.</summary>
     [Fact]
-    public async Task A_token_of_a_later_revision_is_not_answered_by_older_rights()
+    public async Task Token_of_a_later_revision_is_not_checked_against_older_permissions()
     {
         string file = Path.GetTempFileName();
         try
@@ -239,7 +239,7 @@ public sealed class AuthCallTests
     /// </summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_right_that_is_taken_away_cannot_be_raced()
+    public async Task Permission_revocation_cannot_be_raced()
     {
         await using AuthHost host = await AuthHost.StartAsync();
         Metadata root = await host.SignInAsync("root");
@@ -281,7 +281,7 @@ public sealed class AuthCallTests
     }
 
     [Fact]
-    public async Task A_token_that_is_not_used_ends_and_one_that_is_lives_on()
+    public async Task Unused_token_expires_and_a_used_one_is_extended()
     {
         var clock = new LeapingClock();
         await using AuthHost host = await AuthHost.StartAsync(clock: clock);

@@ -6,7 +6,7 @@ using Etcd.Server.Bolt;
 using Etcd.Server.Tests.Snapshots.State;
 using Etcd.TestKit;
 using Google.Protobuf;
-using static Etcd.Server.Tests.Auth.AuthBench;
+using static Etcd.Server.Tests.Auth.AuthHarness;
 
 namespace Etcd.Server.Tests.Auth;
 
@@ -19,7 +19,7 @@ public sealed class AuthStateTests
     [Fact]
     public void Errors_come_in_etcds_order()
     {
-        var bench = new AuthBench();
+        var bench = new AuthHarness();
         Refused(EtcdErrors.RootUserNotExist, Enable());
         Refused(EtcdErrors.UserEmpty, AddUser(""));
         bench.Ok("", AddUser("root"));
@@ -41,7 +41,7 @@ public sealed class AuthStateTests
         Refused(EtcdErrors.RoleNotGranted, RevokeRole("root", "app"));
         Refused(EtcdErrors.UserNotFound, new InternalRaftRequest { AuthUserDelete = new AuthUserDeleteRequest { Name = "ghost" } });
         Refused(EtcdErrors.RoleNotFound, new InternalRaftRequest { AuthRoleDelete = new AuthRoleDeleteRequest { Role = "ghost" } });
-        Refused(EtcdErrors.UserNotFound, Password("ghost", AuthBench.Hash));
+        Refused(EtcdErrors.UserNotFound, Password("ghost", AuthHarness.Hash));
         Refused(EtcdErrors.NoPasswordUser, Password("root", "not base64"));
         Refused(EtcdErrors.NoPasswordUser, new InternalRaftRequest { AuthUserAdd = new AuthUserAddRequest { Name = "x", HashedPassword = "!" } });
         Refused(EtcdErrors.AuthNotEnabled, SignIn("root"));
@@ -69,7 +69,7 @@ public sealed class AuthStateTests
     [Fact]
     public void The_revision_counts_what_etcd_counts()
     {
-        var bench = new AuthBench();
+        var bench = new AuthHarness();
         Assert.Equal(1u, bench.Auth.Revision);
         bench.Ok("", AddUser("root"), AddRole("app"), Grant("root", "root"));
         Assert.Equal(4u, bench.Auth.Revision);
@@ -88,16 +88,16 @@ public sealed class AuthStateTests
     }
 
     [Fact]
-    public void The_records_are_etcds_bytes()
+    public void Auth_records_are_encoded_as_in_etcd()
     {
-        AuthBench bench = new AuthBench().WithUsers();
+        AuthHarness bench = new AuthHarness().WithUsers();
         bench.Ok("root", AddUser("certified", noPassword: true));
         Dictionary<string, byte[]> found = Records(bench.State);
         Assert.Equal([1], found["auth/authEnabled"]);
         Assert.Equal([0, 0, 0, 0, 0, 0, 0, 12], found["auth/authRevision"]);
         User alice = User.Parser.ParseFrom(found["authUsers/alice"]);
         Assert.Equal(("alice", "app"), (alice.Name.ToStringUtf8(), Assert.Single(alice.Roles)));
-        Assert.Equal(AuthBench.Hash, Convert.ToBase64String(alice.Password.Span));
+        Assert.Equal(AuthHarness.Hash, Convert.ToBase64String(alice.Password.Span));
         Assert.NotNull(alice.Options);
         // name = "certified", no password, options { no_password: true }
         Assert.Equal("0A09" + Convert.ToHexString("certified"u8) + "22020801", Convert.ToHexString(found["authUsers/certified"]));
@@ -106,10 +106,10 @@ public sealed class AuthStateTests
     }
 
     [Fact]
-    public void It_is_in_snapshots_and_goes_on_from_there()
+    public void Auth_state_is_restored_from_a_snapshot_and_continues()
     {
-        AuthBench bench = new AuthBench().WithUsers();
-        var other = new AuthBench();
+        AuthHarness bench = new AuthHarness().WithUsers();
+        var other = new AuthHarness();
         other.Ok("", AddUser("old"));
         other.State.Install(bench.State.Export());
         Assert.Equal(bench.Auth.Revision, other.Auth.Revision);
@@ -118,7 +118,7 @@ public sealed class AuthStateTests
         Assert.Equal(Denied, other.As("alice", Put("secret")).Error);
         Assert.Null(bench.As("alice", Put("both")).Error);
         Assert.Equal(Denied, bench.As("alice", Put("secret")).Error);
-        StateBench.AssertSame(bench.State, other.State);
+        StateHarness.AssertSame(bench.State, other.State);
         Assert.Null(other.As("root", Disable()).Error);
         Assert.Equal([0], Records(other.State)["auth/authEnabled"]);
     }
@@ -128,7 +128,7 @@ public sealed class AuthStateTests
     [Trait("Category", "Random")]
     public void The_same_log_gives_the_same_state_on_every_member_also_from_a_snapshot_on() => Seeded.EachRandom(4, random =>
     {
-        AuthBench[] members = [new(), new(), new()];
+        AuthHarness[] members = [new(), new(), new()];
         int installAt = random.Next(50, 250);
         int refused = 0;
         for (int i = 0; i < 300; i++)
@@ -151,29 +151,29 @@ public sealed class AuthStateTests
         }
 
         Assert.InRange(refused, 30, 290);
-        StateBench.AssertSame(members[0].State, members[2].State);
-        StateBench.AssertSame(members[0].State, members[1].State);
+        StateHarness.AssertSame(members[0].State, members[2].State);
+        StateHarness.AssertSame(members[0].State, members[1].State);
     });
 
     /// <summary>etcd's issues 13505, 13514, 13922: entries that change no key, or are refused, must move the index all the same.</summary>
     [Fact]
     public void Every_command_moves_the_index()
     {
-        AuthBench bench = new AuthBench().WithUsers();
+        AuthHarness bench = new AuthHarness().WithUsers();
         ulong before = Index(bench.State);
         bench.As("bob", Put("secret"));
         bench.As("root", AddUser("alice"));
         bench.Nobody(AddUser("x"));
         Assert.Equal(before + 3, Index(bench.State));
 
-        static ulong Index(StateBench state) => System.Buffers.Binary.BinaryPrimitives.ReadUInt64BigEndian(Records(state)["meta/consistent_index"]);
+        static ulong Index(StateHarness state) => System.Buffers.Binary.BinaryPrimitives.ReadUInt64BigEndian(Records(state)["meta/consistent_index"]);
     }
 
     /// <summary>Who is given a right must not read by it what was there before the entry that gives it.</summary>
     [Fact]
-    public void New_rights_are_never_seen_with_old_keys()
+    public void New_permissions_are_never_seen_with_old_keys()
     {
-        AuthBench bench = new AuthBench().WithUsers();
+        AuthHarness bench = new AuthHarness().WithUsers();
         long before = bench.State.Store.CurrentRevision;
         Apply(Put("secret"), 1001);
         Assert.Equal(before, bench.State.Store.CurrentRevision);
@@ -202,9 +202,9 @@ public sealed class AuthStateTests
     }
 
     [Fact]
-    public void The_root_role_is_told_as_all_keys_whatever_it_was_granted()
+    public void Root_role_is_reported_with_all_keys_regardless_of_its_grants()
     {
-        var bench = new AuthBench();
+        var bench = new AuthHarness();
         bench.Ok("", AddRole("root"), Permit("root", "k", Permission.Types.Type.Read));
         AuthRoleGetResponse answer = AuthRoleGetResponse.Parser.ParseFrom(
             bench.Nobody(new InternalRaftRequest { AuthRoleGet = new AuthRoleGetRequest { Role = "root" } }).Body.Span);
@@ -216,7 +216,7 @@ public sealed class AuthStateTests
     internal static IEnumerable<InternalRaftRequest> Administration() =>
     [
         AddUser("new"), AddRole("new"), Enable(), Grant("bob", "app"), Permit("app", "new", Permission.Types.Type.Read), RevokeRole("alice", "app"), Revoke("app", "read"),
-        Password("alice", AuthBench.Hash), new InternalRaftRequest { AuthUserDelete = new AuthUserDeleteRequest { Name = "alice" } },
+        Password("alice", AuthHarness.Hash), new InternalRaftRequest { AuthUserDelete = new AuthUserDeleteRequest { Name = "alice" } },
         new InternalRaftRequest { AuthRoleDelete = new AuthRoleDeleteRequest { Role = "app" } }, new InternalRaftRequest { AuthUserList = new AuthUserListRequest() },
         new InternalRaftRequest { AuthRoleList = new AuthRoleListRequest() }, Disable(),
     ];
@@ -241,7 +241,7 @@ public sealed class AuthStateTests
             11 => random.Next(4) == 0 ? Disable() : SignIn(user),
             12 => Delete(key, end),
             13 => Nested(random.Next(3), Op(Put(key, prevKv: true))),
-            14 => Password(user, AuthBench.Hash),
+            14 => Password(user, AuthHarness.Hash),
             _ => Put(key),
         };
     }
@@ -258,7 +258,7 @@ public sealed class AuthStateTests
     private static InternalRaftRequest Password(string user, string hash) =>
         new() { AuthUserChangePassword = new AuthUserChangePasswordRequest { Name = user, HashedPassword = hash } };
 
-    private static Dictionary<string, byte[]> Records(StateBench state)
+    private static Dictionary<string, byte[]> Records(StateHarness state)
     {
         var found = new Dictionary<string, byte[]>(StringComparer.Ordinal);
         var reader = new BoltReader(new MemoryStream(state.Export()));

@@ -58,7 +58,7 @@ public sealed class FailedSignInTests
     public async Task A_flood_that_fills_the_queue_displaces_no_other_caller(string address, string user, int port)
     {
         var clock = new FakeTimeProvider();
-        (SignInThrottle throttle, HashQueue queue) = (new(clock), new(refusals: null));
+        (SignInThrottle throttle, HashQueue queue) = (new(clock), new(refusalRecorder: null));
         using var busy = new ManualResetEventSlim();
         Task<bool>[] flood = [.. Enumerable.Range(0, Math.Max(1, Environment.ProcessorCount - 1) + 130).Select(_ => CheckAsync("a", "alice", 1))];
         await FailsAsync(EtcdErrors.TooManyRequests, flood[^1]);

@@ -21,7 +21,7 @@ public sealed class IssuerTests : IAsyncLifetime
     private readonly FakeTimeProvider _clock = new(new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero));
     private readonly FakeLogger _log = new();
     private readonly TempFolder _folder = new();
-    private readonly Tally _failures = new();
+    private readonly StripedCounter _failures = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _running = [];
     private FakeIssuer _issuer = null!;
@@ -198,7 +198,7 @@ public sealed class IssuerTests : IAsyncLifetime
     [InlineData(true)]
     public async Task The_members_token_names_the_issuer_and_goes_only_to_the_trusted_keys_url(bool isInline)
     {
-        using TestAuthority authority = new(), stranger = new();
+        using TestCa authority = new(), stranger = new();
         TestCertificate files = authority.Issue("api", addresses: ["127.0.0.1"]);
         using var pem = X509Certificate2.CreateFromPemFile(files.File, files.Key);
         using X509Certificate2 certificate = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
@@ -261,8 +261,8 @@ public sealed class IssuerTests : IAsyncLifetime
     private async Task StartAsync()
     {
         _log.Collector.Clear();
-        var parts = new IssuerParts(new FolderFiles(OsFileSystem.Instance, _folder.Path, syncs: false), _failures, new Tally(), _clock, _log, _stopping.Token);
-        _tokens = new ExternalTokens(_issuer.ListFile, IssuerList.Read(_issuer.ListFile), cacheBytes: 20_000, parts);
+        var dependencies = new IssuerDependencies(new DirectoryFiles(OsFileSystem.Instance, _folder.Path, syncs: false), _failures, new StripedCounter(), _clock, _log, _stopping.Token);
+        _tokens = new ExternalTokens(_issuer.ListFile, IssuerList.Read(_issuer.ListFile), cacheBytes: 20_000, dependencies);
         _running.Add(_tokens.RunAsync());
         await UntilAsync(() => Logged("issuer").Any());
     }

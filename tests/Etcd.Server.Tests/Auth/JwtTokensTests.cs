@@ -23,7 +23,7 @@ public sealed class JwtTokensTests
 
     [Theory]
     [MemberData(nameof(Algorithms))]
-    public void A_token_is_known_where_the_key_is(string algorithm)
+    public void Token_is_accepted_wherever_the_key_is_configured(string algorithm)
     {
         (byte[]? open, byte[] secret) = KeyPair(algorithm);
         JwtTokens signer = New(JwtKeys.Make(algorithm, null, secret));
@@ -44,7 +44,7 @@ public sealed class JwtTokensTests
     }
 
     [Fact]
-    public void It_says_what_etcds_tokens_say()
+    public void Token_has_the_same_claims_as_in_etcd()
     {
         _clock.Advance(TimeSpan.FromSeconds(1));
         string[] parts = New(JwtKeys.Make("HS256", null, "k"u8.ToArray())).Sign("alice", 9).Split('.');
@@ -54,7 +54,7 @@ public sealed class JwtTokensTests
     }
 
     [Fact]
-    public void It_ends_with_its_time()
+    public void Token_expires_after_its_TTL()
     {
         JwtTokens tokens = New(JwtKeys.Make("HS256", null, "k"u8.ToArray()));
         string token = tokens.Sign("alice", 9);
@@ -79,7 +79,7 @@ public sealed class JwtTokensTests
     [InlineData("""{"alg":"HS256"}""", """{"username":"a","revision":1,"nbf":99999999999}""", false)]
     [InlineData("""{"alg":"HS256"}""", """[1]""", false)]
     [InlineData("""{"alg":"HS256"}""", """nothing""", false)]
-    public void What_it_does_not_say_is_not_assumed(string header, string claims, bool isKnown)
+    public void Token_needs_a_valid_header_claims_and_signature(string header, string claims, bool isKnown)
     {
         JwtKey key = JwtKeys.Make("HS256", null, "k"u8.ToArray());
         string content = $"{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(header))}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}";
@@ -123,7 +123,7 @@ public sealed class JwtTokensTests
     [InlineData("none")]
     [InlineData("")]
     [InlineData("RS257")]
-    public void What_cannot_be_signed_with_is_refused(string algorithm) =>
+    public void Unsupported_signing_algorithm_is_rejected(string algorithm) =>
         Assert.Contains("auth: invalid auth signature method", Assert.Throws<FormatException>(() => JwtKeys.Make(algorithm, null, "k"u8.ToArray())).Message, StringComparison.Ordinal);
 
     [Fact]

@@ -14,7 +14,7 @@ public sealed class KeyRangesTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void What_is_contained_is_what_etcds_tree_contains() => Seeded.EachRandom(1, random =>
+    public void Containment_matches_the_etcd_interval_tree() => Seeded.EachRandom(1, random =>
     {
         int yes = 0;
         for (int round = 0; round < 20_000; round++)
@@ -34,7 +34,7 @@ public sealed class KeyRangesTests
     });
 
     [Fact]
-    public void Pieces_that_touch_are_one()
+    public void Adjacent_ranges_are_merged()
     {
         var ranges = KeyRanges.Of([Of("b", "d"), Of("a", "b"), Of("d", "")]);
         Assert.True(ranges.Contain("a"u8, "d"u8));

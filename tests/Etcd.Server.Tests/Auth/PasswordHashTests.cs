@@ -26,7 +26,7 @@ public sealed class PasswordHashTests
     [InlineData("secret")]
     [InlineData("pässwörd ✓")]
     [InlineData("123456789012345678901234567890123456789012345678901234567890123456789012")]
-    public void What_is_made_is_in_etcds_form_and_matches(string password)
+    public void Generated_hash_has_the_etcd_format_and_verifies(string password)
     {
         string hash = Encoding.ASCII.GetString(PasswordHash.Make(password, PasswordHash.CostMin));
         Assert.Equal(60, hash.Length);
@@ -51,5 +51,5 @@ public sealed class PasswordHashTests
     [InlineData("$2a$")]
     [InlineData("$2a$99$If6bvum7DFjUnE9p2uDeDu0YHzrHM6tf.iqN8.yx.jNN1ILEf7h0i")]
     [InlineData("$2a$06$If6bvum7DFjUnE9p2uDeDu0YHzrHM6tf.iqN8.yx.jNN1ILEf7h0")]
-    public void What_is_no_hash_is_nobodys(string hash) => Assert.False(PasswordHash.Matches(Encoding.ASCII.GetBytes(hash), "x"));
+    public void Malformed_hash_matches_no_password(string hash) => Assert.False(PasswordHash.Matches(Encoding.ASCII.GetBytes(hash), "x"));
 }

@@ -63,7 +63,7 @@ public sealed class RevokedStreamTests
     {
         await using AuthHost host = await StartAsync();
         using WatchCall call = await WatchAsync(host, await host.SignInAsync("alice"), "app/k", "read");
-        host.Host.Api.Auth.Tokens.Clear();
+        host.Host.Api.Auth.TokenProvider.Clear();
         Metadata root = await host.SignInAsync("root");
 
         await Revocations["permission"](host, root);

@@ -24,26 +24,26 @@ public sealed class SimpleTokensTests
     }
 
     [Fact]
-    public void To_be_used_is_to_live_on()
+    public void Using_a_token_extends_its_lifetime()
     {
         SimpleTokens tokens = New();
         string token = tokens.Assign("alice", "p", new LogIndex(1))!;
         for (int i = 0; i < 5; i++)
         {
             _clock.Advance(TimeSpan.FromSeconds(299));
-            tokens.RunOnce();
+            tokens.RemoveExpired();
             Assert.True(tokens.TryFind(token, 1, out _));
         }
 
         _clock.Advance(TimeSpan.FromSeconds(301));
         Assert.False(tokens.TryFind(token, 1, out _), "it is too old, whether it was forgotten or not");
-        tokens.RunOnce();
+        tokens.RemoveExpired();
         Assert.Equal(0, tokens.Count);
         Assert.False(tokens.TryFind(token, 1, out _));
     }
 
     [Fact]
-    public void A_users_tokens_end_together()
+    public void All_tokens_of_a_user_are_invalidated_together()
     {
         SimpleTokens tokens = New();
         string first = tokens.Assign("alice", "a", new LogIndex(1))!;
@@ -59,7 +59,7 @@ public sealed class SimpleTokensTests
 
     /// <summary>A token that was given before a restart may have been ended by time since: what is applied again gives none.</summary>
     [Fact]
-    public void What_is_applied_again_at_a_start_gives_no_token()
+    public void Entry_replayed_at_startup_issues_no_token()
     {
         SimpleTokens tokens = New(replayed: new LogIndex(10));
         string old = tokens.Assign("alice", "a", new LogIndex(10))!;
@@ -76,7 +76,7 @@ public sealed class SimpleTokensTests
     [InlineData("x.1.2")]
     [InlineData("x.-1")]
     [InlineData("x.99999999999999999999999")]
-    public void What_is_no_token_comes_from_no_entry(string text)
+    public void Malformed_token_has_no_log_index(string text)
     {
         Assert.Equal(LogIndex.Zero, New().OriginOf(text));
         Assert.False(New().TryFind(text, 1, out _));

@@ -46,7 +46,7 @@ public class BoltFileTests
     [InlineData(125)]
     [InlineData(5000)]
     [InlineData(40_000)]
-    public void Any_number_of_keys_comes_back(int count)
+    public void Any_number_of_keys_round_trips(int count)
     {
         var entries = new Entries();
         for (int i = 0; i < count; i++)
@@ -61,7 +61,7 @@ public class BoltFileTests
     [InlineData(1000)]
     [InlineData(2015)]
     [InlineData(32768)]
-    public void Keys_of_any_length_come_back_over_several_levels(int keyLength)
+    public void Keys_of_any_length_round_trip_over_several_levels(int keyLength)
     {
         var entries = new Entries();
         int count = keyLength == 1 ? 255 : keyLength < 100 ? 20_000 : 300;
@@ -80,7 +80,7 @@ public class BoltFileTests
     [InlineData(6)]
     [InlineData(7)]
     [InlineData(8)]
-    public void Branches_with_few_children_each_come_back(int leaves)
+    public void Branches_with_few_children_round_trip(int leaves)
     {
         // Two keys fill more than a page, so a branch has as few children as it may have.
         var entries = new Entries();
@@ -91,7 +91,7 @@ public class BoltFileTests
     }
 
     [Fact]
-    public void Values_around_the_ends_of_pages_come_back()
+    public void Values_at_page_boundaries_round_trip()
     {
         // 16 of the page, 16 of the element, 17 of the key: 4047 bytes of value fill a page.
         foreach (int pages in (int[])[1, 2, 3, 40])
@@ -110,7 +110,7 @@ public class BoltFileTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void Random_databases_come_back() => Seeded.EachRandom(150, random =>
+    public void Random_databases_round_trip() => Seeded.EachRandom(150, random =>
     {
         var buckets = new List<(string Name, Entries Content)>();
         for (int b = random.Next(6); b >= 0; b--)
@@ -163,7 +163,7 @@ public class BoltFileTests
     }
 
     [Fact]
-    public void The_other_meta_page_stands_in_for_a_damaged_one()
+    public void Other_meta_page_replaces_a_corrupt_one()
     {
         foreach (int page in (int[])[0, 1])
         {
@@ -176,7 +176,7 @@ public class BoltFileTests
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "CI")]
-    public void Damage_ends_in_a_named_error_or_in_other_values() => Seeded.EachRandom(60, random =>
+    public void Corruption_causes_a_specific_error_or_different_values() => Seeded.EachRandom(60, random =>
     {
         var entries = new Entries();
         int count = random.Next(1, 600);

@@ -136,7 +136,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     {
         await Task.WhenAll(names.Select(async name =>
         {
-            EtcdMember member = (await _cluster.StartAsync(name)).Member;
+            ServerMember member = (await _cluster.StartAsync(name)).Member;
             await member.Serving;
             Assert.True(member.Api.Auth.IsEnabled);
             await member.Started;

@@ -30,7 +30,7 @@ public sealed class ClockChangeTests
     [Fact]
     public async Task A_warning_is_repeated_after_the_date_was_set_back()
     {
-        var throttle = new LogThrottle(_clock, TimeSpan.FromMilliseconds(1));
+        var throttle = new LoggerThrottle(_clock, TimeSpan.FromMilliseconds(1));
         Assert.True(throttle.IsDue());
 
         _clock.SetDateBack();

@@ -90,6 +90,6 @@ public sealed class ClusterLockTests
         public Task<ApplyOutcome> ProposeAsync(RaftCommand command) =>
             command.IsCleanup ? Task.FromException<ApplyOutcome>(EtcdErrors.NoLeader.ToException()) : node.ProposeAsync(command);
 
-        public ApplyOutcome? Recall(RaftCommand attempt, string user) => node.Recall(attempt, user);
+        public ApplyOutcome? FindPreviousOutcome(RaftCommand attempt, string user) => node.FindPreviousOutcome(attempt, user);
     }
 }

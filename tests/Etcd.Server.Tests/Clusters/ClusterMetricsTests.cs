@@ -20,7 +20,7 @@ public sealed class ClusterMetricsTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task The_end_of_members_is_seen_in_the_figures_of_the_others()
+    public async Task Member_failures_show_in_the_metrics_of_the_others()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
         RunningMember leader = await cluster.WaitForLeaderAsync();

@@ -135,7 +135,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Who_joins_must_be_named_by_flags_and_cluster()
+    public async Task Joining_member_must_be_listed_in_both_flags_and_cluster()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(1);
         cluster.Name("m2");
@@ -157,21 +157,21 @@ public sealed class ClusterTests
         LeaseId lease = await follower.GrantAsync(600);
         foreach (RunningMember member in cluster.Running.Values)
         {
-            Assert.Equal(600, await member.Member.Api.LeaseTime.RenewAsync(lease, Cancel));
-            LeaseTimeToLive known = await member.Member.Api.LeaseTime.TimeToLiveAsync(lease, withKeys: true, Cancel);
+            Assert.Equal(600, await member.Member.Api.LeaseRenewals.RenewAsync(lease, Cancel));
+            LeaseTimeToLive known = await member.Member.Api.LeaseRenewals.TimeToLiveAsync(lease, withKeys: true, Cancel);
             Assert.Equal((LeaseStatus.Ok, 600L), (known.Status, known.GrantedSeconds));
             Assert.InRange(known.RemainingSeconds, 500, 600);
-            Assert.Equal(0, await member.Member.Api.LeaseTime.RenewAsync(new LeaseId(7), Cancel));
-            Assert.Equal(LeaseStatus.NotFound, (await member.Member.Api.LeaseTime.TimeToLiveAsync(new LeaseId(7), false, Cancel)).Status);
+            Assert.Equal(0, await member.Member.Api.LeaseRenewals.RenewAsync(new LeaseId(7), Cancel));
+            Assert.Equal(LeaseStatus.NotFound, (await member.Member.Api.LeaseRenewals.TimeToLiveAsync(new LeaseId(7), false, Cancel)).Status);
         }
 
         await cluster.KillAsync((await cluster.WaitForLeaderAsync()).Name);
         await cluster.WaitForLeaderAsync();
         foreach (RunningMember member in cluster.Running.Values)
         {
-            LeaseTimeToLive known = await member.Member.Api.LeaseTime.TimeToLiveAsync(lease, withKeys: false, Cancel);
+            LeaseTimeToLive known = await member.Member.Api.LeaseRenewals.TimeToLiveAsync(lease, withKeys: false, Cancel);
             Assert.Equal((LeaseStatus.Ok, 600L), (known.Status, known.GrantedSeconds));
-            Assert.Equal(600, await member.Member.Api.LeaseTime.RenewAsync(lease, Cancel));
+            Assert.Equal(600, await member.Member.Api.LeaseRenewals.RenewAsync(lease, Cancel));
         }
     }
 
@@ -196,7 +196,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task Streams_of_clients_that_want_a_leader_end_when_there_is_none_for_long()
+    public async Task Streams_that_require_a_leader_end_after_a_long_time_without_one()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(
             3, options => options with { HeartbeatMilliseconds = 20, ElectionMilliseconds = 200 });

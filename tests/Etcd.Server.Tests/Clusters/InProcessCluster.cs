@@ -140,7 +140,7 @@ internal sealed class InProcessCluster : IAsyncDisposable
 }
 
 /// <summary>A member that runs, and what clients ask of it.</summary>
-internal sealed record RunningMember(string Name, EtcdMember Member, PeerPort Peers, Task Process, CancellationTokenSource Stop) : IAsyncDisposable
+internal sealed record RunningMember(string Name, ServerMember Member, PeerPort Peers, Task Process, CancellationTokenSource Stop) : IAsyncDisposable
 {
     public ClusterService Cluster => new(Member.Api);
 

@@ -49,7 +49,7 @@ public sealed class InitialRootTests
     public async Task Authentication_that_was_disabled_stays_disabled()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(1);
-        EtcdMember member = await RestartAsync(cluster);
+        ServerMember member = await RestartAsync(cluster);
         var disable = RaftCommand.Create(RaftCommandKind.AuthDisable, new AuthDisableRequest().ToByteArray());
         disable.Identify(new AuthInfo("root", (await ServedAsync(member)).Revision));
         await member.Node.ProposeAsync(disable);
@@ -70,13 +70,13 @@ public sealed class InitialRootTests
         Assert.True((await served).IsEnabled);
     }
 
-    private static async Task<AuthSnapshot> ServedAsync(EtcdMember member)
+    private static async Task<AuthSnapshot> ServedAsync(ServerMember member)
     {
         await member.Serving.WaitAsync(Patience, Cancel);
         return member.Api.Auth.Current;
     }
 
-    private async Task<EtcdMember> RestartAsync(InProcessCluster cluster)
+    private async Task<ServerMember> RestartAsync(InProcessCluster cluster)
     {
         await cluster.KillAsync("m1");
         Func<ServerOptions, ServerOptions> before = cluster.Configure;

@@ -32,7 +32,7 @@ public sealed class LaggingAuthTests
         // While its lease's keys are being read, the follower cannot apply a put that adds one.
         using var released = new ManualResetEventSlim();
         TaskCompletionSource reading = TaskSource.New();
-        Task held = LongWork.RunAsync(() => follower.Member.Leases.FirstOfKeys(lease, _ =>
+        Task held = LongRunningWork.RunAsync(() => follower.Member.Leases.FirstOfKeys(lease, _ =>
         {
             reading.SetResult();
             return $"{released.Wait(Patience)}";

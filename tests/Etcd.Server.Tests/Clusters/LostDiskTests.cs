@@ -76,7 +76,7 @@ public sealed class LostDiskTests
 
     /// <summary>Of two, the remaining one is not a majority, and may be the one that lacks writes.</summary>
     [Fact]
-    public async Task One_of_two_is_not_replaced()
+    public async Task Member_of_a_two_member_cluster_is_not_replaced()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(2, static o => o with { RejoinAfterDataLoss = true });
         await cluster.LoseAsync("m2");

@@ -129,7 +129,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
             {
                 "passwd" => First.Auth.UserChangePassword(new() { Name = "a", Password = "4" }, await RootAsync()),
                 "delete" => First.Auth.UserDelete(new() { Name = "a" }, await RootAsync()),
-                "legacy" => First.Auth.RoleDelete(new() { Role = ManagedRecord.Role }, await RootAsync()),
+                "legacy" => First.Auth.RoleDelete(new() { Role = ManagedUserRecord.Role }, await RootAsync()),
                 _ => DeployAsync(OnlyA, step[0]),
             });
             Assert.Equal((step[0], step[1]), (step[0], await WorkingAsync()));
@@ -161,7 +161,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
 
         await First.Auth.UserDelete(new() { Name = "a" }, await RootAsync());
         await DeployAsync(OnlyA, "3");
-        await First.Auth.RoleDelete(new() { Role = ManagedRecord.Role }, await RootAsync());
+        await First.Auth.RoleDelete(new() { Role = ManagedUserRecord.Role }, await RootAsync());
         await DeployAsync(OnlyA + ",a:read:x/", "3");
         await DeployAsync(OnlyA, "1");
 

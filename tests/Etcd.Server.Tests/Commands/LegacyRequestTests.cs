@@ -32,7 +32,7 @@ public sealed class LegacyRequestTests
     [InlineData("PUT", "/1/key", "value")]
     [InlineData("PUT", "/0/members/x/attributes", "{}")]
     [InlineData("PUT", "/0/members/1/attributes", """{"name":"nobody"}""")]
-    public void Nothing_else_is_of_any_effect(string method, string path, string value)
+    public void Other_legacy_requests_have_no_effect(string method, string path, string value)
     {
         ClusterState.Snapshot before = _cluster.Current;
         LegacyRequest.Apply(Request(method, path, value), _cluster);

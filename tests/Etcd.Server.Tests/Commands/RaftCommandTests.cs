@@ -28,7 +28,7 @@ public sealed class RaftCommandTests
     [InlineData(127UL)]
     [InlineData(128UL)]
     [InlineData(0x8e9e_0000_0000_0001UL)]
-    public void The_apply_side_finds_id_and_command(ulong id)
+    public void Id_and_command_are_decoded_for_apply(ulong id)
     {
         foreach (RaftCommandKind kind in Enum.GetValues<RaftCommandKind>())
         {
@@ -41,7 +41,7 @@ public sealed class RaftCommandTests
     }
 
     [Fact]
-    public void The_time_is_in_a_field_that_the_original_skips()
+    public void Timestamp_is_in_a_field_that_etcd_skips()
     {
         var command = RaftCommand.Create(RaftCommandKind.Put, [8, 1]);
         command.Identify(new Server.Auth.AuthInfo("alice", 7));
@@ -55,7 +55,7 @@ public sealed class RaftCommandTests
     }
 
     [Fact]
-    public void An_entry_of_the_original_is_read_whatever_the_order_of_its_fields()
+    public void Etcd_entry_is_read_in_any_field_order()
     {
         var request = new InternalRaftRequest
         {
@@ -74,7 +74,7 @@ public sealed class RaftCommandTests
         foreach (RaftCommandKind kind in Enum.GetValues<RaftCommandKind>())
         {
             FieldDescriptor field = message.FindFieldByNumber((int)kind);
-            Assert.Equal(CommandFields.IsOwn((int)kind), field is null);
+            Assert.Equal(CommandFields.IsExtension((int)kind), field is null);
             if (field is null)
                 continue;
 

@@ -23,7 +23,7 @@ public class RequestChecksTests
     }
 
     [Fact]
-    public void A_range_in_pieces_takes_no_order_and_no_filters()
+    public void Streamed_range_rejects_sorting_and_filters()
     {
         var request = new RangeRequest { Key = ByteString.CopyFromUtf8("k"), SortOrder = RangeRequest.Types.SortOrder.Descend };
         Assert.Same(EtcdErrors.RangeStreamSortOrder, RequestChecks.RangeStream(RangeRequestReader.Read(request.ToByteArray())));
@@ -70,7 +70,7 @@ public class RequestChecksTests
     }
 
     [Fact]
-    public void A_transaction_has_at_most_so_many_operations_in_its_longest_list()
+    public void Operation_limit_applies_to_the_longest_list_of_a_transaction()
     {
         var txn = new TxnRequest();
         for (int i = 0; i < OpsMax; i++)
@@ -85,7 +85,7 @@ public class RequestChecksTests
     }
 
     [Fact]
-    public void What_is_nested_may_have_what_the_outer_one_leaves()
+    public void Nested_transaction_gets_the_remaining_operation_budget()
     {
         var inner = new TxnRequest();
         for (int i = 0; i < OpsMax - 2; i++)
@@ -128,7 +128,7 @@ public class RequestChecksTests
 
     [Theory]
     [MemberData(nameof(Overlaps))]
-    public void A_key_is_written_once(string what, TxnRequest txn, bool refused)
+    public void Duplicate_key_in_a_transaction_is_rejected(string what, TxnRequest txn, bool refused)
     {
         EtcdError? error = Txn(txn);
         Assert.True(refused ? ReferenceEquals(error, EtcdErrors.DuplicateKey) : error is null, $"{what}: {error?.Text}");

@@ -51,7 +51,7 @@ public sealed class AutoCompactorTests
     }
 
     [Fact]
-    public void What_somebody_else_has_compacted_counts_as_done()
+    public void Compaction_by_another_caller_counts_as_done()
     {
         TestMember leader = _cluster.Leader!;
         Write(seconds: 30);

@@ -18,7 +18,7 @@ public sealed class CompactionRetentionTests
     private static TimeSpan Minutes(double minutes) => TimeSpan.FromMinutes(minutes);
 
     [Fact]
-    public void An_hour_is_waited_for_and_then_every_hour_what_is_an_hour_old_goes()
+    public void One_hour_retention_compacts_hourly_after_the_first_hour()
     {
         var schedule = new PeriodicRetention(TimeSpan.FromHours(1), _clock);
         Assert.Equal(Minutes(6), schedule.RetryInterval);
@@ -30,21 +30,21 @@ public sealed class CompactionRetentionTests
     }
 
     [Fact]
-    public void Of_a_day_the_last_24_hours_are_kept_and_the_rest_goes_hourly()
+    public void One_day_retention_keeps_24_hours_and_compacts_hourly()
     {
         Run(new PeriodicRetention(TimeSpan.FromHours(24), _clock), Minutes(6), times: 10 * 26 + 1);
         Assert.Equal([(TimeSpan.FromHours(24), 1L), (TimeSpan.FromHours(25), 10L), (TimeSpan.FromHours(26), 20L)], _compactions);
     }
 
     [Fact]
-    public void Of_half_an_hour_the_rest_goes_half_hourly()
+    public void Half_hour_retention_compacts_every_half_hour()
     {
         Run(new PeriodicRetention(Minutes(30), _clock), Minutes(3), times: 31);
         Assert.Equal([(Minutes(30), 1L), (Minutes(60), 10L), (Minutes(90), 20L)], _compactions);
     }
 
     [Fact]
-    public void Looking_more_often_changes_nothing()
+    public void Polling_more_often_does_not_change_the_schedule()
     {
         Run(new PeriodicRetention(Minutes(30), _clock), TimeSpan.FromSeconds(1), times: 91 * 60, ticksPerRevision: 180);
         Assert.Equal(3, _compactions.Count);
@@ -52,7 +52,7 @@ public sealed class CompactionRetentionTests
     }
 
     [Fact]
-    public void Nothing_new_is_not_compacted_again()
+    public void Unchanged_revision_is_not_compacted_again()
     {
         var schedule = new PeriodicRetention(Minutes(10), _clock);
         Run(schedule, Minutes(1), times: 60, ticksPerRevision: int.MaxValue);
@@ -60,7 +60,7 @@ public sealed class CompactionRetentionTests
     }
 
     [Fact]
-    public void One_that_failed_is_tried_again_after_a_tenth_with_what_is_a_period_old_then()
+    public void Failed_compaction_is_retried_after_a_tenth_of_the_period()
     {
         _fails = true;
         var schedule = new PeriodicRetention(TimeSpan.FromHours(1), _clock);
@@ -71,7 +71,7 @@ public sealed class CompactionRetentionTests
     }
 
     [Fact]
-    public void A_paused_one_goes_on_to_note_and_compacts_as_soon_as_it_may()
+    public void Paused_compactor_keeps_sampling_and_compacts_when_resumed()
     {
         _isPaused = true;
         var schedule = new PeriodicRetention(TimeSpan.FromHours(1), _clock);
@@ -83,7 +83,7 @@ public sealed class CompactionRetentionTests
     }
 
     [Fact]
-    public void While_one_is_under_way_no_other_is_asked_for()
+    public void No_compaction_is_requested_while_one_is_running()
     {
         var schedule = new PeriodicRetention(Minutes(10), _clock);
         long? asked = null;
@@ -104,14 +104,14 @@ public sealed class CompactionRetentionTests
     }
 
     [Fact]
-    public void Every_five_minutes_what_is_more_than_so_many_revisions_back_goes()
+    public void Revision_retention_compacts_every_five_minutes()
     {
         Run(new RevisionRetention(10, _clock), Minutes(1), times: 31);
         Assert.Equal([(Minutes(10), 1L), (Minutes(15), 6L), (Minutes(20), 11L), (Minutes(25), 16L), (Minutes(30), 21L)], _compactions);
     }
 
     [Fact]
-    public void By_revisions_too_a_pause_is_kept_a_failure_tried_again_and_nothing_new_left_alone()
+    public void Revision_retention_also_pauses_retries_and_skips_unchanged_revisions()
     {
         var schedule = new RevisionRetention(10, _clock);
         _isPaused = true;

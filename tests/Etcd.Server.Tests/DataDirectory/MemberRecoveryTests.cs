@@ -82,7 +82,7 @@ public sealed class MemberRecoveryTests
     }
 
     [Fact]
-    public void A_snapshot_that_the_log_needs_and_that_is_gone_is_not_passed_over()
+    public void Missing_snapshot_that_the_log_needs_is_not_skipped()
     {
         RecoveredMember found = Open(Bootstrap(1, 1, 2));
         Receive(found.Snapshots, 10);
@@ -102,7 +102,7 @@ public sealed class MemberRecoveryTests
     [InlineData(CrashKind.Torn, 2)]
     [InlineData(CrashKind.Torn, 7)]
     [Trait("Category", "CI")]
-    public void A_crash_during_the_birth_is_born_again(CrashKind kind, int members)
+    public void Crash_during_bootstrap_repeats_the_bootstrap(CrashKind kind, int members)
     {
         MemberBootstrap bootstrap = Bootstrap(1, [.. Enumerable.Range(1, members).Select(static n => (ulong)n)]);
         bool isWhole = false;
@@ -219,7 +219,7 @@ public sealed class MemberRecoveryTests
     }
 
     [Fact]
-    public void An_own_removal_that_was_not_agreed_on_is_none()
+    public void Uncommitted_removal_of_this_member_is_ignored()
     {
         RecoveredMember found = Open(Bootstrap(2, 1, 2));
         Entry removal = new(new Term(1), new LogIndex(4), EntryType.ConfChange, ConfChangeCommand.Remove(new MemberId(2)).Encode());
@@ -239,7 +239,7 @@ public sealed class MemberRecoveryTests
     }
 
     [Fact]
-    public void A_member_that_was_removed_is_no_new_cluster()
+    public void Removed_member_cannot_force_a_new_cluster()
     {
         RecoveredMember found = Open(Bootstrap(2, 1, 2));
         Entry removal = new(new Term(1), new LogIndex(3), EntryType.ConfChange, ConfChangeCommand.Remove(new MemberId(2)).Encode());

@@ -20,7 +20,7 @@ public sealed class LogOutputTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    public void A_full_file_gets_the_name_of_its_time_and_the_next_one_begins()
+    public void Full_log_file_is_rotated_with_a_timestamped_name()
     {
         using (var output = new RotatingFile(File, new LogRotation { BytesMax = 10 }, _clock))
         {
@@ -71,7 +71,7 @@ public sealed class LogOutputTests : IDisposable
     }
 
     [Fact]
-    public void A_full_file_that_cannot_be_replaced_goes_on()
+    public void Logging_continues_in_a_full_file_that_cannot_be_rotated()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows keeps the folder of an open file.");
         using var output = new RotatingFile(File, new LogRotation { BytesMax = 1 }, _clock);
@@ -102,7 +102,7 @@ public sealed class LogOutputTests : IDisposable
     }
 
     [Fact]
-    public void The_next_start_goes_on_in_the_same_file()
+    public void Restart_appends_to_the_same_file()
     {
         for (int i = 0; i < 2; i++)
         {
@@ -159,7 +159,7 @@ public sealed class LogOutputTests : IDisposable
     }
 
     [Fact]
-    public void What_the_journal_does_not_take_goes_to_stderr()
+    public void Lines_that_the_journal_rejects_go_to_stderr()
     {
         using var stderr = new MemoryStream();
         using var output = new JournalOutput(_folder.File("nobody"), stderr);

@@ -52,11 +52,11 @@ public sealed class AdvertisedHostTests
     }
 
     [Fact]
-    public void An_i_pv_6_address_has_brackets() => Assert.Equal(
+    public void IPv6_address_is_bracketed() => Assert.Equal(
         ["http://[fd00::7]:2381"], Provide(IPAddress.Parse("fd00::7"), "--listen-peer-urls=http://0.0.0.0:2381").InitialAdvertisePeerUrls.Select(u => u.Text));
 
     [Fact]
-    public void Without_a_way_to_others_the_default_stays_and_is_told()
+    public void Without_a_routable_address_the_default_is_kept_and_logged()
     {
         Assert.Equal([Default], Provide(null, "--listen-peer-urls=http://0.0.0.0:2380").InitialAdvertisePeerUrls.Select(u => u.Text));
         Assert.Equal(["failed to detect default host"], _log.Messages);

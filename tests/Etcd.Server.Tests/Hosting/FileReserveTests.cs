@@ -12,5 +12,5 @@ public sealed class FileReserveTests
     [InlineData(32, 4096, 2736)]
     [InlineData(-1, 4096, 1752)]
     public void The_reserve_grows_with_the_quota(long gibibytes, int files, int connections) =>
-        Assert.Equal(connections, FileLimit.ConnectionsMax(new ServerOptions { QuotaBackendBytes = gibibytes << 30 }, files));
+        Assert.Equal(connections, FileDescriptorLimit.ConnectionsMax(new ServerOptions { QuotaBackendBytes = gibibytes << 30 }, files));
 }

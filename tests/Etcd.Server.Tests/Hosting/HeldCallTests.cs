@@ -23,7 +23,7 @@ public sealed class HeldCallTests
         using var folder = new TempFolder();
         string url = $"http://127.0.0.1:{FreePorts.Take()}";
         var options = new ServerOptions { DataDir = folder.File("data"), ListenClientUrls = [EtcdUrl.Parse(url)], UnsafeNoFsync = true };
-        EtcdMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance);
+        ServerMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance);
         await using WebApplication server = ClientServer.Build(options, member, NullLoggerFactory.Instance);
         await server.StartAsync(Cancel);
         using var channel = GrpcChannel.ForAddress(url);

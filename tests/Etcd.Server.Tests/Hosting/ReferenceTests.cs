@@ -31,7 +31,7 @@ public sealed class ReferenceTests
     {
         await using ApiHost host = await ApiHost.StartAsync();
         IEnumerable<string[]> rows =
-            from figure in new MetricsPage(host.Member.Api).Collect().Figures
+            from figure in new MetricsPage(host.Member.Api).Collect().Metrics
             where !figure.Name!.StartsWith("process_", StringComparison.Ordinal) && !figure.Name.StartsWith("os_", StringComparison.Ordinal)
             select new[] { Code(figure.Name), figure.Type.ToString().ToLowerInvariant(), Text(figure.Help), Code(figure.Instrument), Code(figure.Unit) };
 

@@ -20,7 +20,7 @@ public sealed class CorruptAlarmTests
     private readonly FakeHashes _hashes = new();
 
     [Fact]
-    public async Task One_that_the_comparison_of_hashes_has_raised_is_lowered_when_they_agree()
+    public async Task Alarm_from_a_hash_check_is_disarmed_when_the_hashes_agree()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
         Assert.True(await LowersAsync(alarm, Same, Same));
@@ -33,7 +33,7 @@ public sealed class CorruptAlarmTests
     public async Task A_majority_that_agrees_is_enough() => Assert.True(await LowersAsync(Raised(out _), Same, static _ => "down"));
 
     [Fact]
-    public async Task It_stays_while_anything_else_is_answered()
+    public async Task Alarm_stays_on_any_other_response()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
         Assert.False(await LowersAsync(alarm, Same, static _ => new PeerHash(9, 8, 3, 9)));
@@ -50,7 +50,7 @@ public sealed class CorruptAlarmTests
     /// counts from the compaction before, and would have it for ever.
     /// </summary>
     [Fact]
-    public async Task It_is_lowered_when_the_last_revision_was_compacted_to()
+    public async Task Alarm_is_disarmed_by_equal_hashes_after_a_compaction_to_the_last_revision()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
         Assert.False(await LowersAsync(alarm, Compacted(Own.Hash + 1), Compacted(Own.Hash)));
@@ -60,7 +60,7 @@ public sealed class CorruptAlarmTests
     }
 
     [Fact]
-    public async Task One_that_could_not_be_lowered_is_tried_again()
+    public async Task Failed_disarm_is_retried()
     {
         CorruptAlarm alarm = Raised(out TestMember member);
         _cluster.Isolate(member);
@@ -74,7 +74,7 @@ public sealed class CorruptAlarmTests
     }
 
     [Fact]
-    public async Task One_of_its_own_is_lowered_too()
+    public async Task Alarm_that_the_member_raised_itself_is_also_disarmed()
     {
         _cluster.Elect();
         TestMember member = _cluster.Members.Values.First(m => m != _cluster.Leader);
@@ -88,7 +88,7 @@ public sealed class CorruptAlarmTests
 
     /// <summary>A second one may reach the log after a repair has lowered the first, and would stay.</summary>
     [Fact]
-    public void Two_comparisons_that_find_the_same_raise_it_once()
+    public void Two_checks_with_the_same_finding_raise_one_alarm()
     {
         TestMember leader = _cluster.Elect();
         var hashes = new MemberHashes(PartsOf(leader));
@@ -121,7 +121,7 @@ public sealed class CorruptAlarmTests
 
     private CorruptAlarm Of(TestMember member) => new(PartsOf(member));
 
-    private RepairParts PartsOf(TestMember member) => TestRepairParts.Of(_cluster, member) with { Hashes = _hashes };
+    private RepairDependencies PartsOf(TestMember member) => TestRepairDependencies.Of(_cluster, member) with { Hashes = _hashes };
 
     private async Task<bool> LowersAsync(CorruptAlarm alarm, Func<long, object> second, Func<long, object> third, int ticks = 0)
     {
@@ -129,7 +129,7 @@ public sealed class CorruptAlarmTests
         _hashes.Own.Enqueue((Own, Own.Revision));
         _hashes.Peers[2] = second;
         _hashes.Peers[3] = third;
-        Task<bool> lowering = alarm.TryLowerAsync(TestContext.Current.CancellationToken);
+        Task<bool> lowering = alarm.TryDisarmAsync(TestContext.Current.CancellationToken);
         await _cluster.RunUntilAsync(lowering, ticks);
         return await lowering;
     }

@@ -38,10 +38,10 @@ internal sealed class FakeHashes : IHashSource
     public Task<HistoryHash?> HashAtAsync(long revision, CancellationToken cancellation) =>
         Task.FromResult(Earlier.TryGetValue(revision, out HistoryHash hash) ? hash : (HistoryHash?)null);
 
-    public Task<IReadOnlyList<PeerHashAnswer>> AskPeersAsync(long revision, CancellationToken cancellation)
+    public Task<IReadOnlyList<PeerHashResponse>> AskPeersAsync(long revision, CancellationToken cancellation)
     {
         Asked.Enqueue(revision);
-        return Task.FromResult<IReadOnlyList<PeerHashAnswer>>([.. Peers.Select(p => Answer(new MemberId(p.Key), p.Value(revision)))]);
+        return Task.FromResult<IReadOnlyList<PeerHashResponse>>([.. Peers.Select(p => Answer(new MemberId(p.Key), p.Value(revision)))]);
     }
 
     public Task LinearizeAsync(CancellationToken cancellation) =>
@@ -49,10 +49,10 @@ internal sealed class FakeHashes : IHashSource
 
     public void RaiseCorrupt(MemberId member) => Corrupt.Add(member);
 
-    private static PeerHashAnswer Answer(MemberId member, object said) => said switch
+    private static PeerHashResponse Answer(MemberId member, object said) => said switch
     {
-        PeerHash hash => new PeerHashAnswer(member, ["http://x:1"], hash),
-        EtcdError error => new PeerHashAnswer(member, ["http://x:1"], null, error),
-        _ => new PeerHashAnswer(member, ["http://x:1"], null),
+        PeerHash hash => new PeerHashResponse(member, ["http://x:1"], hash),
+        EtcdError error => new PeerHashResponse(member, ["http://x:1"], null, error),
+        _ => new PeerHashResponse(member, ["http://x:1"], null),
     };
 }

@@ -1,7 +1,7 @@
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Node;
-using static Etcd.Server.Tests.Integrity.DamagedCluster;
+using static Etcd.Server.Tests.Integrity.CorruptibleCluster;
 
 namespace Etcd.Server.Tests.Integrity;
 
@@ -20,7 +20,7 @@ public sealed class HeldEntriesTests
     }
 
     [Fact]
-    public void What_waits_for_a_repair_is_bounded_and_comes_again_later()
+    public void Entries_held_for_a_repair_are_bounded_and_redelivered()
     {
         var cluster = new TestCluster(3);
         TestMember held = HeldFollower(cluster);
@@ -61,12 +61,12 @@ public sealed class HeldEntriesTests
     }
 
     [Fact]
-    public void A_member_that_cannot_apply_keeps_nothing_of_what_comes()
+    public void Member_that_cannot_apply_retains_no_incoming_entries()
     {
         TestCluster cluster = Start(out TestMember damaged);
         FlipRecords(damaged);
         Break(cluster);
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         for (int i = 0; i < 3 * TestCluster.CatchUpEntries; i++)
             Write(cluster, $"passed over {i}");
 
@@ -130,7 +130,7 @@ public sealed class HeldEntriesTests
     }
 
     [Fact]
-    public void The_time_of_leases_stands_still_while_the_leader_cannot_apply()
+    public void Lease_time_is_paused_while_the_leader_cannot_apply()
     {
         var lease = new LeaseId(7);
         TestCluster cluster = Start(out TestMember damaged);
@@ -142,7 +142,7 @@ public sealed class HeldEntriesTests
         Assert.True(damaged.Leases.IsPrimary);
         FlipRecords(damaged);
         Break(cluster);
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         // For twice its TTL, the lease can neither be renewed nor expire.
         cluster.Tick(100);
         Assert.False(damaged.Leases.IsPrimary);

@@ -37,7 +37,7 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_leader_compares_compactions_often_and_everything_now_and_then()
+    public async Task Leader_checks_compaction_hashes_often_and_full_hashes_periodically()
     {
         Begin(_cluster.Leader!, new IntegrityOptions(Interval, ChecksCompactions: true, OfCompactions));
         await AdvanceUntilAsync(() => _hashes.Asked.Contains(4), OfCompactions);
@@ -73,7 +73,7 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task What_is_switched_off_is_not_done()
+    public async Task Disabled_checks_do_not_run()
     {
         Begin(_cluster.Leader!, new IntegrityOptions(TimeSpan.Zero, ChecksCompactions: false, OfCompactions));
         await _running;
@@ -81,7 +81,7 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_check_that_fails_is_said_and_tried_again()
+    public async Task Failed_check_is_logged_and_retried()
     {
         _hashes.LinearizeFails = EtcdErrors.LeaderChanged;
         Begin(_cluster.Leader!, new IntegrityOptions(OfCompactions, ChecksCompactions: false, OfCompactions));
@@ -90,7 +90,7 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task Data_that_cannot_be_read_end_the_member()
+    public async Task Unreadable_data_stops_the_member()
     {
         TestMember leader = _cluster.Leader!;
         _hashes.Own.Clear();
@@ -99,7 +99,7 @@ public sealed class IntegrityMonitorTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task At_the_start_what_differs_is_a_failure_with_etcds_words()
+    public async Task Mismatch_at_startup_fails_with_etcds_message()
     {
         IntegrityMonitor monitor = New(_cluster.Leader!, new IntegrityOptions(TimeSpan.Zero, ChecksCompactions: false, OfCompactions));
         await monitor.CheckAtStartAsync(_stop.Token);

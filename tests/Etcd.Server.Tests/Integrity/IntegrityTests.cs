@@ -41,7 +41,7 @@ public sealed class IntegrityTests
     {
         _hashes.Own.Enqueue((Own(7), 10));
         OthersCompactedTo(4, answers);
-        Assert.Equal(passes, await InitialCheck.PassesAsync(_hashes, _log, Cancel));
+        Assert.Equal(passes, await InitialCorruptionCheck.PassesAsync(_hashes, _log, Cancel));
         Assert.Equal(passes ? [10L] : [10L, -1L], _hashes.Asked.ToList());
         Assert.Empty(_hashes.Corrupt);
         Assert.Equal(!passes, _log.Collector.Messages.Contains("found different hash values from remote peer"));
@@ -54,7 +54,7 @@ public sealed class IntegrityTests
     {
         _hashes.Own.Enqueue((Own(7), 10));
         OthersCompactedTo(compacted, Hash(8));
-        Assert.Equal(passes, await InitialCheck.PassesAsync(_hashes, _log, Cancel));
+        Assert.Equal(passes, await InitialCorruptionCheck.PassesAsync(_hashes, _log, Cancel));
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class IntegrityTests
     {
         _hashes.Own.Enqueue((Own(7), 10));
         Others(static revision => revision < 0 ? EtcdErrors.Timeout : Hash(8));
-        Assert.True(await InitialCheck.PassesAsync(_hashes, _log, Cancel));
+        Assert.True(await InitialCorruptionCheck.PassesAsync(_hashes, _log, Cancel));
     }
 
     public static TheoryData<ulong[], object[]> Periodic => new()
@@ -83,7 +83,7 @@ public sealed class IntegrityTests
     {
         _hashes.Own.Enqueue((Own(7), 10));
         Others(answers);
-        await new PeriodicCheck(_hashes, _log).RunAsync(Cancel);
+        await new PeriodicCorruptionCheck(_hashes, _log).RunAsync(Cancel);
         Assert.Equal(corrupt, _hashes.Corrupt.Select(m => m.Value));
     }
 
@@ -95,7 +95,7 @@ public sealed class IntegrityTests
         _hashes.Own.Enqueue((Own(7), 10));
         _hashes.Earlier[8] = new HistoryHash(5, 4, 8);
         Others(revision => revision == 0 ? new PeerHash(8, hash, 4, 8) : EtcdErrors.FutureRevision);
-        await new PeriodicCheck(_hashes, _log).RunAsync(Cancel);
+        await new PeriodicCorruptionCheck(_hashes, _log).RunAsync(Cancel);
         Assert.Equal(isCorrupt ? [new MemberId(2)] : [], _hashes.Corrupt);
     }
 
@@ -106,19 +106,19 @@ public sealed class IntegrityTests
             _hashes.Own.Enqueue((Own((uint)(7 + (i % 2))), 10));
 
         Others(Hash(7));
-        await new PeriodicCheck(_hashes, _log).RunAsync(Cancel);
+        await new PeriodicCorruptionCheck(_hashes, _log).RunAsync(Cancel);
         Assert.Equal([new MemberId(1)], _hashes.Corrupt);
     }
 
     [Fact]
-    public async Task A_leader_that_has_changed_or_compacted_meanwhile_has_another_hash_by_right()
+    public async Task Leader_hash_that_changes_after_a_write_or_compaction_raises_no_alarm()
     {
         _hashes.Own.Enqueue((Own(7), 10));
         _hashes.Own.Enqueue((new HistoryHash(9, 4, 11), 11));
         _hashes.Own.Enqueue((new HistoryHash(9, 4, 11), 11));
         _hashes.Own.Enqueue((new HistoryHash(5, 10, 11), 11));
         Others(revision => revision == 10 ? Hash(7) : new PeerHash(11, 9, 4, revision));
-        var check = new PeriodicCheck(_hashes, _log);
+        var check = new PeriodicCorruptionCheck(_hashes, _log);
         await check.RunAsync(Cancel);
         await check.RunAsync(Cancel);
         Assert.Equal([10L, 11L], _hashes.Asked);
@@ -127,12 +127,12 @@ public sealed class IntegrityTests
 
     /// <summary>The hash that a compaction leaves may differ from that of the same revision before it.</summary>
     [Fact]
-    public async Task What_is_found_once_and_not_again_raises_nothing()
+    public async Task Mismatch_that_does_not_recur_raises_no_alarm()
     {
         int asked = 0;
         _hashes.Own.Enqueue((Own(7), 10));
         Others(_ => asked++ == 0 ? Hash(8) : Hash(7));
-        await new PeriodicCheck(_hashes, _log).RunAsync(Cancel);
+        await new PeriodicCorruptionCheck(_hashes, _log).RunAsync(Cancel);
         Assert.Equal(2, asked);
         Assert.Empty(_hashes.Corrupt);
         Assert.Contains("same compact revision then hashes must match", _log.Collector.Messages);
@@ -144,7 +144,7 @@ public sealed class IntegrityTests
         _hashes.Own.Enqueue((Own(7), 10));
         Others(Hash(8));
         _hashes.LinearizeFails = EtcdErrors.LeaderChanged;
-        await Assert.ThrowsAsync<EtcdErrorException>(() => new PeriodicCheck(_hashes, _log).RunAsync(Cancel));
+        await Assert.ThrowsAsync<EtcdErrorException>(() => new PeriodicCorruptionCheck(_hashes, _log).RunAsync(Cancel));
         Assert.Empty(_hashes.Corrupt);
     }
 
@@ -165,18 +165,18 @@ public sealed class IntegrityTests
 
     [Theory]
     [MemberData(nameof(OfCompactions))]
-    public async Task Who_is_not_with_the_majority_after_a_compaction_is_named(ulong[] corrupt, object[] answers)
+    public async Task Member_that_differs_from_the_majority_after_a_compaction_is_reported(ulong[] corrupt, object[] answers)
     {
         _hashes.Compactions.Add(Own(7));
         Others(answers);
-        await new CompactionCheck(_hashes, TimeSpan.FromSeconds(7), _log).RunAsync(Cancel);
+        await new CompactionHashCheck(_hashes, TimeSpan.FromSeconds(7), _log).RunAsync(Cancel);
         Assert.Equal(corrupt, _hashes.Corrupt.Select(m => m.Value).Order());
         Assert.Contains("finished compaction hash check", _log.Collector.Messages);
     }
 
     /// <summary>Where nothing is left its hash from before the compaction is another one.</summary>
     [Fact]
-    public async Task Who_has_not_come_to_the_compaction_yet_is_not_accused_however_often_it_is_asked()
+    public async Task Member_that_has_not_reached_the_compaction_is_never_reported()
     {
         MvccStore[] stores = [Emptied(), Emptied(), Emptied()];
         stores[0].CompactNow(3);
@@ -190,7 +190,7 @@ public sealed class IntegrityTests
                 : EtcdErrors.Compacted;
         }
 
-        var check = new CompactionCheck(_hashes, TimeSpan.FromSeconds(7), _log);
+        var check = new CompactionHashCheck(_hashes, TimeSpan.FromSeconds(7), _log);
         await check.RunAsync(Cancel);
         await check.RunAsync(Cancel);
         Assert.Empty(_hashes.Corrupt);
@@ -205,7 +205,7 @@ public sealed class IntegrityTests
     [Fact]
     public async Task A_hash_that_was_equal_everywhere_is_not_asked_for_again()
     {
-        var check = new CompactionCheck(_hashes, TimeSpan.FromSeconds(7), _log);
+        var check = new CompactionHashCheck(_hashes, TimeSpan.FromSeconds(7), _log);
         await check.RunAsync(Cancel);
         Assert.Empty(_log.Collector.Messages);
         _hashes.Compactions.AddRange([new HistoryHash(5, -1, 5), new HistoryHash(7, 5, 10)]);
@@ -224,7 +224,7 @@ public sealed class IntegrityTests
     {
         _hashes.Compactions.AddRange([new HistoryHash(5, -1, 5), new HistoryHash(7, 5, 10)]);
         Others(revision => revision == 10 ? EtcdErrors.FutureRevision : new PeerHash(6, 5, -1, 5));
-        var check = new CompactionCheck(_hashes, TimeSpan.FromSeconds(7), _log);
+        var check = new CompactionHashCheck(_hashes, TimeSpan.FromSeconds(7), _log);
         await check.RunAsync(Cancel);
         await check.RunAsync(Cancel);
         // The newest is asked for again, the older one is done with.
@@ -233,12 +233,12 @@ public sealed class IntegrityTests
     }
 
     [Fact]
-    public async Task Alone_there_is_nothing_to_compare()
+    public async Task Hash_checks_on_a_single_member_report_no_corruption()
     {
         _hashes.Compactions.Add(Own(7));
         _hashes.Own.Enqueue((Own(7), 10));
-        await new CompactionCheck(_hashes, TimeSpan.FromSeconds(7), _log).RunAsync(Cancel);
-        await new PeriodicCheck(_hashes, _log).RunAsync(Cancel);
+        await new CompactionHashCheck(_hashes, TimeSpan.FromSeconds(7), _log).RunAsync(Cancel);
+        await new PeriodicCorruptionCheck(_hashes, _log).RunAsync(Cancel);
         Assert.Empty(_hashes.Corrupt);
     }
 

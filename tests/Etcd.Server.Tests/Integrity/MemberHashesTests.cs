@@ -18,13 +18,13 @@ public sealed class MemberHashesTests
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(7);
 
     [Fact]
-    public async Task Others_are_given_the_time_that_a_hash_takes_here()
+    public async Task Peer_hash_timeout_allows_for_the_local_hash_duration()
     {
         var cluster = new ClusterState(7);
         cluster.Replace([TestCluster.NewMember(1), TestCluster.NewMember(2)], [], null, null);
         var clock = new SlowClock();
         IPeerCalls calls = DispatchProxy.Create<IPeerCalls, Answers>();
-        var hashes = new MemberHashes(new RepairParts
+        var hashes = new MemberHashes(new RepairDependencies
         {
             Self = new MemberId(1),
             Store = new MvccStore(),

@@ -3,7 +3,7 @@ using Etcd.Protocol.Errors;
 using Etcd.Server.Integrity;
 using Etcd.Server.Io;
 using Etcd.Server.Peers;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Tests.Node;
 using Etcd.TestKit.Disk;
@@ -31,56 +31,56 @@ public sealed class RepairAlarmTests
     [InlineData(Case.OneIsBusy)]
     [InlineData(Case.ThisDiskIsFull)]
     [Trait("Category", "CI")]
-    public async Task An_alarm_is_raised_only_if_nobody_can_help(Case what)
+    public async Task Alarm_is_raised_only_if_no_peer_can_repair_the_member(Case what)
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
         cluster.Tick(2);
         TestMember damaged = cluster.Members.Values.First(m => m != leader);
         string file = Path.Combine(TestMember.Folders.Store, "0000000000000001.seg");
-        damaged.Store.ReportDamage(new StoreException(StoreError.Corrupt, "store: lost", file, 30));
+        damaged.Store.ReportCorruption(new StoreException(StoreError.Corrupt, "store: lost", file, 30));
         IPeerCalls calls = DispatchProxy.Create<IPeerCalls, Refusals>();
         var refusals = (Refusals)(object)calls;
         refusals.Answer = url => what switch
         {
             Case.ThisDiskIsFull => Task.FromResult(new PeerState(
-                damaged.Node.Applied, damaged.Node.Term, new MemoryStream([PeerState.Begins, .. new byte[4096]]), new MemoryStream())),
+                damaged.Node.Applied, damaged.Node.Term, new MemoryStream([PeerState.DataMarker, .. new byte[4096]]), new MemoryStream())),
             Case.OneIsBusy when url.Contains($"m{leader.Id.Value}:", StringComparison.Ordinal) => Task.FromException<PeerState>(new PeerBusyException()),
             _ => Task.FromException<PeerState>(new PeerCallException("it is damaged, too")),
         };
         var full = new SimDisk(new SimDiskOptions { CapacityBytes = 0 });
         full.CreateDirectoryDurably(TestMember.Folders.Snapshots);
-        var repair = new StoreRepair(TestRepairParts.Of(cluster, damaged) with { Calls = calls, Files = full });
+        var repair = new StoreRepair(TestRepairDependencies.Of(cluster, damaged) with { Calls = calls, Files = full });
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(TestContext.Current.CancellationToken);
         Task running = repair.RunAsync(stop.Token);
-        repair.OnDamage(new StoreDamage(file, 30, "lost", IsLost: true));
+        repair.OnCorruption(new StoreCorruption(file, 30, "lost", IsLost: true));
         await UntilAsync(() =>
         {
             // What it notes on its disk comes before it asks, and the disk is one thread's.
             if (refusals.Count > 0)
                 cluster.Tick(5);
 
-            return refusals.Count >= 2 * Rounds || !damaged.Alarms.IsQuiet;
+            return refusals.Count >= 2 * Rounds || !damaged.Alarms.IsEmpty;
         }, "all rounds or an alarm");
 
         cluster.Tick(5);
-        Assert.Equal(what != Case.AllAreDamaged, damaged.Alarms.IsQuiet);
+        Assert.Equal(what != Case.AllAreDamaged, damaged.Alarms.IsEmpty);
         Assert.True(refusals.Count > 2);
         await stop.CancelAsync();
         await running;
     }
 
     [Fact]
-    public async Task A_member_that_cannot_lower_its_alarm_after_a_repair_still_stops()
+    public async Task Member_that_cannot_disarm_its_alarm_after_a_repair_still_stops()
     {
         var cluster = new TestCluster(1);
         TestMember member = cluster.Elect();
         // A note about a file that is gone is what a repair leaves.
-        member.Recovered.Store.NoteDamage(new StoreDamage(Path.Combine(TestMember.Folders.Store, "00000000000000ff.seg"), 30, "lost", IsLost: true));
+        member.Recovered.Store.NoteCorruption(new StoreCorruption(Path.Combine(TestMember.Folders.Store, "00000000000000ff.seg"), 30, "lost", IsLost: true));
         member.Crash();
         member.Boot();
         Assert.True(member.Recovered.Store.WasRepaired);
-        var repair = new StoreRepair(TestRepairParts.Of(cluster, member) with { Hashes = new FakeHashes { LinearizeFails = EtcdErrors.Stopped } });
+        var repair = new StoreRepair(TestRepairDependencies.Of(cluster, member) with { Hashes = new FakeHashes { LinearizeFails = EtcdErrors.Stopped } });
         using var stop = new CancellationTokenSource();
 
         Task running = repair.RunAsync(stop.Token);

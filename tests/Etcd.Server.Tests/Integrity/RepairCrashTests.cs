@@ -1,6 +1,6 @@
 using Etcd.Server.Tests.Node;
 using Etcd.TestKit.Disk;
-using static Etcd.Server.Tests.Integrity.DamagedCluster;
+using static Etcd.Server.Tests.Integrity.CorruptibleCluster;
 
 namespace Etcd.Server.Tests.Integrity;
 
@@ -12,7 +12,7 @@ public sealed class RepairCrashTests
     [Theory]
     [MemberData(nameof(Kinds))]
     [Trait("Category", "CI")]
-    public void A_crash_at_any_operation_of_a_repair_leaves_the_damaged_state_or_the_new_one(CrashKind kind)
+    public void A_crash_at_any_operation_of_a_repair_leaves_the_corrupt_state_or_the_new_one(CrashKind kind)
     {
         bool crashed = true;
         int operation = 0;
@@ -29,7 +29,7 @@ public sealed class RepairCrashTests
             damaged.Boot();
             cluster.Tick(30);
             // The entry that hit the damage is replayed and hits it again, or the new state contains it.
-            if (damaged.Node.IsDamaged)
+            if (damaged.Node.IsCorrupt)
             {
                 damagedAgain++;
                 Assert.True(crashed);
@@ -48,7 +48,7 @@ public sealed class RepairCrashTests
     }
 
     [Fact]
-    public void A_full_disk_under_a_repair_leaves_the_damaged_state_until_there_is_room()
+    public void A_full_disk_under_a_repair_leaves_the_corrupt_state_until_there_is_room()
     {
         TestCluster cluster = Start(out TestMember damaged, sizeOfValues: 400_000, keys: 24);
         FlipRecords(damaged);
@@ -59,7 +59,7 @@ public sealed class RepairCrashTests
         cluster.Run();
         AggregateException failure = Assert.Throws<AggregateException>(() => Ended(full));
         Assert.Equal(Server.Io.FileSystemError.NoSpace, Assert.IsType<Server.Io.FileSystemException>(failure.InnerException).Error);
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         Assert.True(damaged.IsUp);
         Assert.Equal(1, damaged.TimesFull);
         damaged.Disk.CapacityBytes = long.MaxValue;

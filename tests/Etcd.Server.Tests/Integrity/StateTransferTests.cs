@@ -24,7 +24,7 @@ public sealed class StateTransferTests : IDisposable
     public void Dispose() => _sent?.Dispose();
 
     [Fact]
-    public async Task A_member_that_comes_nearer_has_all_the_time_that_it_takes()
+    public async Task Transfer_does_not_time_out_while_the_peer_makes_progress()
     {
         TestMember member = Follower();
         Task<TransferResult> taking = TakeAsync(member, ahead: 3);
@@ -42,7 +42,7 @@ public sealed class StateTransferTests : IDisposable
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_member_that_comes_no_nearer_goes_on_without_it()
+    public async Task Transfer_is_abandoned_when_the_peer_makes_no_progress()
     {
         TestMember member = Follower();
         Task<TransferResult> taking = TakeAsync(member, ahead: 3);
@@ -88,9 +88,9 @@ public sealed class StateTransferTests : IDisposable
     }
 
     [Theory]
-    [InlineData(new byte[] { PeerState.Waits }, "the response ended before the state")]
-    [InlineData(new byte[] { PeerState.Waits, 7 }, "the response has 7 where the state should begin")]
-    [InlineData(new byte[] { PeerState.Begins, 1, 2, 3 }, "the received state is incomplete or does not match its hash")]
+    [InlineData(new byte[] { PeerState.KeepAliveMarker }, "the response ended before the state")]
+    [InlineData(new byte[] { PeerState.KeepAliveMarker, 7 }, "the response has 7 where the state should begin")]
+    [InlineData(new byte[] { PeerState.DataMarker, 1, 2, 3 }, "the received state is incomplete or does not match its hash")]
     public async Task A_broken_state_is_refused_with_the_reason(byte[] sent, string reason)
     {
         TestMember member = Follower();
@@ -100,7 +100,7 @@ public sealed class StateTransferTests : IDisposable
     }
 
     [Fact]
-    public async Task A_leader_takes_nothing()
+    public async Task Leader_accepts_no_state_transfer()
     {
         TestMember leader = _cluster.Elect();
         Assert.Equal(TransferResult.Leads, await EndAsync(TakeAsync(leader, ahead: 0)));
@@ -128,13 +128,13 @@ public sealed class StateTransferTests : IDisposable
         }
 
         byte[] content = bytes.ToArray();
-        byte[] sent = [PeerState.Waits, PeerState.Waits, PeerState.Begins, .. content, .. SHA256.HashData(content)];
+        byte[] sent = [PeerState.KeepAliveMarker, PeerState.KeepAliveMarker, PeerState.DataMarker, .. content, .. SHA256.HashData(content)];
         _sent = new SentState(sent);
         return TakeAsync(member, new OneState(() => new PeerState(index, member.Node.Term, _sent, new MemoryStream()) { Bytes = said }));
     }
 
     private Task<TransferResult> TakeAsync(TestMember member, OneState calls) =>
-        new StateTransfer(TestRepairParts.Of(_cluster, member) with { Calls = calls, Log = _log })
+        new StateTransfer(TestRepairDependencies.Of(_cluster, member) with { Calls = calls, Log = _log })
             .TakeFromAsync(_cluster.Members.Values.Select(m => TestCluster.NewMember(m.Id.Value)).First(m => m.Id != member.Id), TestContext.Current.CancellationToken);
 
     // The members work on this thread, until the transfer has ended elsewhere.

@@ -27,7 +27,7 @@ public sealed class StoreRepairClusterTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_followers_cold_file_is_mended_while_clients_go_on()
+    public async Task Cold_file_of_a_follower_is_repaired_while_clients_are_served()
     {
         await using InProcessCluster cluster = await StartAsync(3);
         RunningMember follower = await ColdAsync(cluster, await cluster.WaitForFollowerAsync());
@@ -36,7 +36,7 @@ public sealed class StoreRepairClusterTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task The_leaders_cold_file_is_mended_when_it_has_handed_over()
+    public async Task Cold_file_of_the_leader_is_repaired_after_a_leadership_transfer()
     {
         await using InProcessCluster cluster = await StartAsync(3);
         RunningMember next = await ColdAsync(cluster, await cluster.WaitForFollowerAsync());
@@ -54,7 +54,7 @@ public sealed class StoreRepairClusterTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_member_that_finds_a_damaged_index_at_its_start_is_mended_before_it_serves()
+    public async Task Corrupt_index_found_at_startup_is_repaired_before_serving()
     {
         await using InProcessCluster cluster = await StartAsync(3);
         RunningMember follower = await ColdAsync(cluster, await cluster.WaitForFollowerAsync());
@@ -74,13 +74,13 @@ public sealed class StoreRepairClusterTests
     }
 
     [Fact]
-    public async Task A_member_that_is_alone_raises_an_alarm_about_itself_and_serves_what_is_whole()
+    public async Task Single_member_raises_its_own_alarm_and_serves_intact_data()
     {
         await using InProcessCluster cluster = await StartAsync(1);
         RunningMember alone = await ColdAsync(cluster, cluster["m1"]);
         Damage(cluster, alone);
         await UntilAsync(() => alone.Member.Api.Alarms.Raised.Contains(new RaisedAlarm(alone.Member.MemberId, AlarmKind.Corrupt)), "the alarm");
-        Assert.True(alone.Member.Api.Metrics.Integrity.Damages > 0);
+        Assert.True(alone.Member.Api.Metrics.Integrity.Corruptions > 0);
         Assert.Equal(0, alone.Member.Api.Metrics.Integrity.RepairsFromMembers);
         var maintenance = new MaintenanceService(alone.Member.Api);
         await RefusedAsync(EtcdErrors.Corrupt, () => alone.Member.Api.Proposals.ProposeAsync(RaftCommand.Create(
@@ -95,7 +95,7 @@ public sealed class StoreRepairClusterTests
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", "CI")]
-    public async Task An_alarm_that_others_have_raised_goes_with_the_repair(bool isCompacted)
+    public async Task Alarm_raised_by_peers_is_disarmed_after_the_repair(bool isCompacted)
     {
         await using InProcessCluster cluster = await StartAsync(3);
         RunningMember follower = await ColdAsync(cluster, await cluster.WaitForFollowerAsync());
@@ -118,7 +118,7 @@ public sealed class StoreRepairClusterTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_member_that_ended_between_its_repair_and_its_alarms_end_lowers_it_when_it_is_back()
+    public async Task Member_that_crashed_after_its_repair_disarms_the_alarm_on_restart()
     {
         await using InProcessCluster cluster = await StartAsync(3);
         RunningMember follower = await ColdAsync(cluster, await cluster.WaitForFollowerAsync());
@@ -150,7 +150,7 @@ public sealed class StoreRepairClusterTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task What_an_earlier_life_has_found_is_mended_although_nothing_is_scrubbed()
+    public async Task Corruption_found_before_a_restart_is_repaired_with_scrubbing_disabled()
     {
         await using InProcessCluster cluster = await StartAsync(3, scrubs: false);
         RunningMember follower = await ColdAsync(cluster, await cluster.WaitForFollowerAsync());
@@ -164,7 +164,7 @@ public sealed class StoreRepairClusterTests
     }
 
     [Fact]
-    public async Task A_note_of_damage_that_is_not_there_any_more_goes()
+    public async Task Stale_corruption_record_is_removed()
     {
         await using InProcessCluster cluster = await StartAsync(1, scrubs: false);
         RunningMember alone = await ColdAsync(cluster, cluster["m1"]);
@@ -174,13 +174,13 @@ public sealed class StoreRepairClusterTests
         RunningMember back = await cluster.StartAsync(alone.Name);
         await back.StartedAsync();
         await UntilAsync(() => !File.Exists(NoteOf(cluster, alone.Name)), "the note to go");
-        Assert.Equal((1, 0), (back.Member.Store.Scrubs, back.Member.Api.Metrics.Integrity.Damages));
+        Assert.Equal((1, 0), (back.Member.Store.Scrubs, back.Member.Api.Metrics.Integrity.Corruptions));
     }
 
     /// <summary>A client that saves a damaged member's state gets etcd's error, and nothing that was not written.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_snapshot_of_a_damaged_member_is_data_loss_and_no_other_bytes()
+    public async Task Snapshot_of_a_corrupt_member_fails_with_data_loss_instead_of_wrong_bytes()
     {
         await using InProcessCluster cluster = await StartAsync(1, scrubs: false);
         RunningMember alone = await ColdAsync(cluster, cluster["m1"]);
@@ -208,7 +208,7 @@ public sealed class StoreRepairClusterTests
             Assert.Equal(-1, saved.ToArray().AsSpan().IndexOf("cole value 7"u8));
         }
 
-        Assert.True(host.Member.Store.IsDamaged);
+        Assert.True(host.Member.Store.IsCorrupt);
     }
 
     private static Task<InProcessCluster> StartAsync(int members, bool scrubs = true) => InProcessCluster.StartAsync(members, o => o with
@@ -248,7 +248,7 @@ public sealed class StoreRepairClusterTests
         Task<int> writing = WriteAsync(cluster.Running.Values.First(m => m != damaged), stop.Token);
         string[] files = Damage(cluster, damaged);
         IntegrityMetrics metrics = damaged.Member.Api.Metrics.Integrity;
-        await UntilAsync(() => metrics.Damages > 0, "the damage to be found");
+        await UntilAsync(() => metrics.Corruptions > 0, "the damage to be found");
         await UntilAsync(() => metrics.RepairsFromMembers > 0, "the repair");
         await stop.CancelAsync();
         Assert.True(await writing > 0);
@@ -256,7 +256,7 @@ public sealed class StoreRepairClusterTests
         Assert.Equal("cold value 7", await damaged.GetAsync("cold7"));
         await EqualAsync(cluster);
         await UntilAsync(() => !files.Any(File.Exists), "the damaged files to go");
-        Assert.False(damaged.Member.Store.IsDamaged);
+        Assert.False(damaged.Member.Store.IsCorrupt);
         Assert.Empty(damaged.Member.Api.Alarms.Raised);
         long scrubs = damaged.Member.Store.Scrubs;
         await UntilAsync(() => damaged.Member.Store.Scrubs > scrubs + 1, "another scrub");

@@ -3,7 +3,7 @@ using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage.Disk;
 using Etcd.Server.Tests.Node;
-using static Etcd.Server.Tests.Integrity.DamagedCluster;
+using static Etcd.Server.Tests.Integrity.CorruptibleCluster;
 
 namespace Etcd.Server.Tests.Integrity;
 
@@ -14,18 +14,18 @@ namespace Etcd.Server.Tests.Integrity;
 public sealed class StoreRepairTests
 {
     [Fact]
-    public void A_follower_is_mended_while_others_write()
+    public void Follower_is_repaired_during_writes()
     {
         TestCluster cluster = Start(out TestMember damaged);
         FlipRecords(damaged);
         Assert.Throws<StoreException>(() => ReadAll(damaged));
-        Assert.True(damaged.Store.IsDamaged);
-        Assert.False(damaged.Node.IsDamaged);
+        Assert.True(damaged.Store.IsCorrupt);
+        Assert.False(damaged.Node.IsCorrupt);
         string[] before = Segments(damaged);
         Task<bool> mended = damaged.TakeStateOf(cluster.Leader!, meanwhile: () => Write(cluster, "meanwhile"));
         cluster.Run();
         Assert.True(Ended(mended));
-        Assert.False(damaged.Store.IsDamaged);
+        Assert.False(damaged.Store.IsCorrupt);
         AssertEqual(cluster);
         Assert.Empty(before.Intersect(Segments(damaged)));
         Restart(cluster, damaged);
@@ -34,7 +34,7 @@ public sealed class StoreRepairTests
     }
 
     [Fact]
-    public void A_leader_that_has_handed_over_is_mended()
+    public void Leader_is_repaired_after_a_leadership_transfer()
     {
         TestCluster cluster = Start(out _);
         TestMember damaged = cluster.Leader!;
@@ -51,7 +51,7 @@ public sealed class StoreRepairTests
     }
 
     [Fact]
-    public void An_entry_that_meets_the_damage_is_passed_over_and_nothing_else_is_lost()
+    public void Entry_that_hits_corruption_is_skipped_and_nothing_else_is_lost()
     {
         TestCluster cluster = Start(out TestMember damaged);
         FlipRecords(damaged);
@@ -61,7 +61,7 @@ public sealed class StoreRepairTests
         Write(cluster, "before", run: false);
         ProposeToNeedAll(cluster, "cold", "cole");
         Write(cluster, "behind");
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         Assert.True(damaged.Node.Applied >= applied);
         Assert.True(damaged.Node.Applied < cluster.Leader!.Node.Applied);
         Assert.InRange(damaged.Store.CurrentRevision, revision, revision + 1);
@@ -76,7 +76,7 @@ public sealed class StoreRepairTests
         Task<bool> mended = damaged.TakeStateOf(cluster.Leader!);
         cluster.Run();
         Assert.True(Ended(mended));
-        Assert.False(damaged.Node.IsDamaged);
+        Assert.False(damaged.Node.IsCorrupt);
         AssertEqual(cluster);
         Write(cluster, "later");
         AssertEqual(cluster);
@@ -85,12 +85,12 @@ public sealed class StoreRepairTests
     }
 
     [Fact]
-    public void Changes_of_the_membership_that_are_passed_over_are_known_to_raft()
+    public void Skipped_membership_changes_still_reach_raft()
     {
         TestCluster cluster = Start(out TestMember damaged);
         FlipRecords(damaged);
         Break(cluster);
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         Task<ApplyOutcome> added = cluster.Leader!.Node.ProposeConfChangeAsync(
             ConfChangeCommand.Add(TestCluster.NewMember(4, isLearner: true)));
         cluster.Tick(2);
@@ -108,12 +108,12 @@ public sealed class StoreRepairTests
     }
 
     [Fact]
-    public void A_snapshot_of_the_leader_mends_as_well()
+    public void Leader_snapshot_also_repairs_the_store()
     {
         TestCluster cluster = Start(out TestMember damaged);
         FlipRecords(damaged);
         Break(cluster);
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         cluster.Isolate(damaged);
         for (int i = 0; i < 3 * TestCluster.CatchUpEntries; i++)
             Write(cluster, $"away{i}");
@@ -121,14 +121,14 @@ public sealed class StoreRepairTests
         cluster.Heal();
         cluster.Tick(20);
         Assert.Equal(1, damaged.SnapshotsInstalled);
-        Assert.False(damaged.Node.IsDamaged);
-        Assert.False(damaged.Store.IsDamaged);
+        Assert.False(damaged.Node.IsCorrupt);
+        Assert.False(damaged.Store.IsCorrupt);
         AssertEqual(cluster);
     }
 
     /// <summary>Otherwise the entries would be applied to a state that already contains them.</summary>
     [Fact]
-    public void A_state_is_put_in_place_when_the_entries_that_it_holds_have_been_passed_over()
+    public void State_is_installed_once_the_entries_it_contains_have_been_skipped()
     {
         TestCluster cluster = Start(out TestMember damaged);
         FlipRecords(damaged);
@@ -138,7 +138,7 @@ public sealed class StoreRepairTests
         cluster.Tick(2);
         Task<bool> mended = damaged.TakeStateOf(cluster.Leader!, meanwhile: () => damaged.Node.HoldApply(default));
         cluster.Run();
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         Assert.True(damaged.Node.HoldApply(cluster.Leader!.Node.Applied));
         cluster.Run();
         Assert.True(Ended(mended));
@@ -150,7 +150,7 @@ public sealed class StoreRepairTests
     [InlineData("index")]
     [InlineData("head")]
     [InlineData("missing")]
-    public void A_member_whose_store_cannot_be_opened_votes_and_is_mended(string damage)
+    public void Member_whose_store_cannot_be_opened_votes_and_is_repaired(string damage)
     {
         TestCluster cluster = Start(out TestMember damaged);
         Write(cluster, "since the checkpoint");
@@ -163,7 +163,7 @@ public sealed class StoreRepairTests
         cluster.Tick(30);
         damaged.Boot();
         Assert.Equal(StoreError.Corrupt, damaged.Damage!.Error);
-        Assert.True(damaged.Node.IsDamaged);
+        Assert.True(damaged.Node.IsCorrupt);
         Assert.Equal(2, damaged.Peers.Count);
         Assert.Null(damaged.Get("cold1"));
         cluster.Tick(40);
@@ -195,7 +195,7 @@ public sealed class StoreRepairTests
     }
 
     [Fact]
-    public void A_member_that_is_alone_says_what_is_damaged_and_does_not_start()
+    public void Single_member_reports_the_corruption_and_does_not_start()
     {
         var cluster = new TestCluster(1);
         Fill(cluster);

@@ -12,7 +12,7 @@ public sealed class Crc32CTests
         Assert.Equal(0xE3069283U, Crc32C.Append(0, Encoding.ASCII.GetBytes("123456789")));
 
     [Fact]
-    public void Any_length_is_right()
+    public void Checksum_is_correct_for_any_length()
     {
         byte[] bytes = new byte[10_000];
         new Random(3).NextBytes(bytes);
@@ -27,7 +27,7 @@ public sealed class Crc32CTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void It_does_not_matter_where_data_are_cut() => Seeded.EachRandom(1, random =>
+    public void Checksum_does_not_depend_on_chunk_boundaries() => Seeded.EachRandom(1, random =>
     {
         byte[] bytes = new byte[9000];
         random.NextBytes(bytes);

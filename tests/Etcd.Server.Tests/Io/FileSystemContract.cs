@@ -144,8 +144,8 @@ public abstract class FileSystemContract
     public void A_locked_log_can_be_followed_read_and_purged_but_not_taken()
     {
         using var log = WriteAheadLog.Create(Files, Root, new byte[] { 1 }, new WalOptions { SegmentBytes = 8192, BufferBytes = 4096 });
-        using var tail = new LogTail(Files, Root, new LogIndex(1));
-        using var stalled = new LogTail(Files, Root, new LogIndex(1));
+        using var tail = new WalTailReader(Files, Root, new LogIndex(1));
+        using var stalled = new WalTailReader(Files, Root, new LogIndex(1));
         for (var index = new LogIndex(1); index.Value <= 6; index = index.Next)
         {
             log.Append(new HardState(new Term(1), MemberId.None, index), [new Entry(new Term(1), index, EntryType.Normal, new byte[5000])]);
@@ -155,7 +155,7 @@ public abstract class FileSystemContract
         tail.Read(log.LastIndex, int.MaxValue);
         Assert.Equal(log.LastIndex, tail.Final);
         Assert.Equal(6, WriteAheadLog.Read(Files, Root, WalSnapshotMark.Beginning).Entries.Count);
-        Assert.Equal(WalError.Locked, Assert.Throws<WalException>(() => WriteAheadLog.RequireFree(Files, Root)).Error);
+        Assert.Equal(WalError.Locked, Assert.Throws<WalException>(() => WriteAheadLog.RequireUnlocked(Files, Root)).Error);
 
         Assert.Empty(WalPurge.RunOnce(Files, Root, 1));
         log.ReleaseLockTo(log.LastIndex);
@@ -199,7 +199,7 @@ public abstract class FileSystemContract
     }
 
     [Fact]
-    public void Deleting_says_when_there_is_nothing_or_too_much_to_delete()
+    public void Deleting_a_missing_file_or_a_nonempty_directory_fails()
     {
         Files.CreateDirectory(At("d"));
         Create("d/a", 1);

@@ -107,7 +107,7 @@ public abstract partial class OsFileSystemContract : FileSystemContract, IDispos
 
     /// <summary>Other systems, C libraries and file systems may refuse all such reads.</summary>
     [Fact]
-    public void What_was_just_written_is_read_from_the_cache()
+    public void Recently_written_data_is_read_from_the_cache()
     {
         using IDataFile file = Files.Open(At("a"), FileOpenMode.CreateNew);
         file.WriteAt([1, 2, 3, 4], 0);

@@ -103,7 +103,7 @@ public sealed class SimDiskTests : FileSystemContract
     }
 
     [Fact]
-    public void The_same_seed_tears_alike()
+    public void Same_seed_produces_the_same_torn_writes()
     {
         Assert.Equal(Torn(5), Torn(5));
         Assert.Contains(Enumerable.Range(6, 20), seed => !Torn(5).SequenceEqual(Torn(seed)));

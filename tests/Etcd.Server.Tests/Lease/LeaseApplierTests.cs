@@ -9,7 +9,7 @@ namespace Etcd.Server.Tests.Lease;
 /// <summary>The lease commands of the log, from bytes to outcome.</summary>
 public sealed class LeaseApplierTests
 {
-    private readonly LeaseBench _bench = new();
+    private readonly LeaseHarness _bench = new();
     private readonly LeaseApplier _applier;
     private long _revision = 5;
 
@@ -39,7 +39,7 @@ public sealed class LeaseApplierTests
     public void A_revoke_answers_with_the_revision_of_its_deletes()
     {
         Grant(1, 10);
-        _bench.Leases.Attach(LeaseBench.Id(1), LeaseBench.Key("k"));
+        _bench.Leases.Attach(LeaseHarness.Id(1), LeaseHarness.Key("k"));
         _revision = 8;
 
         ApplyOutcome outcome = Revoke(1);
@@ -50,7 +50,7 @@ public sealed class LeaseApplierTests
     }
 
     [Fact]
-    public void A_checkpoint_passes_over_leases_that_are_gone()
+    public void Checkpoint_skips_missing_leases()
     {
         Grant(1, 100);
         var request = new LeaseCheckpointRequest();
@@ -62,7 +62,7 @@ public sealed class LeaseApplierTests
     }
 
     [Fact]
-    public void Bytes_that_are_no_command_are_not_applied() =>
+    public void Malformed_command_is_not_applied() =>
         Assert.Throws<InvalidProtocolBufferException>(() => _applier.Grant(new byte[] { 0xff }));
 
     private ApplyOutcome Grant(long id, long ttl) => _applier.Grant(new LeaseGrantRequest { ID = id, TTL = ttl }.ToByteArray());

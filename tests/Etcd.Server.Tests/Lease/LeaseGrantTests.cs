@@ -6,7 +6,7 @@ namespace Etcd.Server.Tests.Lease;
 /// <summary>Grants, revokes and keys: what is replicated.</summary>
 public sealed class LeaseGrantTests
 {
-    private readonly LeaseBench _bench = new();
+    private readonly LeaseHarness _bench = new();
 
     [Theory]
     [InlineData(1000, 100, 2)]
@@ -24,7 +24,7 @@ public sealed class LeaseGrantTests
     [InlineData(-5, 2)]
     [InlineData(9_000_000_000, 9_000_000_000)]
     public void Short_ttls_are_raised(long asked, long granted) =>
-        Assert.Equal(new LeaseGrant(LeaseStatus.Ok, granted), _bench.Leases.Grant(LeaseBench.Id(1), asked));
+        Assert.Equal(new LeaseGrant(LeaseStatus.Ok, granted), _bench.Leases.Grant(LeaseHarness.Id(1), asked));
 
     [Fact]
     public void The_largest_ttl_can_be_counted()
@@ -41,8 +41,8 @@ public sealed class LeaseGrantTests
     {
         _bench.Grant(1, 10);
 
-        Assert.Equal(LeaseStatus.TtlTooLarge, _bench.Leases.Grant(LeaseBench.Id(1), 9_000_000_001).Status);
-        Assert.Equal(LeaseStatus.Exists, _bench.Leases.Grant(LeaseBench.Id(1), 10).Status);
+        Assert.Equal(LeaseStatus.TtlTooLarge, _bench.Leases.Grant(LeaseHarness.Id(1), 9_000_000_001).Status);
+        Assert.Equal(LeaseStatus.Exists, _bench.Leases.Grant(LeaseHarness.Id(1), 10).Status);
         Assert.Equal(LeaseStatus.NotFound, _bench.Leases.Grant(LeaseId.None, 10).Status);
     }
 
@@ -51,14 +51,14 @@ public sealed class LeaseGrantTests
     {
         _bench.Grant(7, 10);
         foreach (string key in new[] { "b", "a", "é", "B", "aa" })
-            _bench.Leases.Attach(LeaseBench.Id(7), LeaseBench.Key(key));
+            _bench.Leases.Attach(LeaseHarness.Id(7), LeaseHarness.Key(key));
 
-        _bench.Leases.Attach(LeaseBench.Id(7), LeaseBench.Key("a"));
-        _bench.Leases.Detach(LeaseBench.Id(7), LeaseBench.Key("aa"));
+        _bench.Leases.Attach(LeaseHarness.Id(7), LeaseHarness.Key("a"));
+        _bench.Leases.Detach(LeaseHarness.Id(7), LeaseHarness.Key("aa"));
 
         Assert.Equal(LeaseStatus.Ok, _bench.Revoke(7));
         Assert.Equal("B a b é", Assert.Single(_bench.Deletions));
-        Assert.False(_bench.Leases.Exists(LeaseBench.Id(7)));
+        Assert.False(_bench.Leases.Exists(LeaseHarness.Id(7)));
         Assert.Equal(LeaseStatus.NotFound, _bench.Revoke(7));
     }
 
@@ -79,7 +79,7 @@ public sealed class LeaseGrantTests
         for (int i = 1; i <= 1000; i++)
         {
             _bench.Grant(i, 5);
-            _bench.Leases.Attach(LeaseBench.Id(i), LeaseBench.Key("k" + i));
+            _bench.Leases.Attach(LeaseHarness.Id(i), LeaseHarness.Key("k" + i));
         }
 
         _bench.Leases.Demote();
@@ -101,23 +101,23 @@ public sealed class LeaseGrantTests
         _bench.Grant(1, 5);
         _bench.Revoke(1);
 
-        Assert.Throws<InvariantException>(() => _bench.Leases.Attach(LeaseBench.Id(1), LeaseBench.Key("k")));
-        _bench.Leases.Detach(LeaseBench.Id(1), LeaseBench.Key("k"));
+        Assert.Throws<InvariantException>(() => _bench.Leases.Attach(LeaseHarness.Id(1), LeaseHarness.Key("k")));
+        _bench.Leases.Detach(LeaseHarness.Id(1), LeaseHarness.Key("k"));
     }
 
     [Fact]
-    public void What_is_stored_comes_back()
+    public void Stored_leases_round_trip()
     {
         _bench.Grant(3, 100);
         _bench.Grant(1, 200);
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 40);
-        _bench.Leases.Checkpoint(LeaseBench.Id(99), 40);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 40);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(99), 40);
         IReadOnlyList<LeaseRecord> records = [.. _bench.Leases.Records().OrderBy(r => r.Id.Value)];
-        Assert.Equal([new LeaseRecord(LeaseBench.Id(1), 200, 40), new LeaseRecord(LeaseBench.Id(3), 100, 0)], records);
+        Assert.Equal([new LeaseRecord(LeaseHarness.Id(1), 200, 40), new LeaseRecord(LeaseHarness.Id(3), 100, 0)], records);
 
-        var restarted = new LeaseBench();
+        var restarted = new LeaseHarness();
         restarted.Grant(8, 10);
-        restarted.Leases.Restore([.. records, new LeaseRecord(LeaseBench.Id(5), 1, 0)]);
+        restarted.Leases.Restore([.. records, new LeaseRecord(LeaseHarness.Id(5), 1, 0)]);
         restarted.Leases.Promote(TimeSpan.Zero);
 
         Assert.Equal([5, 1, 3], restarted.Leases.List().Select(id => id.Value));

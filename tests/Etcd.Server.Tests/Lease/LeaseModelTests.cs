@@ -26,7 +26,7 @@ public sealed class LeaseModelTests
     public void The_heap_gives_the_earliest_like_a_sorted_list() => Seeded.EachRandom(1, random =>
     {
         var heap = new ExpiryHeap();
-        List<LeaseEntry> all = [.. Enumerable.Range(1, 300).Select(i => new LeaseEntry(LeaseBench.Id(i), 1))];
+        List<LeaseEntry> all = [.. Enumerable.Range(1, 300).Select(i => new LeaseEntry(LeaseHarness.Id(i), 1))];
         HashSet<LeaseEntry> inside = [];
         for (int i = 0; i < 20_000; i++)
         {
@@ -50,7 +50,7 @@ public sealed class LeaseModelTests
     private sealed class Run(int seed)
     {
         private readonly Random _random = new(seed);
-        private readonly LeaseBench _bench = new();
+        private readonly LeaseHarness _bench = new();
         private readonly Dictionary<long, Model> _model = [];
         private bool _isPrimary;
 
@@ -58,7 +58,7 @@ public sealed class LeaseModelTests
         {
             for (int i = 0; i < 500; i++)
             {
-                Step(LeaseBench.Id(_random.Next(1, 40)));
+                Step(LeaseHarness.Id(_random.Next(1, 40)));
                 Compare();
             }
         }

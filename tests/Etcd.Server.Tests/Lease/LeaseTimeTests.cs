@@ -5,7 +5,7 @@ namespace Etcd.Server.Tests.Lease;
 /// <summary>Time: who counts it, when a lease ends, and what happens around the end.</summary>
 public sealed class LeaseTimeTests
 {
-    private readonly LeaseBench _bench = new();
+    private readonly LeaseHarness _bench = new();
 
     public LeaseTimeTests() => _bench.Leases.Promote(TimeSpan.Zero);
 
@@ -23,11 +23,11 @@ public sealed class LeaseTimeTests
     }
 
     [Fact]
-    public void A_renewal_begins_the_time_anew()
+    public void Renewal_resets_the_TTL()
     {
         _bench.Grant(1, 10);
         _bench.Advance(9);
-        Assert.Equal(new LeaseRenewal(LeaseStatus.Ok, 10), _bench.Leases.Renew(LeaseBench.Id(1)));
+        Assert.Equal(new LeaseRenewal(LeaseStatus.Ok, 10), _bench.Leases.Renew(LeaseHarness.Id(1)));
         Assert.Equal(10, _bench.Remaining(1));
         _bench.Advance(9.5);
         Assert.Empty(_bench.Expired());
@@ -56,21 +56,21 @@ public sealed class LeaseTimeTests
     {
         _bench.Grant(1, 5);
         _bench.Advance(5);
-        Assert.Equal(LeaseStatus.ExpiredPending, _bench.Leases.Renew(LeaseBench.Id(1)).Status);
+        Assert.Equal(LeaseStatus.ExpiredPending, _bench.Leases.Renew(LeaseHarness.Id(1)).Status);
         _bench.Expired();
-        Assert.Equal(LeaseStatus.ExpiredPending, _bench.Leases.Renew(LeaseBench.Id(1)).Status);
+        Assert.Equal(LeaseStatus.ExpiredPending, _bench.Leases.Renew(LeaseHarness.Id(1)).Status);
         _bench.Revoke(1);
-        Assert.Equal(LeaseStatus.NotFound, _bench.Leases.Renew(LeaseBench.Id(1)).Status);
+        Assert.Equal(LeaseStatus.NotFound, _bench.Leases.Renew(LeaseHarness.Id(1)).Status);
     }
 
     [Fact]
     public void A_renewal_just_before_the_revoke_does_not_save_the_lease()
     {
         _bench.Grant(1, 5);
-        Assert.Equal(LeaseStatus.Ok, _bench.Leases.Renew(LeaseBench.Id(1)).Status);
+        Assert.Equal(LeaseStatus.Ok, _bench.Leases.Renew(LeaseHarness.Id(1)).Status);
         _bench.Revoke(1);
 
-        Assert.Equal(LeaseStatus.NotFound, _bench.Leases.Renew(LeaseBench.Id(1)).Status);
+        Assert.Equal(LeaseStatus.NotFound, _bench.Leases.Renew(LeaseHarness.Id(1)).Status);
         _bench.Advance(100);
         Assert.Empty(_bench.Expired());
     }
@@ -89,38 +89,38 @@ public sealed class LeaseTimeTests
     }
 
     [Fact]
-    public void Whoever_waits_for_the_end_is_told_once()
+    public void Lease_waiter_is_notified_once_of_a_revoke_or_demotion()
     {
         List<LeaseEnd> told = [];
         _bench.Grant(1, 5);
         _bench.Grant(2, 5);
-        _bench.Leases.NotifyEnd(LeaseBench.Id(1), told.Add);
-        IDisposable gone = _bench.Leases.NotifyEnd(LeaseBench.Id(1), _ => Assert.Fail("no longer waits"));
+        _bench.Leases.NotifyEnd(LeaseHarness.Id(1), told.Add);
+        IDisposable gone = _bench.Leases.NotifyEnd(LeaseHarness.Id(1), _ => Assert.Fail("no longer waits"));
         gone.Dispose();
         _bench.Revoke(1);
         Assert.Equal([LeaseEnd.Revoked], told);
 
-        _bench.Leases.NotifyEnd(LeaseBench.Id(1), told.Add);
+        _bench.Leases.NotifyEnd(LeaseHarness.Id(1), told.Add);
         Assert.Equal([LeaseEnd.Revoked, LeaseEnd.Revoked], told);
-        _bench.Leases.NotifyEnd(LeaseBench.Id(2), told.Add);
+        _bench.Leases.NotifyEnd(LeaseHarness.Id(2), told.Add);
         _bench.Leases.Demote();
         _bench.Leases.Demote();
-        _bench.Leases.NotifyEnd(LeaseBench.Id(2), told.Add);
+        _bench.Leases.NotifyEnd(LeaseHarness.Id(2), told.Add);
         Assert.Equal([LeaseEnd.Revoked, LeaseEnd.Revoked, LeaseEnd.Demoted, LeaseEnd.Demoted], told);
     }
 
     [Fact]
-    public void Who_is_not_primary_lets_nothing_expire_and_renews_nothing()
+    public void Non_primary_neither_expires_nor_renews_leases()
     {
-        var follower = new LeaseBench();
+        var follower = new LeaseHarness();
         follower.Grant(1, 5);
         follower.Advance(1000);
 
         Assert.Empty(follower.Expired());
-        Assert.Equal(LeaseStatus.NotPrimary, follower.Leases.Renew(LeaseBench.Id(1)).Status);
-        Assert.Equal(LeaseStatus.NotPrimary, follower.Leases.Renew(LeaseBench.Id(2)).Status);
-        Assert.Equal(LeaseStatus.NotPrimary, follower.Leases.TimeToLive(LeaseBench.Id(1), true).Status);
-        Assert.Equal(LeaseStatus.NotFound, follower.Leases.TimeToLive(LeaseBench.Id(2), true).Status);
+        Assert.Equal(LeaseStatus.NotPrimary, follower.Leases.Renew(LeaseHarness.Id(1)).Status);
+        Assert.Equal(LeaseStatus.NotPrimary, follower.Leases.Renew(LeaseHarness.Id(2)).Status);
+        Assert.Equal(LeaseStatus.NotPrimary, follower.Leases.TimeToLive(LeaseHarness.Id(1), true).Status);
+        Assert.Equal(LeaseStatus.NotFound, follower.Leases.TimeToLive(LeaseHarness.Id(2), true).Status);
     }
 
     /// <summary>etcd issue 15247: a leader that was stuck, and deposed meanwhile, revoked all leases when it went on.</summary>
@@ -135,7 +135,7 @@ public sealed class LeaseTimeTests
         Assert.Empty(_bench.Expired());
 
         // And it renews nothing that the new leader counts.
-        Assert.Equal(LeaseStatus.NotPrimary, _bench.Leases.Renew(LeaseBench.Id(1)).Status);
+        Assert.Equal(LeaseStatus.NotPrimary, _bench.Leases.Renew(LeaseHarness.Id(1)).Status);
 
         // As leader again it begins anew rather than with what it counted then.
         _bench.Leases.Promote(TimeSpan.FromSeconds(1));
@@ -154,7 +154,7 @@ public sealed class LeaseTimeTests
         _bench.Leases.Promote(TimeSpan.FromSeconds(1));
         _bench.Advance(10.9);
         Assert.Empty(_bench.Expired());
-        Assert.Equal(LeaseStatus.Ok, _bench.Leases.Renew(LeaseBench.Id(1)).Status);
+        Assert.Equal(LeaseStatus.Ok, _bench.Leases.Renew(LeaseHarness.Id(1)).Status);
     }
 
     /// <summary>etcd issue 9395: each change of leader gave every lease its whole TTL again.</summary>
@@ -163,7 +163,7 @@ public sealed class LeaseTimeTests
     {
         _bench.Grant(1, 600);
         _bench.Grant(2, 600);
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 300);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 300);
         for (int i = 0; i < 3; i++)
         {
             _bench.Leases.Demote();
@@ -173,10 +173,10 @@ public sealed class LeaseTimeTests
         }
 
         // After a renewal the whole TTL counts again, for the next leader once the checkpoint of zero is applied.
-        Assert.Equal(new LeaseRenewal(LeaseStatus.Ok, 600, HasCheckpoint: true), _bench.Leases.Renew(LeaseBench.Id(1)));
+        Assert.Equal(new LeaseRenewal(LeaseStatus.Ok, 600, HasCheckpoint: true), _bench.Leases.Renew(LeaseHarness.Id(1)));
         Assert.Equal(600, _bench.Remaining(1));
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 0);
-        Assert.False(_bench.Leases.Renew(LeaseBench.Id(1)).HasCheckpoint);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 0);
+        Assert.False(_bench.Leases.Renew(LeaseHarness.Id(1)).HasCheckpoint);
         _bench.Leases.Demote();
         _bench.Leases.Promote(TimeSpan.FromSeconds(1));
         Assert.Equal(601, _bench.Remaining(1));
@@ -186,16 +186,16 @@ public sealed class LeaseTimeTests
     public void Time_to_live_counts_down_and_shows_keys_when_asked()
     {
         _bench.Grant(1, 10);
-        _bench.Leases.Attach(LeaseBench.Id(1), LeaseBench.Key("b"));
-        _bench.Leases.Attach(LeaseBench.Id(1), LeaseBench.Key("a"));
+        _bench.Leases.Attach(LeaseHarness.Id(1), LeaseHarness.Key("b"));
+        _bench.Leases.Attach(LeaseHarness.Id(1), LeaseHarness.Key("a"));
         _bench.Advance(0.1);
 
-        LeaseTimeToLive found = _bench.Leases.TimeToLive(LeaseBench.Id(1), withKeys: true);
+        LeaseTimeToLive found = _bench.Leases.TimeToLive(LeaseHarness.Id(1), withKeys: true);
         Assert.Equal((LeaseStatus.Ok, 9L, 10L), (found.Status, found.RemainingSeconds, found.GrantedSeconds));
         Assert.Equal(["a", "b"], found.Keys.Select(k => System.Text.Encoding.UTF8.GetString(k.Span)));
-        Assert.Empty(_bench.Leases.TimeToLive(LeaseBench.Id(1), withKeys: false).Keys);
+        Assert.Empty(_bench.Leases.TimeToLive(LeaseHarness.Id(1), withKeys: false).Keys);
 
-        LeaseTimeToLive unknown = _bench.Leases.TimeToLive(LeaseBench.Id(9), withKeys: true);
+        LeaseTimeToLive unknown = _bench.Leases.TimeToLive(LeaseHarness.Id(9), withKeys: true);
         Assert.Equal((LeaseStatus.NotFound, -1L, 0L), (unknown.Status, unknown.RemainingSeconds, unknown.GrantedSeconds));
         _bench.Advance(13);
         Assert.Equal(-3, _bench.Remaining(1));
@@ -207,12 +207,12 @@ public sealed class LeaseTimeTests
     /// </summary>
     /// <summary>Their owners could not renew them while the cluster had another state.</summary>
     [Fact]
-    public void Leases_of_a_restored_snapshot_begin_with_their_whole_time()
+    public void Leases_of_a_restored_snapshot_get_their_full_TTL()
     {
         _bench.Leases.Promote(TimeSpan.Zero);
         _bench.Grant(1, 100);
         _bench.Advance(90);
-        _bench.Leases.Switch([new LeaseRecord(LeaseBench.Id(1), 100, 5), new LeaseRecord(LeaseBench.Id(2), 200, 5)], []);
+        _bench.Leases.Switch([new LeaseRecord(LeaseHarness.Id(1), 100, 5), new LeaseRecord(LeaseHarness.Id(2), 200, 5)], []);
         Assert.Equal((100, 200), (_bench.Remaining(1), _bench.Remaining(2)));
         _bench.Leases.Promote(TimeSpan.Zero);
         Assert.Equal((100, 200), (_bench.Remaining(1), _bench.Remaining(2)));
@@ -230,12 +230,12 @@ public sealed class LeaseTimeTests
         // Also if this member ceases to be primary and begins again meanwhile.
         _bench.Leases.Demote();
         _bench.Leases.Promote(TimeSpan.Zero);
-        LeaseRenewal renewal = _bench.Leases.Renew(LeaseBench.Id(1));
+        LeaseRenewal renewal = _bench.Leases.Renew(LeaseHarness.Id(1));
         Assert.True(renewal.HasCheckpoint);
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 699);
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 0);
-        _bench.Leases.EndCheckpoint(LeaseBench.Id(1), renewal);
-        Assert.False(_bench.Leases.Renew(LeaseBench.Id(1)).HasCheckpoint);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 699);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 0);
+        _bench.Leases.EndCheckpoint(LeaseHarness.Id(1), renewal);
+        Assert.False(_bench.Leases.Renew(LeaseHarness.Id(1)).HasCheckpoint);
     }
 
     /// <summary>The zero of one renewal is not behind a remainder that was computed after that renewal.</summary>
@@ -245,13 +245,13 @@ public sealed class LeaseTimeTests
         _bench.Grant(1, 1000);
         _bench.Advance(300);
         Assert.Equal([700], Noted());
-        LeaseRenewal early = _bench.Leases.Renew(LeaseBench.Id(1));
+        LeaseRenewal early = _bench.Leases.Renew(LeaseHarness.Id(1));
         _bench.Advance(300);
         Assert.Equal([700], Noted());
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 700);
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 0);
-        _bench.Leases.EndCheckpoint(LeaseBench.Id(1), early);
-        Assert.True(_bench.Leases.Renew(LeaseBench.Id(1)).HasCheckpoint);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 700);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 0);
+        _bench.Leases.EndCheckpoint(LeaseHarness.Id(1), early);
+        Assert.True(_bench.Leases.Renew(LeaseHarness.Id(1)).HasCheckpoint);
     }
 
     /// <summary>The log gets what was left of a lease after that one was revoked and its id granted again.</summary>
@@ -264,10 +264,10 @@ public sealed class LeaseTimeTests
         _bench.Revoke(1);
         _bench.Grant(1, 2000);
         Assert.Empty(Noted());
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 700);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 700);
         Assert.True(_bench.Leases.HasDue);
         Assert.Equal([0], Noted());
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 0);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 0);
         Assert.False(_bench.Leases.HasDue);
         _bench.Leases.Demote();
         _bench.Leases.Promote(TimeSpan.Zero);
@@ -280,16 +280,16 @@ public sealed class LeaseTimeTests
     {
         const long Granted = 1_800_000_000;
         _bench.Leases.Demote();
-        _bench.Leases.Grant(LeaseBench.Id(1), 2000, Granted);
-        _bench.Leases.Grant(LeaseBench.Id(2), 2000, Granted);
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 700, Granted + 2);
-        _bench.Leases.Checkpoint(LeaseBench.Id(2), 700, Granted + 1300);
+        _bench.Leases.Grant(LeaseHarness.Id(1), 2000, Granted);
+        _bench.Leases.Grant(LeaseHarness.Id(2), 2000, Granted);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 700, Granted + 2);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(2), 700, Granted + 1300);
         _bench.Leases.Promote(TimeSpan.Zero);
 
         Assert.Equal(2000, _bench.Remaining(1));
         Assert.Equal(700, _bench.Remaining(2));
         Assert.Equal([0], Noted());
-        _bench.Leases.Checkpoint(LeaseBench.Id(1), 0, Granted + 3);
+        _bench.Leases.Checkpoint(LeaseHarness.Id(1), 0, Granted + 3);
         _bench.Leases.Demote();
         _bench.Leases.Promote(TimeSpan.Zero);
         Assert.False(_bench.Leases.HasDue);
@@ -308,14 +308,14 @@ public sealed class LeaseTimeTests
     }
 
     [Fact]
-    public void Leases_are_listed_by_what_is_left()
+    public void Leases_are_listed_by_remaining_TTL()
     {
         _bench.Grant(1, 30);
         _bench.Grant(2, 10);
         _bench.Grant(3, 20);
         _bench.Grant(4, 10);
         _bench.Advance(5);
-        _bench.Leases.Renew(LeaseBench.Id(2));
+        _bench.Leases.Renew(LeaseHarness.Id(2));
 
         Assert.Equal([4, 2, 3, 1], _bench.Leases.List().Select(id => id.Value));
     }
@@ -377,7 +377,7 @@ public sealed class LeaseTimeTests
     }
 
     [Fact]
-    public void It_is_run_by_ticks_while_primary_and_not_at_all_otherwise()
+    public void Lease_timer_runs_on_ticks_only_while_primary()
     {
         Assert.Equal(TimeSpan.FromMilliseconds(500), _bench.Leases.RunOnce([]));
         _bench.Leases.Demote();

@@ -31,11 +31,11 @@ public sealed class LifecycleRulesTests
     [InlineData("", true, false, "Diverged")]
     public void A_new_sole_voter_starts_no_second_cluster_beside_peers_that_it_does_not_list(string terms, bool isNew, bool alerts, string fault)
     {
-        var facts = new OpenFacts(Report(1, terms, 1), [At(2, Report(2, Continued, 1, 2, 3))]) { IsNew = isNew, HasServed = true };
+        var facts = new OpenedDataFacts(Report(1, terms, 1), [At(2, Report(2, Continued, 1, 2, 3))]) { IsNew = isNew, HasServed = true };
 
-        Decision decision = LifecycleRules.Decide(Flags(false) with { InitialCluster = $"m1={Url(1)}" }, facts);
+        LifecycleDecision lifecycleDecision = LifecycleRules.Decide(Flags(false) with { InitialCluster = $"m1={Url(1)}" }, facts);
 
-        Assert.Equal((fault, alerts), ($"{decision.Fault}", decision.Rivals.Count > 0));
+        Assert.Equal((fault, alerts), ($"{lifecycleDecision.Fault}", lifecycleDecision.ConflictingPeers.Count > 0));
     }
 
     [Fact]
@@ -49,11 +49,11 @@ public sealed class LifecycleRulesTests
     [InlineData(Refounded, Continued, true)]
     public void A_member_that_is_left_over_from_an_earlier_cluster_stops_nobody_and_is_reported(string terms, string earlier, bool hasQuorum)
     {
-        Sighting stray = At(3, Report(3, earlier, 3) with { Removed = [1, 2], HasQuorum = hasQuorum, Since = long.MaxValue });
+        ProbeResult stray = At(3, Report(3, earlier, 3) with { Removed = [1, 2], HasQuorum = hasQuorum, Since = long.MaxValue });
 
-        Decision decision = LifecycleRules.Decide(Flags(true), new OpenFacts(Report(1, terms, 1, 2, 3), [stray]));
+        LifecycleDecision lifecycleDecision = LifecycleRules.Decide(Flags(true), new OpenedDataFacts(Report(1, terms, 1, 2, 3), [stray]));
 
-        Assert.Equal((NextStep.Resume, stray), (decision.Step, Assert.Single(decision.Rivals)));
+        Assert.Equal((LifecycleStep.Resume, stray), (lifecycleDecision.Step, Assert.Single(lifecycleDecision.ConflictingPeers)));
     }
 
     [Theory]
@@ -78,10 +78,10 @@ public sealed class LifecycleRulesTests
     [InlineData(Restored, 0, "Diverged")]
     public void A_recovered_member_yields_at_its_start_unless_the_strangers_are_known_to_be_older(string terms, long since, string fault)
     {
-        Sighting[] strangers = [.. Enumerable.Range(2, 2).Select(id => At(id, Report(id, terms, 1, 2, 3) with { Since = since }))];
+        ProbeResult[] strangers = [.. Enumerable.Range(2, 2).Select(id => At(id, Report(id, terms, 1, 2, 3) with { Since = since }))];
         MemberReport own = Report(9, Forced, 9) with { Members = [new(9, "m1", [Url(1)], IsLearner: false)], Removed = [1, 2, 3], Since = 20 };
 
-        Assert.Equal(fault, $"{LifecycleRules.Decide(Flags(true), new OpenFacts(own, strangers)).Fault}");
+        Assert.Equal(fault, $"{LifecycleRules.Decide(Flags(true), new OpenedDataFacts(own, strangers)).Fault}");
     }
 
     [Fact]
@@ -96,9 +96,9 @@ public sealed class LifecycleRulesTests
     [InlineData(9, 2, true, "")]
     public void A_forced_copy_counts_only_at_its_own_url_if_that_is_of_this_deployment(int forcedAt, int runsAt, bool isAuto, string fault)
     {
-        Sighting forced = At(runsAt, Report(forcedAt, Forced, forcedAt) with { Removed = [1] });
+        ProbeResult forced = At(runsAt, Report(forcedAt, Forced, forcedAt) with { Removed = [1] });
 
-        Assert.Equal(fault, $"{LifecycleRules.Decide(Flags(isAuto), new OpenFacts(Report(1, Continued, 1, 2, 4), [forced])).Fault}");
+        Assert.Equal(fault, $"{LifecycleRules.Decide(Flags(isAuto), new OpenedDataFacts(Report(1, Continued, 1, 2, 4), [forced])).Fault}");
     }
 
     [Theory]
@@ -140,14 +140,14 @@ public sealed class LifecycleRulesTests
     [InlineData("Removed", "Removed")]
     public void A_stored_verdict_keeps_its_kind(string fault, string state)
     {
-        var verdict = new Verdict(Enum.Parse<HistoryFault>(fault), "a: b", new MemberId(1), 7);
+        var historyVerdict = new HistoryVerdict(Enum.Parse<HistoryFault>(fault), "a: b", new MemberId(1), 7);
 
-        Assert.Equal((verdict, state), (Verdict.Parse(verdict.Format()), $"{verdict.State}"));
+        Assert.Equal((historyVerdict, state), (HistoryVerdict.Parse(historyVerdict.Format()), $"{historyVerdict.State}"));
     }
 
     [Fact]
     public void A_verdict_of_the_previous_release_is_read() =>
-        Assert.Equal(new Verdict(HistoryFault.RolledBack, "member 1 has acknowledged entry 9"), Verdict.Parse("RolledBack member 1 has acknowledged entry 9"));
+        Assert.Equal(new HistoryVerdict(HistoryFault.RolledBack, "member 1 has acknowledged entry 9"), HistoryVerdict.Parse("RolledBack member 1 has acknowledged entry 9"));
 
     private static string Url(int id) => $"https://m{id}:2380";
 
@@ -170,8 +170,8 @@ public sealed class LifecycleRulesTests
         Members = [.. voters.Select(static v => new ReportedMember((ulong)v, $"m{v}", [Url(v)], IsLearner: false))],
     };
 
-    private static Sighting At(int address, MemberReport peer) => new("peer", [Url(address)], peer);
+    private static ProbeResult At(int address, MemberReport peer) => new("peer", [Url(address)], peer);
 
     private static string Judge(ServerOptions flags, MemberReport own, params MemberReport[] peers) =>
-        $"{LifecycleRules.Decide(flags, new OpenFacts(own, [.. peers.Select(static peer => At((int)peer.Member, peer))]) { HasServed = true }).Fault}";
+        $"{LifecycleRules.Decide(flags, new OpenedDataFacts(own, [.. peers.Select(static peer => At((int)peer.Member, peer))]) { HasServed = true }).Fault}";
 }

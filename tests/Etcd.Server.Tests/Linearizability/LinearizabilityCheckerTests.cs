@@ -31,7 +31,7 @@ public sealed class LinearizabilityCheckerTests
     ]));
 
     [Fact]
-    public void A_read_of_what_was_overwritten_before_it_began_is_refused() => Assert.NotNull(LinearizabilityChecker.Check(
+    public void Stale_read_is_rejected() => Assert.NotNull(LinearizabilityChecker.Check(
     [
         Put("a", "1", 0, 10, revision: 2),
         Put("a", "2", 20, 30, revision: 3),
@@ -64,19 +64,19 @@ public sealed class LinearizabilityCheckerTests
     [Fact]
     public void Two_transactions_that_compare_with_the_same_revision_cannot_both_win() => Assert.NotNull(LinearizabilityChecker.Check(
     [
-        CompareAndPut("a", "1", expected: 0, 0, 100, new KvAnswer(2, true, null)),
-        CompareAndPut("a", "2", expected: 0, 0, 100, new KvAnswer(3, true, null)),
+        CompareAndPut("a", "1", expected: 0, 0, 100, new KvCallResult(2, true, null)),
+        CompareAndPut("a", "2", expected: 0, 0, 100, new KvCallResult(3, true, null)),
     ]));
 
     [Fact]
-    public void A_transaction_that_lost_read_what_won() => Assert.Null(LinearizabilityChecker.Check(
+    public void Failed_transaction_reads_the_winning_write() => Assert.Null(LinearizabilityChecker.Check(
     [
-        CompareAndPut("a", "1", expected: 0, 0, 100, new KvAnswer(2, true, null)),
-        CompareAndPut("a", "2", expected: 0, 0, 100, new KvAnswer(2, false, new KvEntry("1", 2, 2, 1))),
+        CompareAndPut("a", "1", expected: 0, 0, 100, new KvCallResult(2, true, null)),
+        CompareAndPut("a", "2", expected: 0, 0, 100, new KvCallResult(2, false, new KvEntry("1", 2, 2, 1))),
     ]));
 
     [Fact]
-    public void A_write_without_an_answer_may_have_been_carried_out_late_or_never()
+    public void A_write_without_a_response_may_have_been_carried_out_late_or_never()
     {
         KvOperation unknown = Unknown(KvOperationKind.Put, "a", "1", 0);
         Assert.Null(LinearizabilityChecker.Check([unknown, Get("a", 10, 20, revision: 1, null)]));
@@ -87,7 +87,7 @@ public sealed class LinearizabilityCheckerTests
     }
 
     [Fact]
-    public void A_write_without_an_answer_is_not_carried_out_twice() => Assert.NotNull(LinearizabilityChecker.Check(
+    public void A_write_without_a_response_is_not_carried_out_twice() => Assert.NotNull(LinearizabilityChecker.Check(
     [
         Unknown(KvOperationKind.Put, "a", "1", 0),
         Get("a", 10, 20, revision: 2, new KvEntry("1", 2, 2, 1)),
@@ -96,7 +96,7 @@ public sealed class LinearizabilityCheckerTests
     ]));
 
     [Fact]
-    public void A_write_takes_no_place_before_its_call() => Assert.NotNull(LinearizabilityChecker.Check(
+    public void Write_cannot_take_effect_before_its_call() => Assert.NotNull(LinearizabilityChecker.Check(
     [
         Get("a", 0, 10, revision: 2, new KvEntry("1", 2, 2, 1)),
         Put("a", "1", 20, 30, revision: 2),
@@ -139,16 +139,16 @@ public sealed class LinearizabilityCheckerTests
         [new KvEvent(2, "a", "1"), new KvEvent(3, "a", "3")]));
 
     private static KvOperation Put(string key, string value, long from, long to, long revision) =>
-        new(KvOperationKind.Put, key, value, 0, from, to, new KvAnswer(revision, true, null));
+        new(KvOperationKind.Put, key, value, 0, from, to, new KvCallResult(revision, true, null));
 
     private static KvOperation Delete(string key, long from, long to, long revision, bool found) =>
-        new(KvOperationKind.Delete, key, null, 0, from, to, new KvAnswer(revision, found, null));
+        new(KvOperationKind.Delete, key, null, 0, from, to, new KvCallResult(revision, found, null));
 
     private static KvOperation Get(string key, long from, long to, long revision, KvEntry? found) =>
-        new(KvOperationKind.Get, key, null, 0, from, to, new KvAnswer(revision, true, found));
+        new(KvOperationKind.Get, key, null, 0, from, to, new KvCallResult(revision, true, found));
 
-    private static KvOperation CompareAndPut(string key, string value, long expected, long from, long to, KvAnswer answer) =>
-        new(KvOperationKind.CompareAndPut, key, value, expected, from, to, answer);
+    private static KvOperation CompareAndPut(string key, string value, long expected, long from, long to, KvCallResult result) =>
+        new(KvOperationKind.CompareAndPut, key, value, expected, from, to, result);
 
     private static KvOperation Unknown(KvOperationKind kind, string key, string value, long from) =>
         new(kind, key, value, 0, from, null, null);

@@ -36,15 +36,15 @@ internal static class RandomHistory
             KvEntry? before = keys.GetValueOrDefault(operation.Key);
             bool guessesRight = random.Next(2) == 0;
             long expected = operation.Kind == KvOperationKind.CompareAndPut ? (guessesRight ? before?.ModRevision ?? 0 : 1_000_000) : 0;
-            KvAnswer answer = new(revision, true, operation.Kind == KvOperationKind.Get ? before : null);
+            KvCallResult result = new(revision, true, operation.Kind == KvOperationKind.Get ? before : null);
             long last = revision;
             if (happens)
-                answer = Carry(operation, keys, before, guessesRight, ref revision);
+                result = Carry(operation, keys, before, guessesRight, ref revision);
 
             if (revision != last)
                 events.Add(new KvEvent(revision, operation.Key, operation.Value));
 
-            history.Add(operation with { ExpectedModRevision = expected, Answer = operation.Returned is null ? null : answer });
+            history.Add(operation with { ExpectedModRevision = expected, Result = operation.Returned is null ? null : result });
         }
 
         return (history, events);
@@ -54,35 +54,35 @@ internal static class RandomHistory
     public static List<KvOperation>? Falsify(List<KvOperation> history, int seed)
     {
         var random = new Random(seed);
-        var candidates = history.Where(o => o is { Kind: KvOperationKind.Get, Answer: not null }
-            && history.Any(w => w.Kind == KvOperationKind.Put && w.Answer is not null && w.Returned < o.Invoked)).ToList();
+        var candidates = history.Where(o => o is { Kind: KvOperationKind.Get, Result: not null }
+            && history.Any(w => w.Kind == KvOperationKind.Put && w.Result is not null && w.Returned < o.Invoked)).ToList();
         if (candidates.Count == 0)
             return null;
 
         KvOperation read = candidates[random.Next(candidates.Count)];
-        KvOperation write = history.Where(w => w.Kind == KvOperationKind.Put && w.Answer is not null && w.Returned < read.Invoked)
-            .MaxBy(w => w.Answer!.Revision)!;
-        return [.. history.Select(o => ReferenceEquals(o, read) ? o with { Answer = o.Answer! with { Revision = write.Answer!.Revision - 1 } } : o)];
+        KvOperation write = history.Where(w => w.Kind == KvOperationKind.Put && w.Result is not null && w.Returned < read.Invoked)
+            .MaxBy(w => w.Result!.Revision)!;
+        return [.. history.Select(o => ReferenceEquals(o, read) ? o with { Result = o.Result! with { Revision = write.Result!.Revision - 1 } } : o)];
     }
 
-    private static KvAnswer Carry(
+    private static KvCallResult Carry(
         KvOperation operation, Dictionary<string, KvEntry> keys, KvEntry? before, bool guessesRight, ref long revision)
     {
         switch (operation.Kind)
         {
             case KvOperationKind.Get:
-                return new KvAnswer(revision, true, before);
+                return new KvCallResult(revision, true, before);
             case KvOperationKind.Delete when before is null:
-                return new KvAnswer(revision, false, null);
+                return new KvCallResult(revision, false, null);
             case KvOperationKind.Delete:
                 keys.Remove(operation.Key);
-                return new KvAnswer(++revision, true, null);
+                return new KvCallResult(++revision, true, null);
             case KvOperationKind.CompareAndPut when !guessesRight:
-                return new KvAnswer(revision, false, before);
+                return new KvCallResult(revision, false, before);
             default:
                 revision++;
                 keys[operation.Key] = new KvEntry(operation.Value!, before?.CreateRevision ?? revision, revision, (before?.Version ?? 0) + 1);
-                return new KvAnswer(revision, true, null);
+                return new KvCallResult(revision, true, null);
         }
     }
 }

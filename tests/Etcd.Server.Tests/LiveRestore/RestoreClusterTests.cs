@@ -38,11 +38,11 @@ public sealed class RestoreClusterTests
             RaftCommandKind.LeaseRevoke, new LeaseRevokeRequest { ID = lease.Value }.ToByteArray()));
         LeaseId second = await one.GrantAsync(600);
 
-        PreparedSnapshot prepared = await other.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), snapshot.Length, Cancel);
+        PreparedSnapshot prepared = await other.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), snapshot.Length, Cancel);
         Assert.Equal((saved, 3L), (prepared.Revision, prepared.Keys));
         Assert.Equal("new", await other.GetAsync("kept"));
         long before = other.Member.Revision;
-        SwitchedState switched = await one.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel);
+        SwitchedState switched = await one.Member.Api.LiveRestores.SwitchAsync(prepared.Id, Cancel);
         Assert.Equal(before, switched.ReplacedRevision);
         Assert.True(switched.Revision > before);
 
@@ -58,7 +58,7 @@ public sealed class RestoreClusterTests
         }
 
         // The leader keeps the time of the leases that have come, and ends them with their keys.
-        Assert.Equal(600, await other.Member.Api.LeaseTime.RenewAsync(lease, Cancel));
+        Assert.Equal(600, await other.Member.Api.LeaseRenewals.RenewAsync(lease, Cancel));
         await one.Member.Api.Proposals.ProposeAsync(RaftCommand.Create(
             RaftCommandKind.LeaseRevoke, new LeaseRevokeRequest { ID = lease.Value }.ToByteArray()));
         Assert.Null(await other.GetAsync("leased"));
@@ -67,7 +67,7 @@ public sealed class RestoreClusterTests
         await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0), "the files to be deleted");
 
         // It is used up.
-        RestoreException again = await Assert.ThrowsAsync<RestoreException>(() => one.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel));
+        RestoreException again = await Assert.ThrowsAsync<RestoreException>(() => one.Member.Api.LiveRestores.SwitchAsync(prepared.Id, Cancel));
         Assert.Equal(RestoreRefusal.NotFound, again.Why);
         Assert.Equal("newer", await one.GetAsync("kept"));
     }
@@ -81,14 +81,14 @@ public sealed class RestoreClusterTests
         await leader.PutAsync("k", "old");
         byte[] snapshot = await SavedSnapshot.OfAsync(leader.Member);
         await leader.PutAsync("k", "new");
-        PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot prepared = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         await cluster.KillAsync(leader.Name);
         RunningMember other = cluster.Running.Values.First();
         await UntilAsync(async () =>
         {
             try
             {
-                await other.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel);
+                await other.Member.Api.LiveRestores.SwitchAsync(prepared.Id, Cancel);
                 return true;
             }
             catch (Protocol.Errors.EtcdErrorException)
@@ -116,14 +116,14 @@ public sealed class RestoreClusterTests
         await leader.PutAsync("k", "old");
         byte[] snapshot = await SavedSnapshot.OfAsync(leader.Member);
         await leader.PutAsync("k", "new");
-        PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot prepared = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         RunningMember follower = cluster.Running.Values.First(m => m != leader);
         await cluster.KillAsync(follower.Name);
         File.Delete(Assert.Single(Files(cluster, follower.Name)));
 
-        await leader.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel);
+        await leader.Member.Api.LiveRestores.SwitchAsync(prepared.Id, Cancel);
         RunningMember back = await cluster.StartAsync(follower.Name);
-        await UntilAsync(() => back.GetHere("k") == "old" && !back.Member.Node.IsDamaged, "the state of another member");
+        await UntilAsync(() => back.GetHere("k") == "old" && !back.Member.Node.IsCorrupt, "the state of another member");
         Assert.Single(await HashesAsync(cluster));
     }
 
@@ -137,17 +137,17 @@ public sealed class RestoreClusterTests
         using var client = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
         IAsyncEnumerable<ReadOnlyMemory<byte>> half = SavedSnapshot.Pieces(
             snapshot, 4096, at => at > snapshot.Length / 2 ? client.CancelAsync() : Task.CompletedTask);
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => leader.Member.Api.Restores.PrepareAsync(half, snapshot.Length, client.Token));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => leader.Member.Api.LiveRestores.PrepareAsync(half, snapshot.Length, client.Token));
         await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0), "no files");
 
         // A later one takes the place of the one before, and can be discarded.
-        PreparedSnapshot first = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
-        PreparedSnapshot second = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot first = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot second = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         Assert.True(second.Id > first.Id);
         await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 1), "one file");
-        await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(first.Id, Cancel));
-        await leader.Member.Api.Restores.DiscardAsync(second.Id, Cancel);
-        await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(second.Id, Cancel));
+        await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.LiveRestores.SwitchAsync(first.Id, Cancel));
+        await leader.Member.Api.LiveRestores.DiscardAsync(second.Id, Cancel);
+        await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.LiveRestores.SwitchAsync(second.Id, Cancel));
         await UntilAsync(() => cluster.Running.Keys.All(name => Files(cluster, name).Length == 0), "no files again");
     }
 
@@ -160,15 +160,15 @@ public sealed class RestoreClusterTests
         await leader.PutAsync("k", "old");
         byte[] snapshot = await SavedSnapshot.OfAsync(leader.Member);
         await leader.PutAsync("k", "new");
-        PreparedSnapshot used = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
-        await leader.Member.Api.Restores.SwitchAsync(used.Id, Cancel);
-        PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot used = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        await leader.Member.Api.LiveRestores.SwitchAsync(used.Id, Cancel);
+        PreparedSnapshot prepared = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
         await UntilAsync(() => leader.Member.ClusterVersion is not null, "a version");
         await leader.Cluster.MemberAdd(new MemberAddRequest { PeerURLs = { cluster.Name("m2") }, IsLearner = true }, new TestCall(Cancel));
-        RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel));
+        RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.LiveRestores.SwitchAsync(prepared.Id, Cancel));
         Assert.Equal(RestoreRefusal.NotFound, refused.Why);
         refused = await Assert.ThrowsAsync<RestoreException>(
-            () => leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel));
+            () => leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel));
         Assert.Contains("has not started yet", refused.Message, StringComparison.Ordinal);
 
         RunningMember learner = await cluster.StartAsync("m2", Server.Hosting.Flags.InitialClusterState.Existing);

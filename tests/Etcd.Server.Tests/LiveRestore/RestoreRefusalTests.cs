@@ -19,7 +19,7 @@ public sealed class RestoreRefusalTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_snapshot_that_is_damaged_or_none_is_refused()
+    public async Task Corrupt_or_invalid_snapshot_is_refused()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(1);
         RunningMember member = await cluster.WaitForLeaderAsync();
@@ -54,7 +54,7 @@ public sealed class RestoreRefusalTests
 
         await RequireNothingAsync(cluster);
         Assert.Equal(new string('v', 500), await member.GetAsync("k7"));
-        PreparedSnapshot prepared = await member.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(whole), whole.Length, Cancel);
+        PreparedSnapshot prepared = await member.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(whole), whole.Length, Cancel);
         Assert.Equal(50, prepared.Keys);
     }
 
@@ -102,7 +102,7 @@ public sealed class RestoreRefusalTests
         }
 
         await RequireNothingAsync(cluster);
-        await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(small), 0, Cancel);
+        await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(small), 0, Cancel);
     }
 
     [Fact]
@@ -133,7 +133,7 @@ public sealed class RestoreRefusalTests
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
         RunningMember leader = await cluster.WaitForLeaderAsync();
         byte[] snapshot = await SavedSnapshot.OfAsync(leader.Member);
-        PreparedSnapshot prepared = await leader.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot prepared = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
 
         RunningMember older = cluster.Running.Values.First(m => m != leader);
         await AnnounceAsync(leader, AttributesOfOlderVersion(older.Member.MemberId, older.Name));
@@ -144,7 +144,7 @@ public sealed class RestoreRefusalTests
 
         // No command could end it any more.
         await RequireNothingAsync(cluster);
-        refused = await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.Restores.SwitchAsync(prepared.Id, Cancel));
+        refused = await Assert.ThrowsAsync<RestoreException>(() => leader.Member.Api.LiveRestores.SwitchAsync(prepared.Id, Cancel));
         Assert.Equal(RestoreRefusal.NotFound, refused.Why);
     }
 
@@ -154,32 +154,32 @@ public sealed class RestoreRefusalTests
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(2);
         RunningMember asked = cluster["m1"], older = cluster["m2"];
-        IRestores restores = asked.Member.Api.Restores;
+        ILiveRestores liveRestores = asked.Member.Api.LiveRestores;
         byte[] snapshot = await SavedSnapshot.OfAsync(asked.Member);
         await asked.PutAsync("k", "new");
         // Fields 1000 and 1001, as versions that only know the exact restore announce them.
         await AnnounceAsync(asked, [.. AttributesOfOlderVersion(older.Member.MemberId, older.Name), 0xC0, 0x3E, 1, 0xC8, 0x3E, 1]);
-        PreparedSnapshot prepared = await restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
+        PreparedSnapshot prepared = await liveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
 
-        RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => restores.SwitchKeepingLeasesAsync(prepared.Id, Cancel));
+        RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => liveRestores.SwitchKeepingLeasesAsync(prepared.Id, Cancel));
         Assert.Equal(
             (RestoreRefusal.NotSupported, "member m2 runs an older version, which cannot keep leases during a restore"),
             (refused.Why, refused.Message));
         Assert.Equal("new", await asked.GetAsync("k"));
 
         await AnnounceAsync(asked, AttributesCommand.Encode(older.Member.MemberId, older.Name, ["http://upgraded:2379"]));
-        await restores.SwitchKeepingLeasesAsync(prepared.Id, Cancel);
+        await liveRestores.SwitchKeepingLeasesAsync(prepared.Id, Cancel);
         Assert.Null(await older.GetAsync("k"));
     }
 
     [Fact]
-    public void A_member_whose_upgrade_becomes_known_a_moment_later_is_no_cause()
+    public void Briefly_delayed_upgrade_announcement_does_not_refuse_the_restore()
     {
         var cluster = new TestCluster(3);
         cluster.Announce();
         TestMember asked = cluster.Elect(), upgraded = cluster.Running.First(member => member != asked);
         cluster.Finish(asked.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, AttributesOfOlderVersion(upgraded.Id, "m"))));
-        Task restore = asked.InOrder(() => asked.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces([]), 0, Cancel));
+        Task restore = asked.InOrder(() => asked.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces([]), 0, Cancel));
         cluster.Tick(2);
         Assert.False(restore.IsCompleted);
 
@@ -199,8 +199,8 @@ public sealed class RestoreRefusalTests
         {
             RestoreException[] refusals =
             [
-                await Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.Restores.SwitchAsync(id, Cancel)),
-                await Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.Restores.DiscardAsync(id, Cancel)),
+                await Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.LiveRestores.SwitchAsync(id, Cancel)),
+                await Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.LiveRestores.DiscardAsync(id, Cancel)),
             ];
             Assert.All(refusals, refused => Assert.Equal(
                 (RestoreRefusal.NotFound, $"there is no prepared snapshot {id}: it was used, discarded or replaced, or the members have changed since"),
@@ -209,7 +209,7 @@ public sealed class RestoreRefusalTests
     }
 
     private static Task<RestoreException> RefusedAsync(RunningMember member, byte[] snapshot) =>
-        Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.Restores.PrepareAsync(SavedSnapshot.Pieces(snapshot), snapshot.Length, Cancel));
+        Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), snapshot.Length, Cancel));
 
     private static byte[] AttributesOfOlderVersion(MemberId id, string name) => new ClusterMemberAttrSetRequest
     {

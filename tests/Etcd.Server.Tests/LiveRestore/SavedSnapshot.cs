@@ -6,9 +6,9 @@ namespace Etcd.Server.Tests.LiveRestore;
 /// <summary>A member's state as a client saves it: etcd's database, and its SHA-256 behind it.</summary>
 internal static class SavedSnapshot
 {
-    public static async Task<byte[]> OfAsync(EtcdMember member)
+    public static async Task<byte[]> OfAsync(ServerMember member)
     {
-        using StateExport state = (await member.ExportAsync()).WithWholeLeases();
+        using StateExport state = (await member.ExportAsync()).WithLeaseTtlsReset();
         return Of(state);
     }
 

@@ -53,11 +53,11 @@ public sealed class ClusterIdsTests
     [InlineData("{}")]
     [InlineData("""{"id":"8e9e05c52164694d"}""")]
     [InlineData("""{"id":-1}""")]
-    public void What_is_no_member_is_refused(string json) =>
+    public void Invalid_member_JSON_is_rejected(string json) =>
         Assert.ThrowsAny<JsonException>(() => MemberJson.Decode(Encoding.UTF8.GetBytes(json)));
 
     [Fact]
-    public void Attributes_of_someone_who_is_no_member_change_nothing()
+    public void Attributes_of_an_unknown_member_are_ignored()
     {
         var cluster = new ClusterState(1);
         cluster.SetAttributes(new MemberId(5), "ghost", ["http://x:1"]);

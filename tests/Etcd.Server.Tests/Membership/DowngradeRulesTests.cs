@@ -33,7 +33,7 @@ public sealed class DowngradeRulesTests
     [InlineData("3.x")]
     [InlineData("3.6.0-a_b")]
     [InlineData("99999999999999999999.6")]
-    public void Anything_else_is_none(string text) => Assert.Null(DowngradeRules.ParseTarget(text));
+    public void Invalid_version_is_rejected(string text) => Assert.Null(DowngradeRules.ParseTarget(text));
 
     [Theory]
     [InlineData("3.7", "3.6", true)]
@@ -62,7 +62,7 @@ public sealed class DowngradeRulesTests
     [Theory]
     [InlineData("3.6.0", """{"target-version":"3.6.0","enabled":true}""")]
     [InlineData("", """{"target-version":"","enabled":false}""")]
-    public void A_downgrade_is_etcds_json(string target, string json)
+    public void Downgrade_is_serialized_as_etcds_JSON(string target, string json)
     {
         var downgrade = new Downgrade(target);
         Assert.Equal(json, Encoding.UTF8.GetString(downgrade.ToJson()));
@@ -73,7 +73,7 @@ public sealed class DowngradeRulesTests
     [Theory]
     [InlineData("{}")]
     [InlineData("""{"enabled":false,"target-version":"3.6.0"}""")]
-    public void One_that_is_not_enabled_leads_nowhere(string json) => Assert.Equal(Downgrade.None, Downgrade.FromJson(Encoding.UTF8.GetBytes(json)));
+    public void Disabled_downgrade_has_no_target_version(string json) => Assert.Equal(Downgrade.None, Downgrade.FromJson(Encoding.UTF8.GetBytes(json)));
 
     [Theory]
     [InlineData("")]
@@ -81,6 +81,6 @@ public sealed class DowngradeRulesTests
     [InlineData("""{"enabled":true}""")]
     [InlineData("""{"enabled":true,"target-version":"x"}""")]
     [InlineData("""{"enabled":true,"target-version":3}""")]
-    public void One_that_leads_nowhere_though_enabled_is_damage(string json) =>
+    public void Enabled_downgrade_without_a_target_is_corruption(string json) =>
         Assert.ThrowsAny<JsonException>(() => Downgrade.FromJson(Encoding.UTF8.GetBytes(json)));
 }

@@ -12,7 +12,7 @@ public sealed class BusyLeaderTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void Forwarded_writes_wait_for_room_and_are_applied_once(bool extensions)
+    public void Forwarded_writes_wait_for_capacity_and_are_applied_once(bool extensions)
     {
         (TestMember leader, TestMember follower) = FillLeader(extensions);
         long revision = follower.Store.CurrentRevision;

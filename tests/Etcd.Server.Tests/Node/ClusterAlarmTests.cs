@@ -14,7 +14,7 @@ public sealed class ClusterAlarmTests
     private const long Quota = 1000;
 
     [Fact]
-    public void Whose_quota_is_used_up_raises_its_alarm_and_all_refuse()
+    public void Member_over_its_quota_raises_an_alarm_that_makes_the_cluster_refuse_writes()
     {
         var cluster = new TestCluster(3);
         Limit(cluster);
@@ -54,7 +54,7 @@ public sealed class ClusterAlarmTests
     }
 
     [Fact]
-    public void Many_that_ask_at_once_raise_it_once()
+    public void Concurrent_requests_raise_the_alarm_once()
     {
         var cluster = new TestCluster(1);
         Limit(cluster);
@@ -83,7 +83,7 @@ public sealed class ClusterAlarmTests
 
     /// <summary>As etcd 21636: after NOSPACE, alarm entries and refused puts are the log's end when a member restarts.</summary>
     [Fact]
-    public void After_a_restart_alarms_are_what_they_were()
+    public void Alarms_survive_a_restart()
     {
         var cluster = new TestCluster(1);
         Limit(cluster);
@@ -103,7 +103,7 @@ public sealed class ClusterAlarmTests
 
     /// <summary>What was beyond the quota once is not held against it when the log is replayed.</summary>
     [Fact]
-    public void An_alarm_that_was_lowered_does_not_come_back_by_the_replay()
+    public void Disarmed_alarm_is_not_raised_again_by_replay()
     {
         var cluster = new TestCluster(1);
         Limit(cluster);
@@ -112,7 +112,7 @@ public sealed class ClusterAlarmTests
         member.Put("a", "1");
         cluster.Tick(2);
         member.Node.ProposeAsync(RaftCommand.Create(
-            RaftCommandKind.Alarm, AlarmCommands.Lower(new RaisedAlarm(member.Id, AlarmKind.NoSpace))));
+            RaftCommandKind.Alarm, AlarmCommands.Disarm(new RaisedAlarm(member.Id, AlarmKind.NoSpace))));
         cluster.Tick(2);
         Assert.Empty(member.Alarms.Raised);
 

@@ -34,7 +34,7 @@ public sealed class ClusterLeaseTests
     }
 
     [Fact]
-    public void A_new_leader_gives_a_lease_its_whole_time_again()
+    public void New_leader_resets_lease_TTLs()
     {
         var cluster = new TestCluster(3);
         TestMember leader = Granted(cluster, 10);
@@ -90,7 +90,7 @@ public sealed class ClusterLeaseTests
     }
 
     [Fact]
-    public void A_leader_that_cannot_prove_it_revokes_nothing()
+    public void Leader_that_cannot_confirm_leadership_revokes_nothing()
     {
         var cluster = new TestCluster(3);
         TestMember leader = Granted(cluster, 5);
@@ -108,7 +108,7 @@ public sealed class ClusterLeaseTests
     /// what was left before the renewal, so the client must not be told that its lease lives on: it asks the new leader.
     /// </summary>
     [Fact]
-    public async Task A_renewal_whose_leader_is_replaced_meanwhile_is_none()
+    public async Task Renewal_does_not_count_if_the_leader_changes_meanwhile()
     {
         var cluster = new TestCluster(3);
         TestMember leader = Granted(cluster, 1000);
@@ -139,7 +139,7 @@ public sealed class ClusterLeaseTests
     /// would begin with what was left before the renewal.
     /// </summary>
     [Fact]
-    public async Task A_renewal_is_not_overtaken_by_what_was_left_before_it()
+    public async Task Earlier_checkpoint_does_not_override_a_renewal()
     {
         var cluster = new TestCluster(1);
         TestMember leader = cluster[1];
@@ -187,7 +187,7 @@ public sealed class ClusterLeaseTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Without_a_leader_that_is_the_answer(bool atLeader)
+    public async Task Renewal_without_a_leader_reports_no_leader(bool atLeader)
     {
         var cluster = new TestCluster(3);
         TestMember leader = Granted(cluster, 10);
@@ -204,7 +204,7 @@ public sealed class ClusterLeaseTests
     }
 
     [Fact]
-    public void What_is_left_of_a_long_lease_survives_its_leader()
+    public void Remaining_TTL_of_a_long_lease_survives_a_leader_change()
     {
         var cluster = new TestCluster(3);
         TestMember leader = Granted(cluster, 1000);
@@ -288,7 +288,7 @@ public sealed class ClusterLeaseTests
         at.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, attributes));
 
     private static LeaseRouter Desk(TestCluster cluster, TestMember member) => new(
-        member.Node, member.Leases, new UnreachablePeers(), new LeaderCalls(member.Node, member.State, member, cluster.Clock, new()));
+        member.Node, member.Leases, new UnreachablePeers(), new LeaderForwarder(member.Node, member.State, member, cluster.Clock, new()));
 
     private static async Task<EtcdError> RefusalAsync(Task request) => (await Assert.ThrowsAsync<EtcdErrorException>(
         () => request.WaitAsync(Patience, TestContext.Current.CancellationToken))).Error;

@@ -54,7 +54,7 @@ public sealed class ClusterSnapshotTests
     }
 
     [Fact]
-    public void A_snapshot_goes_when_a_checkpoint_holds_what_it_brought()
+    public void Snapshot_is_deleted_once_a_checkpoint_covers_it()
     {
         var cluster = new TestCluster(3);
         for (int round = 0; round < 3; round++)

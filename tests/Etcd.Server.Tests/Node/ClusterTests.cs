@@ -50,7 +50,7 @@ public sealed class ClusterTests
             cluster.Run();
             Assert.True(put.IsCompletedSuccessfully);
             cluster.Tick(2);
-            Assert.All(cluster.Members.Values, m => Assert.Equal(leader.Raft.LastIndex, LogEnd.Read(m.Disk, TestMember.Folders.Store)));
+            Assert.All(cluster.Members.Values, m => Assert.Equal(leader.Raft.LastIndex, LogEndFile.Read(m.Disk, TestMember.Folders.Store)));
         }
     }
 
@@ -66,7 +66,7 @@ public sealed class ClusterTests
         foreach (TestMember member in cluster.Members.Values)
         {
             await member.Member.DisposeAsync();
-            Assert.Equal(last, LogEnd.Read(member.Disk, TestMember.Folders.Store));
+            Assert.Equal(last, LogEndFile.Read(member.Disk, TestMember.Folders.Store));
         }
     }
 
@@ -113,7 +113,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void Reads_that_wait_share_a_question_and_later_ones_the_next()
+    public void Waiting_reads_share_a_ReadIndex_and_later_reads_share_the_next()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -172,7 +172,7 @@ public sealed class ClusterTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public void A_read_whose_answer_is_lost_is_asked_again()
+    public void ReadIndex_is_retried_when_its_response_is_lost()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -280,7 +280,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task The_leadership_goes_where_it_is_sent()
+    public async Task Leadership_is_transferred_to_the_requested_member()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -318,7 +318,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void A_hand_over_is_taken_back_by_one_to_the_leader()
+    public void Transfer_to_the_leader_cancels_a_pending_transfer()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -390,7 +390,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public void A_leader_that_is_removed_gives_way()
+    public void Removed_leader_steps_down()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -430,7 +430,7 @@ public sealed class ClusterTests
 
     /// <summary>Raft takes one change at a time; the others wait in the node instead of coming to nothing (etcd issue 15528).</summary>
     [Fact]
-    public void Changes_one_after_the_other_all_come_to_something()
+    public void Consecutive_membership_changes_all_take_effect()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();
@@ -447,7 +447,7 @@ public sealed class ClusterTests
     }
 
     [Fact]
-    public async Task A_stop_tells_everyone_who_waits()
+    public async Task Stop_fails_all_waiting_requests()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();

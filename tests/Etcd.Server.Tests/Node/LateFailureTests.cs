@@ -12,11 +12,11 @@ namespace Etcd.Server.Tests.Node;
 /// <see cref="TaskScheduler.UnobservedTaskException"/>. Method: everything that can be asked of a member is asked and left, without a quorum and
 /// then without the member; then the garbage is collected.
 /// </summary>
-[Collection(MeasuresTheProcess.Name)]
+[Collection(ProcessMemoryTestGroup.Name)]
 public sealed class LateFailureTests
 {
     [Fact]
-    public void What_fails_when_nobody_waits_is_not_unobserved()
+    public void Late_failure_causes_no_unobserved_task_exception()
     {
         // What other tests have left behind is theirs.
         Collect();

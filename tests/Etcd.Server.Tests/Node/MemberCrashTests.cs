@@ -74,7 +74,7 @@ public sealed class MemberCrashTests
         for (int batch = 0; batch < 20; batch++)
             last.Write(random, model, $"last.{batch}");
 
-        byte[] file = new FolderFiles(disk, Folders.Member, syncs: false).Read("TERMS");
+        byte[] file = new DirectoryFiles(disk, Folders.Member, syncs: false).Read("TERMS");
         List<TermSpan> terms = TermsFile.Parse(Encoding.ASCII.GetString(file).Split('\n')[0]);
         Assert.NotEmpty(terms);
         Assert.Equal([1, .. terms.SkipLast(1).Select(static span => span.Last.Value + 1)], terms.Select(static span => span.First.Value));
@@ -104,9 +104,9 @@ public sealed class MemberCrashTests
             // Ids of requests begin with the time of the start.
             _host = new SteppedHost(disk, new FakeTimeProvider(DateTimeOffset.UnixEpoch.AddDays(life)), new RecordingPeers([]))
             {
-                Wrap = static parts => parts with { Log = new WithoutIdleWork(parts.Log) },
+                Wrap = static dependencies => dependencies with { Log = new WithoutIdleWork(dependencies.Log) },
             };
-            var member = new EtcdMember(
+            var member = new ServerMember(
                 new MemberSettings(new ServerOptions { MaxWals = 1 })
                 {
                     Folders = Folders,

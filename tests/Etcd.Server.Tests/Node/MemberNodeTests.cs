@@ -42,7 +42,7 @@ public sealed class MemberNodeTests : IMemberEvents
         var raft = new RaftNode(
             new RaftOptions { Id = new MemberId(1), Random = static _ => 0 },
             new RecoveredLog(default, null, [], default, new ConfState([new MemberId(1)], [])));
-        return new MemberNode(new MemberParts
+        return new MemberNode(new NodeDependencies
         {
             Options = options,
             Raft = raft,
@@ -53,7 +53,7 @@ public sealed class MemberNodeTests : IMemberEvents
             Cluster = Alone(),
             Leases = new LeaseManager(_clock),
             Peers = new RecordingPeers(_trace),
-            Completions = _completions,
+            CompletionScheduler = _completions,
             Ids = new RequestIds(new MemberId(1), DateTimeOffset.UnixEpoch),
             Admission = new AdmissionControl(MemoryBudget.Unlimited, TimeProvider.System, NullLogger.Instance),
             Clock = _clock,
@@ -79,7 +79,7 @@ public sealed class MemberNodeTests : IMemberEvents
     [Theory]
     [InlineData(typeof(InvalidDataException))]
     [InlineData(typeof(IOException))]
-    public async Task A_state_that_cannot_be_put_in_place_leaves_the_member_as_it_is(Type failure)
+    public async Task Failed_state_install_leaves_the_member_unchanged(Type failure)
     {
         Lead();
         _state.InstallFails = (Exception)Activator.CreateInstance(failure)!;
@@ -95,7 +95,7 @@ public sealed class MemberNodeTests : IMemberEvents
     }
 
     [Fact]
-    public async Task A_failure_that_leaves_open_what_there_is_ends_the_member_and_whoever_waits()
+    public async Task Failure_with_an_unknown_outcome_stops_the_member_and_fails_waiting_requests()
     {
         Lead();
         _state.InstallFails = new InvalidOperationException("half way");
@@ -128,7 +128,7 @@ public sealed class MemberNodeTests : IMemberEvents
     }
 
     [Fact]
-    public void What_waits_behind_a_batch_is_not_held_up_by_applying_it()
+    public void Applying_a_batch_does_not_delay_the_requests_after_it()
     {
         Lead();
         _ = _node.ProposeAsync(Command("a"));
@@ -222,7 +222,7 @@ public sealed class MemberNodeTests : IMemberEvents
     }
 
     [Fact]
-    public void Nothing_is_applied_behind_an_entry_that_could_not_be()
+    public void Nothing_is_applied_after_an_entry_that_failed_to_apply()
     {
         Lead();
         _machine.FailsAt = new LogIndex(2);
@@ -332,7 +332,7 @@ public sealed class MemberNodeTests : IMemberEvents
     }
 
     [Fact]
-    public async Task A_stop_tells_everyone_who_waits()
+    public async Task Stop_fails_all_waiting_requests()
     {
         Task<ApplyOutcome> put = _node.ProposeAsync(Command("a"));
         Task applied = _node.WhenApplied(new LogIndex(99));

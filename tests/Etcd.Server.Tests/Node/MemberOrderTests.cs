@@ -31,7 +31,7 @@ public sealed partial class MemberOrderTests
     {
         _log = new Log(_trace);
         _peers = new RecordingPeers(_trace);
-        _node = new MemberNode(new MemberParts
+        _node = new MemberNode(new NodeDependencies
         {
             Raft = new RaftNode(
                 new RaftOptions { Id = Me, Random = static _ => 0, PreVote = false },
@@ -43,7 +43,7 @@ public sealed partial class MemberOrderTests
             Cluster = new ClusterState(1),
             Leases = new LeaseManager(_clock),
             Peers = _peers,
-            Completions = _completions,
+            CompletionScheduler = _completions,
             Ids = new RequestIds(Me, DateTimeOffset.UnixEpoch),
             Admission = new AdmissionControl(MemoryBudget.Unlimited, TimeProvider.System, NullLogger.Instance),
             Clock = _clock,
@@ -72,7 +72,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public void An_answer_that_speaks_of_earlier_entries_waits_for_their_write()
+    public void A_response_that_speaks_of_earlier_entries_waits_for_their_write()
     {
         _node.Deliver(Append(1, 0, Entry(1, 1)));
         // The same again: nothing to write, and nothing that may be said yet.
@@ -136,7 +136,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public void Nothing_is_said_or_applied_behind_a_failed_write()
+    public void Nothing_is_sent_or_applied_after_a_failed_write()
     {
         _node.Deliver(Append(1, 0, Entry(1, 1)));
         _log.Fails = true;
@@ -233,7 +233,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public async Task Changes_that_wait_are_bounded()
+    public async Task Pending_membership_changes_are_bounded()
     {
         for (int i = 0; i < Limits.MemberChangesWaitingMax; i++)
             _ = _node.ProposeConfChangeAsync(ConfChangeCommand.Remove(new MemberId(7)));
@@ -251,7 +251,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public void What_has_gathered_is_passed_on_at_once_however_many_batches_it_is()
+    public void Accumulated_proposals_are_forwarded_immediately_in_any_number_of_batches()
     {
         const int Requests = Limits.ProposalBatchMax + 100;
         _node.Deliver(Append(1, 0, Entry(1, 1)));
@@ -265,7 +265,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public void What_arrives_faster_than_it_is_taken_is_dropped()
+    public void Input_is_dropped_when_it_arrives_faster_than_it_is_consumed()
     {
         const int Size = 1024 * 1024;
         const int Taken = (Limits.PeerArrivingBytesMax / Size) - 1;
@@ -287,7 +287,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public void A_snapshot_that_brings_nothing_is_thrown_away()
+    public void Snapshot_without_new_state_is_discarded()
     {
         _node.DeliverSnapshot(SnapshotAt(10, 2), "file");
         _node.DeliverSnapshot(SnapshotAt(10, 2), "again");
@@ -327,7 +327,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public void What_only_a_member_itself_can_say_is_not_believed_of_others()
+    public void Local_only_messages_from_peers_are_ignored()
     {
         _node.Deliver(new Message { Type = MessageType.Hup, From = Me, To = Me });
         _node.Deliver(new Message { Type = MessageType.Snap, From = Second, To = Me, Term = new Term(1) });
@@ -337,7 +337,7 @@ public sealed partial class MemberOrderTests
     }
 
     [Fact]
-    public void Who_comes_while_somebody_is_inside_leaves_it_to_them()
+    public void Concurrent_caller_leaves_its_work_to_the_active_thread()
     {
         // The transport answers at once, from inside the send: as a peer's reader on another thread would.
         Lead();

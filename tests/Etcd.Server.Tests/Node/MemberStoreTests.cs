@@ -24,7 +24,7 @@ public sealed class MemberStoreTests
     }
 
     [Fact]
-    public void A_restart_applies_the_log_behind_the_checkpoint_only()
+    public void Restart_applies_only_the_log_after_the_checkpoint()
     {
         LogIndex applied = _member.Node.Applied;
         Restart();
@@ -106,7 +106,7 @@ public sealed class MemberStoreTests
     }
 
     [Fact]
-    public void The_log_before_a_checkpoint_goes()
+    public void Log_before_a_checkpoint_is_purged()
     {
         string[] segments = [.. _member.Disk.List(TestMember.Folders.Wal).Where(n => n.EndsWith(".wal", StringComparison.Ordinal))];
         Assert.InRange(segments.Length, 1, 2);
@@ -114,7 +114,7 @@ public sealed class MemberStoreTests
     }
 
     [Fact]
-    public void Without_its_store_a_member_whose_log_was_let_go_is_refused()
+    public void Member_with_a_purged_log_and_no_store_is_refused()
     {
         _member.Crash();
         _member.Disk.DeleteTree(TestMember.Folders.Store);

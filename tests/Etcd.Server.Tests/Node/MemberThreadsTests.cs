@@ -79,7 +79,7 @@ public sealed class MemberThreadsTests
     {
         private readonly ConcurrentDictionary<MemberId, ThreadedMember> _network;
         private readonly BlockingCollection<Message> _arriving = [];
-        private readonly EtcdMember _member;
+        private readonly ServerMember _member;
         private readonly Thread _reader;
 
         public ThreadedMember(MemberId id, Member[] members, ConcurrentDictionary<MemberId, ThreadedMember> network)
@@ -88,7 +88,7 @@ public sealed class MemberThreadsTests
             _reader = new Thread(Read) { IsBackground = true };
             // Its time stands still: nothing ticks, and no request times out.
             var host = new MemberThreads(new SimDisk(), new FakeTimeProvider(), NullLogger.Instance, (_, _) => new MemoryConnections(this));
-            _member = new EtcdMember(
+            _member = new ServerMember(
                 new MemberSettings(new ServerOptions())
                 {
                     Folders = new MemberFolders("/wal", "/snap"),

@@ -10,7 +10,7 @@ using Etcd.Server.Storage.Disk;
 namespace Etcd.Server.Tests.Node;
 
 /// <summary>Answers that the test gives when it wants to.</summary>
-internal sealed class QueuedCompletions(List<string>? trace = null) : ICompletions
+internal sealed class QueuedCompletions(List<string>? trace = null) : ICompletionScheduler
 {
     private readonly Queue<IThreadPoolWorkItem> _work = new();
 
@@ -19,7 +19,7 @@ internal sealed class QueuedCompletions(List<string>? trace = null) : ICompletio
 
     public void Post(IThreadPoolWorkItem work) => _work.Enqueue(work);
 
-    public void RunShort(IThreadPoolWorkItem work)
+    public void RunInline(IThreadPoolWorkItem work)
     {
         ShortBatches++;
         Post(work);

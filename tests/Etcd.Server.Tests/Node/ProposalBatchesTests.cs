@@ -21,7 +21,7 @@ public sealed class ProposalBatchesTests
 
     public ProposalBatchesTests()
     {
-        _batches = new ProposalBatches(_inbox, new GuardedProposals(new ClusterState(clusterId: 0)));
+        _batches = new ProposalBatches(_inbox, new RestoreCommandGuard(new ClusterState(clusterId: 0)));
         _raft.Step(new Message { Type = MessageType.Hup });
         Write();
         Apply();

@@ -74,7 +74,7 @@ public sealed class RenewalFaultTests
     private static long? ResultOf(Task<long> renewal) => renewal.IsCompletedSuccessfully ? renewal.Result : null;
 
     private static LeaseRouter Router(TestCluster cluster, TestMember at) =>
-        new(at.Node, at.Leases, new Calls(cluster, at), new LeaderCalls(at.Node, at.State, at, cluster.Clock, new NodeOptions()));
+        new(at.Node, at.Leases, new Calls(cluster, at), new LeaderForwarder(at.Node, at.State, at, cluster.Clock, new NodeOptions()));
 
     private void Revoke(LeaseId lease)
     {

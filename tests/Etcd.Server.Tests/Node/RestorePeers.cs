@@ -7,7 +7,7 @@ namespace Etcd.Server.Tests.Node;
 /// <summary>Passes the snapshot of a live restore to the other members of a <see cref="TestCluster"/>.</summary>
 internal sealed class RestorePeers(TestCluster cluster) : UnreachablePeers
 {
-    public override Task HoldStateAsync(IReadOnlyList<string> urls, PreparedName name, long bytes, Func<Stream> open, CancellationToken cancellation)
+    public override Task HoldStateAsync(IReadOnlyList<string> urls, PreparedStateName name, long bytes, Func<Stream> open, CancellationToken cancellation)
     {
         byte[] content = new byte[bytes];
         using (Stream state = open())

@@ -73,8 +73,8 @@ internal sealed class TestCluster
         Interval = TimeSpan.FromMilliseconds(200),
         RetryPause = TimeSpan.FromMilliseconds(500),
         StateAfterBytes = 4000,
-        PieceBytes = 1000,
-        PiecesJoined = 4,
+        ChunkBytes = 1000,
+        ChunksPerMerge = 4,
     };
 
     public Func<MemberId, Message, bool> Drops { get; set; } = static (_, _) => false;
@@ -230,7 +230,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     public SimDisk Disk { get; set; } = new(new SimDiskOptions { Seed = (int)id.Value });
 
-    public EtcdMember Member { get; private set; } = null!;
+    public ServerMember Member { get; private set; } = null!;
 
     public MemberNode Node => Member.Node;
 
@@ -266,7 +266,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     public SpaceQuota Quota => Member.Quota;
 
-    public AlarmBoard Alarms => Machine.Alarms;
+    public AlarmStore Alarms => Machine.Alarms;
 
     /// <summary>What may wait to be applied, from the next boot on.</summary>
     public long UnappliedBytesMax { get; set; } = Limits.UnappliedBytesMax;
@@ -274,16 +274,16 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     /// <summary>False to behave like etcd or an older release, from the next boot on.</summary>
     public bool Extensions { get; set; } = true;
 
-    public RaftNode Raft => (RaftNode)_host.Parts.Raft;
+    public RaftNode Raft => (RaftNode)_host.Dependencies.Raft;
 
     /// <summary>The clock of its machine.</summary>
-    public WrongClock Clock { get; } = new(cluster.Clock);
+    public SettableWallClock Clock { get; } = new(cluster.Clock);
 
     /// <summary>The clock that its node reads, from the next boot on; the machine's unless set.</summary>
     public TimeProvider? NodeClock { get; set; }
 
     /// <summary>What its last start found wrong with its store.</summary>
-    public StoreException? Damage => _host.Parts.Damage;
+    public StoreException? Damage => _host.Dependencies.Corruption;
 
     /// <summary>How often work was given up because the disk is full.</summary>
     public int TimesFull => Told("the disk is full");
@@ -324,10 +324,10 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
         };
         _host = new SteppedHost(Disk, Clock, this)
         {
-            Wrap = parts => parts with { Clock = NodeClock ?? Clock },
+            Wrap = dependencies => dependencies with { Clock = NodeClock ?? Clock },
             Calls = new RestorePeers(cluster),
         };
-        Member = new EtcdMember(settings, _host, new ClusterBootstrap(bootstrap, []));
+        Member = new ServerMember(settings, _host, new ClusterBootstrap(bootstrap, []));
         // Few of these members are ever stopped, and the runtime would keep each one in memory for its metrics.
         Member.Abandon();
         IsUp = true;

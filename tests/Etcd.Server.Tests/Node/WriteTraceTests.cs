@@ -49,7 +49,7 @@ public sealed class WriteTraceTests : IDisposable
     }
 
     [Fact]
-    public async Task On_a_follower_the_way_to_the_leader_is_waiting()
+    public async Task Forwarding_to_the_leader_is_traced_as_waiting()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();

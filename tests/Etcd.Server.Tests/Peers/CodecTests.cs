@@ -60,7 +60,7 @@ public sealed class CodecTests
     });
 
     [Fact]
-    public void Unknown_fields_and_a_35_members_empty_snapshot_are_passed_over()
+    public void Unknown_fields_and_the_empty_snapshot_of_etcd_3_5_are_skipped()
     {
         var theirs = new Etcd.Protocol.Raftpb.Message
         {
@@ -123,7 +123,7 @@ public sealed class CodecTests
     }
 
     [Fact]
-    public void A_sign_of_life_is_one_byte_or_an_empty_heartbeat()
+    public void Link_heartbeat_is_one_byte_or_an_empty_heartbeat()
     {
         using var bytes = new SendBuffer();
         new MsgAppStreamEncoder().EncodeHeartbeat(bytes);
@@ -137,7 +137,7 @@ public sealed class CodecTests
     [Trait("Category", "Random")]
     [InlineData(false)]
     [InlineData(true)]
-    public void Damaged_bytes_end_the_stream_and_nothing_else(bool msgApp) => Seeded.EachRandom(400, random =>
+    public void Corrupt_bytes_end_only_the_stream(bool msgApp) => Seeded.EachRandom(400, random =>
     {
         (IStreamEncoder encoder, IStreamDecoder decoder) = Codecs(msgApp);
         using var buffer = new SendBuffer();
@@ -157,7 +157,7 @@ public sealed class CodecTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void Any_bytes_are_a_message_or_refused() => Seeded.EachRandom(2000, random =>
+    public void Arbitrary_bytes_are_decoded_or_rejected() => Seeded.EachRandom(2000, random =>
     {
         byte[] bytes = Damage(random, Encode(MessageSamples.Random(random)));
         try
@@ -175,7 +175,7 @@ public sealed class CodecTests
     [Theory]
     [InlineData("ffffffffffffffff")]
     [InlineData("0000000020000001")]
-    public void A_length_above_the_limit_is_refused_before_anything_is_set_aside(string length)
+    public void Oversized_length_is_rejected_before_allocation(string length)
     {
         byte[] bytes = Convert.FromHexString(length);
 

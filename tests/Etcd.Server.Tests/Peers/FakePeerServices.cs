@@ -29,10 +29,10 @@ internal sealed class FakePeerServices : IPeerServices
         return Answer(Members);
     }
 
-    public FirstStartAnswer AnswerFirstStart(FirstStartQuestion question) => new(IsEmpty: false, HasTakenPart: question.Start == "taken");
+    public FirstStartResponse AnswerFirstStart(FirstStartRequest question) => new(IsEmpty: false, HasTakenPart: question.Start == "taken");
 
-    public ValueTask<Replacement> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => request.HasBegun
-        ? Answer(new Replacement(0xC1, Learner, Members))
+    public ValueTask<ReplacementResponse> ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => request.HasBegun
+        ? Answer(new ReplacementResponse(0xC1, Learner, Members))
         : throw new ReplacementException("removed", isFinal: request.Urls.Count == 0);
 
     public ValueTask<IReadOnlyList<Member>> PromoteReplacementAsync(MemberId learner, CancellationToken cancellation) => Answer(Members);
@@ -51,12 +51,12 @@ internal sealed class FakePeerServices : IPeerServices
         Answer(new PeerStateSource(new LogIndex(77), new Term(5), State(), new MemoryStream()) { Bytes = 4 });
 
     /// <summary>The last prepared state that was brought: its name, its announced size, and its bytes.</summary>
-    public (PreparedName Name, long Bytes, byte[] Content)? Held { get; private set; }
+    public (PreparedStateName Name, long Bytes, byte[] Content)? Held { get; private set; }
 
     /// <summary>Refuses prepared states, if set.</summary>
     public RestoreException? HoldRefusal { get; set; }
 
-    public async Task HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation)
+    public async Task HoldStateAsync(PreparedStateName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation)
     {
         var all = new MemoryStream();
         await foreach (ReadOnlyMemory<byte> piece in content.WithCancellation(cancellation))

@@ -112,7 +112,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     [InlineData("/raft/snapshot")]
     [InlineData("/leases")]
     [Trait("Category", "CI")]
-    public async Task A_body_that_does_not_go_on_is_given_up(string path)
+    public async Task Stalled_request_body_times_out(string path)
     {
         await using var rig = new LoopbackRig { StreamTimeout = TimeSpan.FromMilliseconds(300), Services = _services };
         await using var side = (LoopbackRig.Side)await rig.StartAsync(1, 7, null);
@@ -135,7 +135,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_snapshot_that_is_none_is_refused()
+    public async Task Invalid_snapshot_is_refused()
     {
         Assert.Equal(400, (await PostAsync("/raft/snapshot", [1, 2, 3])).Status);
         Assert.Equal((400, "failed to decode raft message (rafthttp: error limit exceeded)\n"), await PostAsync("/raft/snapshot", [0, 0, 0, 0, 4, 0, 0, 1, 9]));
@@ -168,7 +168,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
 
     /// <summary>An export goes through everything: one at a time, and whoever gets it sees that it goes on.</summary>
     [Fact]
-    public async Task The_state_is_given_to_one_at_a_time_with_signs_of_life_before_it()
+    public async Task State_is_sent_to_one_peer_at_a_time_after_keep_alives()
     {
         using var door = new ManualResetEventSlim();
         await using var rig = new LoopbackRig { StreamTimeout = TimeSpan.FromMilliseconds(300), Services = _services };
@@ -180,15 +180,15 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         {
             Assert.Equal((77UL, 5UL, 4L), (first.Index.Value, first.Term.Value, first.Bytes));
             await Assert.ThrowsAsync<PeerBusyException>(() => two.Http.Calls.StateAsync([_nobody, one.Url], Cancel));
-            Assert.Equal(PeerState.Waits, await NextAsync(first.Content));
-            Assert.Equal(PeerState.Waits, await NextAsync(first.Content));
+            Assert.Equal(PeerState.KeepAliveMarker, await NextAsync(first.Content));
+            Assert.Equal(PeerState.KeepAliveMarker, await NextAsync(first.Content));
             door.Set();
             byte next;
-            while ((next = await NextAsync(first.Content)) == PeerState.Waits)
+            while ((next = await NextAsync(first.Content)) == PeerState.KeepAliveMarker)
             {
             }
 
-            Assert.Equal(PeerState.Begins, next);
+            Assert.Equal(PeerState.DataMarker, next);
             var rest = new MemoryStream();
             await first.Content.CopyToAsync(rest, Cancel);
             Assert.Equal([1, 2, .. System.Security.Cryptography.SHA256.HashData([1, 2])], rest.ToArray());
@@ -217,7 +217,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
 
     /// <summary>A state that proves to be damaged when its length is asked for was not sent, and raft hears of it.</summary>
     [Fact]
-    public async Task A_snapshot_of_damaged_data_is_reported_as_not_sent()
+    public async Task A_snapshot_of_corrupt_data_is_reported_as_not_sent()
     {
         await using var two = (LoopbackRig.Side)await _rig.StartAsync(2, 7, null);
         two.Transport.SetPeers([_rig.Address(1)], []);
@@ -267,7 +267,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Our_calls_understand_our_answers()
+    public async Task Peer_client_parses_peer_server_responses()
     {
         IPeerCalls calls = _side.Http.Calls;
 
@@ -289,11 +289,11 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     public async Task Members_without_data_are_answered()
     {
         IPeerCalls calls = _side.Http.Calls;
-        Assert.Equal(new FirstStartAnswer(IsEmpty: false, HasTakenPart: false), await calls.AskFirstStartAsync(Urls, new FirstStartQuestion(new MemberId(9), ""), Cancel));
-        Assert.True((await calls.AskFirstStartAsync(Urls, new FirstStartQuestion(new MemberId(9), "taken"), Cancel)).HasTakenPart);
+        Assert.Equal(new FirstStartResponse(IsEmpty: false, HasTakenPart: false), await calls.AskFirstStartAsync(Urls, new FirstStartRequest(new MemberId(9), ""), Cancel));
+        Assert.True((await calls.AskFirstStartAsync(Urls, new FirstStartRequest(new MemberId(9), "taken"), Cancel)).HasTakenPart);
 
-        Replacement replacement = await calls.ReplaceAsync(Urls, new ReplacementRequest(new MemberId(9), ["http://h:1"], HasBegun: true, MemberId.None), Cancel);
-        Assert.Equal((7ul, FakePeerServices.Learner.Id, 2), (replacement.ClusterId, replacement.Member.Id, replacement.Members.Count));
+        ReplacementResponse replacementResponse = await calls.ReplaceAsync(Urls, new ReplacementRequest(new MemberId(9), ["http://h:1"], HasBegun: true, MemberId.None), Cancel);
+        Assert.Equal((7ul, FakePeerServices.Learner.Id, 2), (replacementResponse.ClusterId, replacementResponse.Member.Id, replacementResponse.Members.Count));
         Assert.False((await Assert.ThrowsAsync<ReplacementException>(
             () => calls.ReplaceAsync(Urls, new ReplacementRequest(new MemberId(9), ["http://h:1"], HasBegun: false, MemberId.None), Cancel))).IsFinal);
         Assert.True((await Assert.ThrowsAsync<ReplacementException>(
@@ -304,7 +304,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Our_calls_understand_refusals()
+    public async Task Peer_client_parses_refusals()
     {
         IPeerCalls calls = _side.Http.Calls;
         await RefusedAsync(EtcdErrors.LeaseNotFound, EtcdErrors.LeaseNotFound, () => calls.RenewAsync(Urls, new LeaseId(1), Cancel));
@@ -341,7 +341,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Signs_of_life_keep_streams_open_and_are_counted()
+    public async Task Link_heartbeats_keep_streams_open_and_are_counted()
     {
         // Longer than a member may be without a processor: then they would be given up by right.
         await using var rig = new LoopbackRig { StreamTimeout = TimeSpan.FromSeconds(4) };

@@ -7,7 +7,7 @@ namespace Etcd.Server.Tests.Peers;
 public sealed class PeerMetricsTests
 {
     [Fact]
-    public void Senders_without_end_are_not_told_apart()
+    public void Metric_labels_for_unknown_senders_are_bounded()
     {
         var metrics = new PeerMetrics();
         metrics[new MemberId(1)].CountReceived(5);

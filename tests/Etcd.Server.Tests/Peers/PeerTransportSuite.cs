@@ -64,7 +64,7 @@ public abstract class PeerTransportSuite
     }
 
     [Fact]
-    public async Task What_does_not_fit_is_dropped_and_reported()
+    public async Task Messages_that_overflow_the_queue_are_dropped_and_reported()
     {
         await using IPeerRig rig = NewRig();
         await using IPeerSide one = await rig.StartAsync(1);
@@ -220,7 +220,7 @@ public abstract class PeerTransportSuite
     }
 
     [Fact]
-    public async Task Messages_to_strangers_and_local_messages_go_nowhere()
+    public async Task Messages_to_unknown_members_and_local_messages_are_dropped()
     {
         await using IPeerRig rig = NewRig();
         await using IPeerSide one = await rig.StartAsync(1);
@@ -295,7 +295,7 @@ public sealed class LoopbackPeerTransportTests : PeerTransportSuite
 /// Goal: a snapshot, however large, takes a bounded amount of memory on both sides. Method: 100 MiB over loopback; what both
 /// members allocate together is a small part of it.
 /// </summary>
-[Collection(MeasuresTheProcess.Name)]
+[Collection(ProcessMemoryTestGroup.Name)]
 public sealed class PeerSnapshotMemoryTests
 {
     [Fact]

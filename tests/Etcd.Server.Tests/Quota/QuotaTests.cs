@@ -41,7 +41,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
-    public void No_request_costs_more_than_is_said_of_its_length()
+    public void Request_cost_never_exceeds_the_bound_for_its_length()
     {
         foreach (TxnRequest txn in (TxnRequest[])
         [
@@ -62,31 +62,31 @@ public sealed class QuotaTests
     {
         Assert.Equal(2L * 1024 * 1024 * 1024, new SpaceQuota(_size, 0).Bytes);
         _size.SizeBytes = long.MaxValue / 2;
-        Assert.False(new SpaceQuota(_size, 0).HasRoomFor(1));
-        Assert.True(new SpaceQuota(_size, 0).HasRoomFor(0));
+        Assert.False(new SpaceQuota(_size, 0).HasSpaceFor(1));
+        Assert.True(new SpaceQuota(_size, 0).HasSpaceFor(0));
         var none = new SpaceQuota(_size, -1);
-        Assert.True(none.HasRoomFor(long.MaxValue / 4));
+        Assert.True(none.HasSpaceFor(long.MaxValue / 4));
         Assert.Equal((-1, false), (none.Bytes, none.IsLimited));
     }
 
     [Fact]
-    public void What_would_reach_the_quota_does_not_fit()
+    public void Request_that_would_reach_the_quota_does_not_fit()
     {
         _size.SizeBytes = 600;
         var quota = new SpaceQuota(_size, 1000);
-        Assert.True(quota.HasRoomFor(399));
-        Assert.False(quota.HasRoomFor(400));
+        Assert.True(quota.HasSpaceFor(399));
+        Assert.False(quota.HasSpaceFor(400));
         _size.SizeBytes = 900;
-        Assert.True(quota.HasRoomFor(399));
+        Assert.True(quota.HasSpaceFor(399));
         quota.Measure();
-        Assert.False(quota.HasRoomFor(399));
+        Assert.False(quota.HasSpaceFor(399));
         Assert.Equal(900, quota.UsedBytes);
     }
 
     [Fact]
-    public void What_is_committed_is_applied_whatever_the_quota_says()
+    public void Committed_entries_are_applied_regardless_of_the_quota()
     {
-        var bench = new StateBench(_ => new SpaceQuota(_size, 1000));
+        var bench = new StateHarness(_ => new SpaceQuota(_size, 1000));
         Assert.False(bench.Apply(new() { Put = Put("a", 10) })!.IsBeyondQuota);
         _size.SizeBytes = 990;
         bench.Finish();
@@ -110,7 +110,7 @@ public sealed class QuotaTests
     [Fact]
     public void The_store_is_measured_again_as_it_grows()
     {
-        var bench = new StateBench(_ => new SpaceQuota(_size, 1_000_000));
+        var bench = new StateHarness(_ => new SpaceQuota(_size, 1_000_000));
         _size.SizeBytes = 999_999;
         int puts = 0;
         while (!bench.Apply(new() { Put = Put("a", 1000) })!.IsBeyondQuota)

@@ -65,7 +65,7 @@ public sealed class SpaceMonitorTests
     }
 
     [Fact]
-    public void The_alarm_is_lowered_once_enough_has_been_free_for_a_while()
+    public void Alarm_is_disarmed_once_enough_space_has_been_free_for_a_while()
     {
         SpaceMonitor monitor = New(disarms: true);
         Raise(Alarm);
@@ -92,7 +92,7 @@ public sealed class SpaceMonitorTests
     }
 
     [Fact]
-    public void It_is_not_lowered_unless_asked_for_nor_are_others()
+    public void Alarm_is_disarmed_only_if_enabled_and_other_alarms_stay()
     {
         Raise(Alarm);
         Run(New(), 0, looks: 30);
@@ -106,7 +106,7 @@ public sealed class SpaceMonitorTests
     }
 
     [Fact]
-    public void The_alarm_of_a_removed_member_is_lowered_too()
+    public void Alarm_of_a_removed_member_is_also_disarmed()
     {
         var cluster = new TestCluster(3);
         TestMember leader = cluster.Elect();

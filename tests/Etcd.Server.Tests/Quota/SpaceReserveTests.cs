@@ -18,7 +18,7 @@ public sealed class SpaceReserveTests
 
     private readonly MemoryBudget _budget = new(1 << 30);
     private readonly FakeStoreSize _store = new();
-    private readonly Slots _slots = new("put", 1000);
+    private readonly SlotPool _slotPool = new("put", 1000);
     private readonly AdmissionControl _control;
     private readonly SpaceQuota _quota;
     private readonly SpaceReserve _reserve;
@@ -45,7 +45,7 @@ public sealed class SpaceReserveTests
         Assert.Equal(EtcdErrors.NoSpace, Admit("a", Small, isLeased: false));
         Assert.Equal(EtcdErrors.NoSpace, Admit("a", SpaceReserve.SmallBytes + 1, isLeased: true));
         Assert.Null(Admit("a", SpaceReserve.SmallBytes, isLeased: true));
-        Assert.Equal(2, _control.Refusals[Refusal.Reserve]);
+        Assert.Equal(2, _control.RefusalRecorder[Refusal.Reserve]);
     }
 
     [Fact]
@@ -120,7 +120,7 @@ public sealed class SpaceReserveTests
         (_indexBytes, _tombstoneBytes) = (_indexBytes + _tombstoneBytes, 0);
         Measure();
         Assert.Null(Admit("locks", Small, isLeased: true));
-        Assert.True(_quota.HasRoomFor(Small));
+        Assert.True(_quota.HasSpaceFor(Small));
         Assert.Equal(EtcdErrors.NoSpace, Admit("a", Small, isLeased: false));
 
         _indexBytes += _budget.StateBytes / 100 * 12;
@@ -136,7 +136,7 @@ public sealed class SpaceReserveTests
     }
 
     [Fact]
-    public void It_is_in_use_while_a_large_write_does_not_fit_before_it()
+    public void Reserve_is_in_use_while_a_large_write_does_not_fit_outside_it()
     {
         _store.SizeBytes = Line - 50_000;
         Assert.False(_reserve.IsInUse);
@@ -147,7 +147,7 @@ public sealed class SpaceReserveTests
         Assert.False(_reserve.IsInUse);
     }
 
-    private Reservation Open(string user) => _control.Open(_slots, new FakeCall(_control.CallerOf(user, isUser: true)))!;
+    private Reservation Open(string user) => _control.Open(_slotPool, new FakeCall(_control.CallerOf(user, isUser: true)))!;
 
     private EtcdError? Admit(string user, long cost, bool isLeased)
     {

@@ -34,7 +34,7 @@ public sealed class SnapshotDirectoryTests
     }
 
     [Fact]
-    public void The_newest_that_is_accepted_is_loaded()
+    public void Newest_accepted_snapshot_is_loaded()
     {
         var disk = new SimDisk();
         SnapshotDirectory directory = New(disk);
@@ -54,7 +54,7 @@ public sealed class SnapshotDirectoryTests
     }
 
     [Fact]
-    public void What_was_being_received_when_the_member_ended_goes_at_its_next_start()
+    public void Partially_received_snapshot_is_deleted_at_the_next_start()
     {
         var disk = new SimDisk();
         SnapshotDirectory directory = New(disk);
@@ -108,7 +108,7 @@ public sealed class SnapshotDirectoryTests
     }
 
     [Fact]
-    public void What_is_old_or_unfinished_goes()
+    public void Old_and_incomplete_files_are_deleted()
     {
         var disk = new SimDisk();
         SnapshotDirectory directory = New(disk);

@@ -60,7 +60,7 @@ public class ConcurrentReadTests
             Write(txn, to, ++values[to]);
 
             // A key that comes and goes changes the tree's shape.
-            byte[] extra = StoreHelp.Bytes($"c/extra{step % 500}");
+            byte[] extra = StoreTestExtensions.Bytes($"c/extra{step % 500}");
             if (txn.DeleteRange(extra, default) == 0)
                 txn.Put(extra, Number(0), LeaseId.None);
 
@@ -151,7 +151,7 @@ public class ConcurrentReadTests
     }
 
     private static void Write(WriteTxn txn, int counter, int value) =>
-        txn.Put(StoreHelp.Bytes($"c/{counter:d4}"), Number(value), LeaseId.None);
+        txn.Put(StoreTestExtensions.Bytes($"c/{counter:d4}"), Number(value), LeaseId.None);
 
     private static byte[] Number(int value)
     {

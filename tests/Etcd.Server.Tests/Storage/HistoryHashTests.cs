@@ -139,8 +139,8 @@ public class HistoryHashTests
         for (int key = 0; key < 6; key++)
         {
             string name = "k" + key;
-            if (txn.DeleteRange(StoreHelp.Bytes(name), default) > 0)
-                model.Add(name, StoreHelp.Bytes("\n\u0002" + name), tombstone: true);
+            if (txn.DeleteRange(StoreTestExtensions.Bytes(name), default) > 0)
+                model.Add(name, StoreTestExtensions.Bytes("\n\u0002" + name), tombstone: true);
         }
 
         txn.End();
@@ -166,13 +166,13 @@ public class HistoryHashTests
             string name = "k" + key;
             if (random.Next(3) == 0)
             {
-                if (txn.DeleteRange(StoreHelp.Bytes(name), default) > 0)
-                    model.Add(name, StoreHelp.Bytes("\n\u0002" + name), tombstone: true);
+                if (txn.DeleteRange(StoreTestExtensions.Bytes(name), default) > 0)
+                    model.Add(name, StoreTestExtensions.Bytes("\n\u0002" + name), tombstone: true);
             }
             else
             {
-                txn.Put(StoreHelp.Bytes(name), StoreHelp.Bytes("value" + random.Next(1000)), LeaseId.None);
-                txn.TryGet(StoreHelp.Bytes(name), out ReadOnlyMemory<byte> record);
+                txn.Put(StoreTestExtensions.Bytes(name), StoreTestExtensions.Bytes("value" + random.Next(1000)), LeaseId.None);
+                txn.TryGet(StoreTestExtensions.Bytes(name), out ReadOnlyMemory<byte> record);
                 model.Add(name, record.ToArray(), tombstone: false);
             }
         }

@@ -10,7 +10,7 @@ namespace Etcd.Server.Tests.Storage;
 /// ETCD_INDEX_KEYS sets how many keys (default 100,000). Only the memory decides: times depend on what
 /// else the machine does.
 /// </summary>
-[Collection(MeasuresTheProcess.Name)]
+[Collection(ProcessMemoryTestGroup.Name)]
 public class IndexFootprintTests(ITestOutputHelper output)
 {
     private static readonly int Keys = int.Parse(
@@ -56,7 +56,7 @@ public class IndexFootprintTests(ITestOutputHelper output)
         var builder = new KeyIndexBuilder(index);
         for (int write = 0; write < 1000 * Versions; write++)
         {
-            byte[] key = StoreHelp.Bytes($"{write / Versions:d4}");
+            byte[] key = StoreTestExtensions.Bytes($"{write / Versions:d4}");
             var version = new KeyVersion(new Revision(write + 2, 0), write + 2 - (write % Versions), (write % Versions) + 1, false, false);
             Assert.True(isCheckpoint ? builder.TryAdd(key, version, out _) : index.Restore(key, version, out _));
         }
@@ -143,7 +143,7 @@ public class IndexFootprintTests(ITestOutputHelper output)
 
     private static byte[][] ShuffledKeys()
     {
-        byte[][] keys = [.. Enumerable.Range(0, Keys).Select(i => StoreHelp.Bytes($"/registry/pods/{i:d9}"))];
+        byte[][] keys = [.. Enumerable.Range(0, Keys).Select(i => StoreTestExtensions.Bytes($"/registry/pods/{i:d9}"))];
         new Random(1).Shuffle(keys);
         return keys;
     }

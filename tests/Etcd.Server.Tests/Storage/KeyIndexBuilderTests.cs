@@ -19,7 +19,7 @@ public sealed class KeyIndexBuilderTests
     [InlineData(56 * 56)]
     [InlineData((56 * 56) + 1)]
     [InlineData(9000)]
-    public void Every_key_has_its_place(int keys)
+    public void Every_key_has_the_correct_position(int keys)
     {
         var index = new KeyIndex();
         var builder = new KeyIndexBuilder(index);

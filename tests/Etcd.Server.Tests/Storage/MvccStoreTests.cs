@@ -38,7 +38,7 @@ public class MvccStoreTests
         for (int i = 0; i < 3; i++)
         {
             WriteTxn txn = store.Begin();
-            txn.Put(StoreHelp.Bytes("k" + i), default, LeaseId.None);
+            txn.Put(StoreTestExtensions.Bytes("k" + i), default, LeaseId.None);
             txn.End();
         }
 
@@ -76,7 +76,7 @@ public class MvccStoreTests
 
     /// <summary>Answers are kept and used again, so the keys that a sort had to look at must not stay with each.</summary>
     [Fact]
-    public void A_cleared_answer_keeps_no_room_for_a_large_range()
+    public void Cleared_result_releases_the_buffer_of_a_large_range()
     {
         var store = new MvccStore();
         for (int i = 0; i < 5000; i++)
@@ -121,7 +121,7 @@ public class MvccStoreTests
         {
             WriteTxn txn = store.Begin();
             for (int i = 0; i < 4; i++)
-                txn.Put(StoreHelp.Bytes("k" + i), default, LeaseId.None);
+                txn.Put(StoreTestExtensions.Bytes("k" + i), default, LeaseId.None);
 
             txn.End();
             store.Publish();
@@ -226,7 +226,7 @@ public class MvccStoreTests
         {
             WriteTxn txn = store.Begin();
             txn.Put(key, value, LeaseId.None);
-            txn.Put(StoreHelp.Bytes("small" + i), "x"u8, LeaseId.None);
+            txn.Put(StoreTestExtensions.Bytes("small" + i), "x"u8, LeaseId.None);
             txn.End();
             store.Publish();
         }
@@ -241,7 +241,7 @@ public class MvccStoreTests
     }
 
     [Fact]
-    public void A_cursor_reads_one_revision_piece_by_piece_and_ends_when_it_is_compacted()
+    public void Cursor_reads_one_revision_in_chunks_and_ends_when_it_is_compacted()
     {
         var store = new MvccStore();
         for (int i = 0; i < 25; i++)
@@ -279,7 +279,7 @@ public class MvccStoreTests
             store.Put("key" + i, "value");
 
         var result = new RangeResult();
-        byte[] key = StoreHelp.Bytes("key5000");
+        byte[] key = StoreTestExtensions.Bytes("key5000");
         long found = 0;
         long calls = 0;
         long allocated = Allocations.OfTheLeastBatch(500, () =>

@@ -40,7 +40,7 @@ public sealed class PagedListTests
     {
         long revision = _store.Put("later") - 1;
         KeyIndex index = _state.Index;
-        Assert.True(new IndexReader(index, index.Root).TryFind(StoreHelp.Bytes(Key(0)), out uint first));
+        Assert.True(new IndexReader(index, index.Root).TryFind(StoreTestExtensions.Bytes(Key(0)), out uint first));
 
         // A wrong count survives only if no page counts again.
         index.RemainingCounts.Add(revision, first, [], 5000);
@@ -54,7 +54,7 @@ public sealed class PagedListTests
     private long Count(int first, string end, long revision)
     {
         var result = new RangeResult();
-        var query = new RangeQuery { Key = StoreHelp.Bytes(Key(first)), RangeEnd = StoreHelp.Bytes(end), Limit = PageKeys, Revision = revision };
+        var query = new RangeQuery { Key = StoreTestExtensions.Bytes(Key(first)), RangeEnd = StoreTestExtensions.Bytes(end), Limit = PageKeys, Revision = revision };
         Assert.Equal(ReadStatus.Ok, _store.Range(query, result));
         return result.Count;
     }

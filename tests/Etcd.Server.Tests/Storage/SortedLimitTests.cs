@@ -11,7 +11,7 @@ public sealed class SortedLimitTests
 {
     [Fact]
     [Trait("Category", "Random")]
-    public void It_returns_the_start_of_the_whole_list() => Seeded.EachRandom(1, random =>
+    public void Sorted_read_with_a_limit_returns_a_prefix_of_the_full_list() => Seeded.EachRandom(1, random =>
     {
         var store = new MvccStore();
         for (int i = 0; i < 3000; i++)

@@ -9,7 +9,7 @@ namespace Etcd.Server.Tests.Tls;
 /// <summary>What a certificate must be besides verified.</summary>
 public sealed class CertificateRulesTests : IDisposable
 {
-    private readonly TestAuthority _authority = new();
+    private readonly TestCa _authority = new();
 
     public void Dispose() => _authority.Dispose();
 
@@ -25,7 +25,7 @@ public sealed class CertificateRulesTests : IDisposable
     [InlineData("", "127.0.0.1", true)]
     [InlineData("", "127.0.0.2", false)]
     [InlineData("", "member", false)]
-    public void A_name_of_the_list_lets_in(string names, string hosts, bool expected)
+    public void Certificate_is_accepted_only_with_an_allowed_name(string names, string hosts, bool expected)
     {
         TestCertificate certificate = _authority.Issue("member", ["127.0.0.1"], ["a.test", "*.b.test"]);
         var rules = new CertificateRules(Words(names), Words(hosts), "");
@@ -33,7 +33,7 @@ public sealed class CertificateRulesTests : IDisposable
     }
 
     [Fact]
-    public void A_certificate_of_the_list_is_revoked_and_so_is_one_sent_with_it()
+    public void Certificate_on_the_CRL_is_rejected_even_if_only_sent_in_the_chain()
     {
         TestCertificate revoked = _authority.Issue("revoked");
         TestCertificate good = _authority.Issue("good");
@@ -70,8 +70,8 @@ public sealed class CertificateRulesTests : IDisposable
     [Fact]
     public void An_intermediate_that_was_not_sent_is_revoked_only_by_its_own_issuer()
     {
-        Issued root = CertificateShapes.Ca(null);
-        (Issued revoked, Issued sameSerial) = (CertificateShapes.Ca(root), CertificateShapes.Ca(null));
+        IssuedCertificate root = CertificateShapes.Ca(null);
+        (IssuedCertificate revoked, IssuedCertificate sameSerial) = (CertificateShapes.Ca(root), CertificateShapes.Ca(null));
         var list = new CertificateRevocationListBuilder();
         list.AddEntry(revoked.Certificate);
         byte[] der = list.Build(root.Certificate.CopyWithPrivateKey(root.Key), 1, root.Certificate.NotAfter, HashAlgorithmName.SHA256);

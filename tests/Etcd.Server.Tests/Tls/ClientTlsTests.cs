@@ -38,7 +38,7 @@ public sealed class ClientTlsTests : IDisposable
     }
 
     [Fact]
-    public void Without_authorities_no_certificate_is_asked_for() =>
+    public void No_client_certificate_is_requested_without_CAs() =>
         Assert.False(OfConnection(Settings(trusted: false, clientCertAuth: false)).ClientCertificateRequired);
 
     /// <summary>A server that asks for certificates without a file of authorities trusts those of the system.</summary>
@@ -46,14 +46,14 @@ public sealed class ClientTlsTests : IDisposable
     [InlineData(true, false)]
     [InlineData(true, true)]
     [InlineData(false, true)]
-    public void To_name_authorities_or_to_set_the_flag_is_to_ask_for_certificates(bool trusted, bool clientCertAuth) =>
+    public void CA_file_or_the_flag_requires_client_certificates(bool trusted, bool clientCertAuth) =>
         Assert.True(OfConnection(Settings(trusted, clientCertAuth)).ClientCertificateRequired);
 
     [Theory]
     [InlineData(ClientUsage, true)]
     [InlineData(null, true)]
     [InlineData(ServerUsage, false)]
-    public async Task A_certificate_must_be_one_for_clients(string? usage, bool expected)
+    public async Task Certificate_must_allow_client_authentication(string? usage, bool expected)
     {
         using X509Certificate2 client = Issue("client", _root, usage ?? "");
 
@@ -62,7 +62,7 @@ public sealed class ClientTlsTests : IDisposable
 
     /// <summary>Also when it comes again: clients take up the session that they had.</summary>
     [Fact]
-    public async Task A_certificate_may_lead_to_an_authority_by_what_the_client_sends_with_it()
+    public async Task Client_may_send_intermediates_that_chain_to_a_CA()
     {
         using X509Certificate2 client = Issue("client", _intermediate, ClientUsage);
         HttpsConnectionAdapterOptions settings = Settings(trusted: true, clientCertAuth: true);
@@ -75,7 +75,7 @@ public sealed class ClientTlsTests : IDisposable
 
     /// <summary>Else anybody could make the member send requests to wherever a certificate says, and wait for the answers.</summary>
     [Fact]
-    public async Task Where_a_certificate_says_that_its_issuer_is_nobody_is_asked()
+    public async Task Issuer_URL_in_a_certificate_is_not_fetched()
     {
         using var issuer = new TcpListener(IPAddress.Loopback, 0);
         issuer.Start();
@@ -87,7 +87,7 @@ public sealed class ClientTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_certificate_of_another_authority_is_not_let_in()
+    public async Task Certificate_from_another_CA_is_rejected()
     {
         using X509Certificate2 other = Issue("root", null, null);
         using X509Certificate2 client = Issue("client", other, ClientUsage);
@@ -102,7 +102,7 @@ public sealed class ClientTlsTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_revoked_certificate_is_let_in_nowhere(bool metrics)
+    public async Task Revoked_certificate_is_rejected_everywhere(bool metrics)
     {
         using X509Certificate2 client = Issue("client", _root, ClientUsage);
         using X509Certificate2 revoked = Issue("client", _root, ClientUsage);
@@ -185,7 +185,7 @@ public sealed class ClientTlsTests : IDisposable
     [InlineData("min version (TLS1.3) is greater than max version (TLS1.2)", "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2")]
     [InlineData("unexpected TLS cipher suite \"5\"", "--cipher-suites=5")]
     [InlineData("cipher suites cannot be configured when only TLS1.3 is enabled", "--tls-min-version=TLS1.3", "--cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256")]
-    public void What_cannot_be_spoken_is_refused(string problem, params string[] flags) =>
+    public void Unsupported_TLS_settings_are_rejected(string problem, params string[] flags) =>
         Assert.Contains(problem, Assert.Throws<FlagException>(() => ServerFlags.Parse(flags, new Dictionary<string, string>())).Message, StringComparison.Ordinal);
 
     private static SslServerAuthenticationOptions OfConnection(HttpsConnectionAdapterOptions settings)

@@ -16,7 +16,7 @@ public sealed class IssuingCaTests : IDisposable
 {
     private readonly TempFolder _folder = new();
     private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
-    private readonly Issued _ca = CertificateShapes.Ca(null);
+    private readonly IssuedCertificate _ca = CertificateShapes.Ca(null);
 
     public void Dispose() => _folder.Dispose();
 
@@ -80,8 +80,8 @@ public sealed class IssuingCaTests : IDisposable
     [Trait("Category", "CI")]
     public void An_unusable_CA_fails_a_start_but_only_alerts_on_a_running_member(string cause)
     {
-        Issued forClients = CertificateShapes.Ca(null);
-        Issued forPeers = CertificateShapes.Ca(null, new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false));
+        IssuedCertificate forClients = CertificateShapes.Ca(null);
+        IssuedCertificate forPeers = CertificateShapes.Ca(null, new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.1")], critical: false));
         string[] flags =
             [Write(_ca), $"--trusted-ca-file={_folder.Write("clients", forClients.Pem)}", $"--peer-trusted-ca-file={_folder.Write("peers", forPeers.Pem)}"];
         IssuingCa running = Issuer(flags);
@@ -92,7 +92,7 @@ public sealed class IssuingCaTests : IDisposable
         Write(cause switch
         {
             "not a CA" => CertificateShapes.Leaf(_ca),
-            "has expired" => Issued.By(null, [X509BasicConstraintsExtension.CreateForCertificateAuthority()], fromDays: -3),
+            "has expired" => IssuedCertificate.By(null, [X509BasicConstraintsExtension.CreateForCertificateAuthority()], fromDays: -3),
             "does not match" => _ca with { Key = forClients.Key },
             "excludes servers" => CertificateShapes.Ca(null, new X509EnhancedKeyUsageExtension([new Oid("1.3.6.1.5.5.7.3.2")], critical: false)),
             "those above it" => CertificateShapes.Ca(forClients),
@@ -111,7 +111,7 @@ public sealed class IssuingCaTests : IDisposable
     {
         IssuingCa running = Issuer(Write(_ca));
         SslStreamCertificateContext before = running.Current();
-        var next = Issued.By(null, [X509BasicConstraintsExtension.CreateForCertificateAuthority()], fromDays: 1);
+        var next = IssuedCertificate.By(null, [X509BasicConstraintsExtension.CreateForCertificateAuthority()], fromDays: 1);
 
         Assert.Equal(next.Certificate.Subject, Issuer(Write(next)).Current().TargetCertificate.Issuer);
         Assert.Same(before, running.Current());
@@ -168,5 +168,5 @@ public sealed class IssuingCaTests : IDisposable
 
     private IssuingCa Issuer(params string[] flags) => new(Parse(flags), _clock, NullLogger.Instance);
 
-    private string Write(Issued ca) => $"--issuing-ca-file={_folder.Write("ca", ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem())}";
+    private string Write(IssuedCertificate ca) => $"--issuing-ca-file={_folder.Write("ca", ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem())}";
 }

@@ -29,7 +29,7 @@ public sealed class JoinSecretTests
         var url = EtcdUrl.Parse($"https://127.0.0.1:{FreePorts.Take()}");
         var options = new ServerOptions { ListenPeerUrls = [url], InitialAdvertisePeerUrls = [url], JoinSecret = new Secret(server) };
         string? dialer = null;
-        await using var port = new PeerPort(options, NullLoggerFactory.Instance, http => Task.FromResult(dialer = PeerReply.Head(http.Request).From));
+        await using var port = new PeerPort(options, NullLoggerFactory.Instance, http => Task.FromResult(dialer = PeerResponseWriter.Head(http.Request).From));
         await port.OpenAsync(cancel);
 
         // Without a secret, the client accepts any server, so that the refusal is the server's.

@@ -12,7 +12,7 @@ namespace Etcd.Server.Tests.Tls;
 public sealed class OwnCertificateTests : IDisposable
 {
     private readonly TempFolder _folder = new();
-    private readonly Issued _ca = CertificateShapes.Ca(CertificateShapes.Ca(null));
+    private readonly IssuedCertificate _ca = CertificateShapes.Ca(CertificateShapes.Ca(null));
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -46,7 +46,7 @@ public sealed class OwnCertificateTests : IDisposable
     [Fact]
     public async Task The_expiry_metric_follows_renewals_and_shows_a_failed_one()
     {
-        (Issued first, Issued next) = (Issued.By(_ca, [], fromDays: 0), Issued.By(_ca, [], fromDays: 5));
+        (IssuedCertificate first, IssuedCertificate next) = (IssuedCertificate.By(_ca, [], fromDays: 0), IssuedCertificate.By(_ca, [], fromDays: 5));
         await using InProcessMember member = await StartAsync("http", first);
         Assert.Equal(Expiry(first), await ReadAsync("cert-file"));
         Assert.Equal(Expiry(_ca), await ReadAsync("trusted-ca-file"));
@@ -58,7 +58,7 @@ public sealed class OwnCertificateTests : IDisposable
         _folder.Write("cert", next.Pem + _ca.Pem);
         Assert.Equal(Expiry(_ca), await ReadAsync("cert-file"));
 
-        static double Expiry(Issued issued) => new DateTimeOffset(issued.Certificate.NotAfter).ToUnixTimeSeconds();
+        static double Expiry(IssuedCertificate issuedCertificate) => new DateTimeOffset(issuedCertificate.Certificate.NotAfter).ToUnixTimeSeconds();
 
         async Task<double> ReadAsync(string flag)
         {
@@ -69,7 +69,7 @@ public sealed class OwnCertificateTests : IDisposable
         }
     }
 
-    private Task<InProcessMember> StartAsync(string scheme, Issued own) => InProcessMember.StartAsync($"{scheme}://127.0.0.1:0", options => options with
+    private Task<InProcessMember> StartAsync(string scheme, IssuedCertificate own) => InProcessMember.StartAsync($"{scheme}://127.0.0.1:0", options => options with
     {
         CertFile = _folder.Write("cert", own.Pem),
         KeyFile = _folder.Write("key", own.Key.ExportPkcs8PrivateKeyPem()),

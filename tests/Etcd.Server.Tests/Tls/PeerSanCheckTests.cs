@@ -18,7 +18,7 @@ public sealed class PeerSanCheckTests : IDisposable
             ? Task.FromResult<IPAddress[]>([IPAddress.Parse("10.0.0.9"), IPAddress.Parse("10.0.0.1")])
             : throw new SocketException((int)SocketError.HostNotFound));
 
-    private readonly TestAuthority _authority = new();
+    private readonly TestCa _authority = new();
 
     public void Dispose() => _authority.Dispose();
 
@@ -33,7 +33,7 @@ public sealed class PeerSanCheckTests : IDisposable
     [InlineData("10.0.0.2", "", "*.cluster.test", true)]
     [InlineData("10.0.0.2", "", "*.other.test", false)]
     [InlineData("10.0.0.2", "", "unknown.test", false)]
-    public async Task A_member_comes_from_where_its_certificate_says(string from, string addresses, string hosts, bool expected)
+    public async Task Peer_address_must_match_its_certificate(string from, string addresses, string hosts, bool expected)
     {
         TestCertificate certificate = _authority.Issue("member", addresses.Length > 0 ? [addresses] : null, hosts.Length > 0 ? [hosts] : null);
         string? refusal = await Check.RefuseAsync(certificate.Certificate, new IPEndPoint(IPAddress.Parse(from), 1), TestContext.Current.CancellationToken);

@@ -19,7 +19,7 @@ public sealed class PeerTlsTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-peer-tls-");
 
     [Fact]
-    public async Task Members_of_one_authority_reach_each_other()
+    public async Task Members_with_the_same_CA_connect()
     {
         await using var rig = new LoopbackRig { Scheme = "https" };
         using X509Certificate2 authority = Authority();
@@ -37,7 +37,7 @@ public sealed class PeerTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_of_another_authority_reaches_nobody()
+    public async Task Member_with_another_CA_cannot_connect()
     {
         await using var rig = new LoopbackRig { Scheme = "https" };
         using X509Certificate2 ours = Authority();
@@ -64,7 +64,7 @@ public sealed class PeerTlsTests : IDisposable
     public async Task Members_that_make_their_certificates_themselves_reach_each_other()
     {
         await using var rig = new LoopbackRig { Scheme = "https" };
-        rig.Flags = o => SelfSigned.Provide(
+        rig.Flags = o => SelfSignedCertificates.Provide(
             o with { DataDir = Path.Combine(_folder.FullName, Guid.NewGuid().ToString()), PeerAutoTls = true }, TimeProvider.System, NullLogger.Instance);
         await using IPeerSide one = await rig.StartAsync(1, 7, null);
         await using IPeerSide two = await rig.StartAsync(2, 7, null);

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Etcd.Server.Auth.Issuers;
-using Etcd.Server.Diagnostics.Causes;
+using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Tls;
 using Etcd.Server.Tls.Trust;
@@ -98,7 +98,7 @@ public sealed class TrustTests : IDisposable
         names.AddIpAddress(IPAddress.Parse("fe80::1"));
         names.AddDnsName("etcd_1");
         names.AddDnsName("*.pods.test");
-        var leaf = Issued.By(null, [names.Build()]);
+        var leaf = IssuedCertificate.By(null, [names.Build()]);
 
         Assert.Equal(expected, Verify(new([leaf], [leaf]), host) == "accepted");
     }
@@ -106,11 +106,11 @@ public sealed class TrustTests : IDisposable
     [Fact]
     public void A_SHA1_signature_is_refused()
     {
-        Issued ca = CertificateShapes.Ca(null);
+        IssuedCertificate ca = CertificateShapes.Ca(null);
         using X509Certificate2 leaf = new CertificateRequest("CN=weak", ca.Key, HashAlgorithmName.SHA1)
             .Create(ca.Certificate.SubjectName, new Sha1Signer(ca.Key), ca.Certificate.NotBefore, ca.Certificate.NotAfter, [2]);
 
-        Assert.Contains("SHA-1", Verify(new([ca], [new Issued(leaf, ca.Key)])), StringComparison.Ordinal);
+        Assert.Contains("SHA-1", Verify(new([ca], [new IssuedCertificate(leaf, ca.Key)])), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -136,7 +136,7 @@ public sealed class TrustTests : IDisposable
     {
         var anchors = new TrustAnchors([.. shape.Trusted.Select(c => c.Certificate)]);
         using var chain = new X509Chain { ChainPolicy = anchors.NewPolicy() };
-        foreach (Issued sent in shape.Chain.Skip(1))
+        foreach (IssuedCertificate sent in shape.Chain.Skip(1))
             chain.ChainPolicy.ExtraStore.Add(sent.Certificate);
 
         chain.Build(shape.Chain[0].Certificate);

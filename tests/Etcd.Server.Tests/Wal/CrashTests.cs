@@ -85,7 +85,7 @@ public sealed class CrashTests : WalTest
     /// </summary>
     [Fact]
     [Trait("Category", "Random")]
-    public void What_was_read_on_opening_survives_the_next_power_failure() => Seeded.Each(Seeds, seed =>
+    public void Entries_read_on_opening_survive_the_next_power_failure() => Seeded.Each(Seeds, seed =>
     {
         SimDisk disk = new(new SimDiskOptions { Seed = seed });
         WriteAheadLog wal = Create(disk);

@@ -85,7 +85,7 @@ public sealed class GoldenBytesTests : WalTest
     }
 
     [Fact]
-    public void Fields_that_this_version_does_not_know_are_passed_over()
+    public void Unknown_fields_are_skipped()
     {
         byte[] entry = [0x08, 0x00, 0x50, 0x05, 0x10, 0x02, 0x5a, 0x01, 0xff, 0x18, 0x03, 0x61, 1, 2, 3, 4, 5, 6, 7, 8, 0x22, 0x01, 0x2a, 0x65, 1, 2, 3, 4];
         Assert.True(EntryCodec.TryRead(entry, out Entry read));

@@ -34,7 +34,7 @@ public sealed class WriteAheadLogTests : WalTest
     }
 
     [Fact]
-    public void What_was_appended_over_many_segments_and_restarts_is_read_back()
+    public void Entries_round_trip_across_many_segments_and_restarts()
     {
         WriteAheadLog wal = Create(_disk);
         List<Entry> written = [];
@@ -134,7 +134,7 @@ public sealed class WriteAheadLogTests : WalTest
     }
 
     [Fact]
-    public void Only_what_is_not_relearned_must_be_synced()
+    public void Only_state_that_cannot_be_relearned_requires_a_sync()
     {
         using WriteAheadLog wal = Create(_disk);
         Assert.False(wal.Append(null, []));
@@ -147,7 +147,7 @@ public sealed class WriteAheadLogTests : WalTest
     }
 
     [Fact]
-    public void An_entry_replaces_the_one_with_its_index_and_all_behind_it()
+    public void Entry_replaces_the_one_at_its_index_and_all_later_ones()
     {
         WriteAheadLog wal = Create(_disk);
         wal.Append(State(1, 2), [NewEntry(1), NewEntry(2), NewEntry(3), NewEntry(4)]);
@@ -182,7 +182,7 @@ public sealed class WriteAheadLogTests : WalTest
     }
 
     [Fact]
-    public void A_snapshot_ahead_of_the_log_is_where_it_goes_on()
+    public void Log_continues_from_a_snapshot_that_is_ahead_of_it()
     {
         WriteAheadLog wal = WithSnapshotAt(60);
         wal.SaveSnapshotMarker(Mark(500, 3));
@@ -320,7 +320,7 @@ public sealed class WriteAheadLogTests : WalTest
     }
 
     [Fact]
-    public void What_a_crash_during_creation_left_is_replaced()
+    public void Leftovers_of_a_crash_during_creation_are_replaced()
     {
         _disk.CreateDirectoryDurably(Dir);
         _disk.Place(Dir + "/0000000000000000-0000000000000000.wal.tmp", [1, 2, 3]);
@@ -331,7 +331,7 @@ public sealed class WriteAheadLogTests : WalTest
 
     /// <summary>A volume that is mounted for the log has a lost+found, and other things in it may be anybody's.</summary>
     [Fact]
-    public void What_is_in_the_directory_already_stays()
+    public void Existing_files_in_the_directory_are_kept()
     {
         _disk.CreateDirectoryDurably(Dir + "/lost+found");
         _disk.Place(Dir + "/notes", [1]);

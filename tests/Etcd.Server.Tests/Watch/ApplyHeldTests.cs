@@ -19,7 +19,7 @@ public sealed class ApplyHeldTests
     private bool _isPreempted;
 
     [Fact]
-    public void What_the_hand_over_takes_is_counted()
+    public void Handoff_time_is_counted()
     {
         WatchHub hub = NewHub();
         Put(hub, TimeSpan.FromMilliseconds(1));
@@ -33,7 +33,7 @@ public sealed class ApplyHeldTests
     }
 
     [Fact]
-    public void What_was_preempted_is_counted_apart()
+    public void Preempted_time_is_counted_separately()
     {
         WatchHub hub = NewHub();
         _isPreempted = true;
@@ -52,10 +52,10 @@ public sealed class ApplyHeldTests
         int seen = 0;
         Thread[] threads = [.. Enumerable.Range(0, 2 * Environment.ProcessorCount).Select(_ => new Thread(() =>
         {
-            long before = ThreadSwitches.Preemptions();
+            long before = ContextSwitchCounters.Preemptions();
             while (Environment.TickCount64 < deadline)
             {
-                if (ThreadSwitches.Preemptions() > before)
+                if (ContextSwitchCounters.Preemptions() > before)
                 {
                     Interlocked.Increment(ref seen);
                     return;

@@ -10,7 +10,7 @@ public sealed class CommitInboxTests
     private const int EventsMax = 2000;
 
     [Fact]
-    public void What_was_left_comes_out_once_and_in_order()
+    public void Commits_are_delivered_once_and_in_order()
     {
         var inbox = new CommitInbox(EventsMax, long.MaxValue);
         inbox.Listen(+1);
@@ -47,7 +47,7 @@ public sealed class CommitInboxTests
     }
 
     [Fact]
-    public void What_nobody_wants_is_a_gap()
+    public void Commits_without_watchers_become_a_gap()
     {
         var inbox = new CommitInbox(EventsMax, long.MaxValue);
         Add(inbox, 2);

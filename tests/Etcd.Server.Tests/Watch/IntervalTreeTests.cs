@@ -12,12 +12,12 @@ public sealed class IntervalTreeTests
     public void Finds_the_same_ranges_as_a_list() => Seeded.EachRandom(3, random =>
     {
         var tree = new IntervalTree();
-        List<Interest> list = [];
+        List<WatchedRange> list = [];
         for (int i = 0; i < 2000; i++)
         {
             if (list.Count > 0 && random.Next(5) < 2)
             {
-                Interest removed = list[random.Next(list.Count)];
+                WatchedRange removed = list[random.Next(list.Count)];
                 list.Remove(removed);
                 tree.Remove(removed);
             }
@@ -28,7 +28,7 @@ public sealed class IntervalTreeTests
             }
 
             byte[] key = RandomKey(random);
-            List<Interest> found = [];
+            List<WatchedRange> found = [];
             tree.Stab(key, found);
             Assert.Equal(
                 list.Where(r => key.AsSpan().SequenceCompareTo(r.Key) >= 0 && r.End.IsAfter(key)).ToHashSet(),
@@ -39,11 +39,11 @@ public sealed class IntervalTreeTests
         Assert.All(list, r => Assert.Same(r, tree.Find(r.Key, r.End)));
     });
 
-    private static Interest? NewInterest(Random random)
+    private static WatchedRange? NewInterest(Random random)
     {
         byte[] key = RandomKey(random);
         var end = KeyRangeEnd.FromRequest(random.Next(10) == 0 ? [0] : RandomKey(random));
-        return end.IsEmptyFrom(key) || end.IsSingleKey ? null : new Interest(key, end, random.Next());
+        return end.IsEmptyFrom(key) || end.IsSingleKey ? null : new WatchedRange(key, end, random.Next());
     }
 
     private static byte[] RandomKey(Random random) =>

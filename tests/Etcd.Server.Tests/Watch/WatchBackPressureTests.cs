@@ -7,9 +7,9 @@ namespace Etcd.Server.Tests.Watch;
 public sealed class WatchBackPressureTests
 {
     [Fact]
-    public void The_taker_is_told_of_all_that_comes_after_it_found_nothing()
+    public void Consumer_is_notified_of_everything_after_an_empty_read()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         for (int i = 0; i < 3; i++)
         {
@@ -33,11 +33,11 @@ public sealed class WatchBackPressureTests
     }
 
     [Fact]
-    public void Work_that_waits_for_other_threads_is_one_telling_a_stream()
+    public void Deferred_work_sends_one_notification_per_stream()
     {
         const int Streams = 100;
         var waiting = new Queue<IThreadPoolWorkItem>();
-        var bench = new WatchBench(new WatchHubOptions { RunNotifications = waiting.Enqueue });
+        var bench = new WatchHarness(new WatchHubOptions { RunNotifications = waiting.Enqueue });
         ClientStream[] clients = [.. Enumerable.Range(0, Streams).Select(_ => bench.Open())];
         Array.ForEach(clients, c => c.Create("a"));
         bench.Settle();
@@ -62,7 +62,7 @@ public sealed class WatchBackPressureTests
     public void A_stream_that_is_not_read_holds_no_more_than_its_bound()
     {
         const int Bound = 10_000;
-        var bench = new WatchBench(new WatchHubOptions { StreamPendingBytesMax = Bound });
+        var bench = new WatchHarness(new WatchHubOptions { StreamPendingBytesMax = Bound });
         ClientStream client = bench.Open();
         client.Create("a");
         bench.Settle();
@@ -88,15 +88,15 @@ public sealed class WatchBackPressureTests
 
     /// <summary>What is read of large values and does not fit into a response is read again: many at a time would be read many times.</summary>
     [Fact]
-    public void Large_values_of_the_past_are_read_about_once()
+    public void Large_historical_values_are_read_about_once()
     {
         const int Events = 1000;
-        var bench = new WatchBench(new WatchHubOptions
+        var bench = new WatchHarness(new WatchHubOptions
         {
             RingEventsMax = 1,
             ResponseBytesSoftMax = 10_000,
             CatchUpBytesMax = 10_000,
-            CatchUpShareBytes = 10_000,
+            CatchUpWindowBytes = 10_000,
         });
         string value = new('v', 1000);
         for (int i = 0; i < Events; i++)
@@ -112,15 +112,15 @@ public sealed class WatchBackPressureTests
 
     /// <summary>The same for the values before small events: deletes of large keys.</summary>
     [Fact]
-    public void Large_values_before_are_read_about_once()
+    public void Large_previous_values_are_read_about_once()
     {
         const int Events = 1000;
-        var bench = new WatchBench(new WatchHubOptions
+        var bench = new WatchHarness(new WatchHubOptions
         {
             RingEventsMax = 1,
             ResponseBytesSoftMax = 10_000,
             CatchUpBytesMax = 10_000,
-            CatchUpShareBytes = 10_000,
+            CatchUpWindowBytes = 10_000,
         });
         string value = new('v', 1000);
         for (int i = 0; i < Events; i++)
@@ -140,9 +140,9 @@ public sealed class WatchBackPressureTests
 
     /// <summary>Large keys that are deleted are small events; the ring keeps many of them, but not what the keys held.</summary>
     [Fact]
-    public void Values_before_are_let_go_when_they_are_sent()
+    public void Previous_values_are_released_after_sending()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         for (int i = 0; i < 10; i++)
             bench.Put("k" + i, "large");
 
@@ -156,7 +156,7 @@ public sealed class WatchBackPressureTests
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static void DeleteWatched(WatchBench bench)
+    private static void DeleteWatched(WatchHarness bench)
     {
         ClientStream client = bench.Open();
         client.Create("k", "l", prevKv: true);
@@ -173,7 +173,7 @@ public sealed class WatchBackPressureTests
     [Fact]
     public void Slow_watchers_on_one_stream_lose_nothing_17529()
     {
-        var bench = new WatchBench(new WatchHubOptions { StreamPendingBytesMax = 4000, RingEventsMax = 16, CatchUpEventsMax = 7 });
+        var bench = new WatchHarness(new WatchHubOptions { StreamPendingBytesMax = 4000, RingEventsMax = 16, CatchUpEventsMax = 7 });
         ClientStream client = bench.Open();
         for (int i = 0; i < 50; i++)
             client.Create("k" + (i % 10), prevKv: true);
@@ -200,7 +200,7 @@ public sealed class WatchBackPressureTests
     [Fact]
     public void Every_watcher_of_a_full_stream_gets_its_turn_16839()
     {
-        var bench = new WatchBench(new WatchHubOptions { StreamPendingBytesMax = 2500, CatchUpEventsMax = 5 });
+        var bench = new WatchHarness(new WatchHubOptions { StreamPendingBytesMax = 2500, CatchUpEventsMax = 5 });
         ClientStream client = bench.Open();
         for (int i = 0; i < 40; i++)
             client.Create("k");
@@ -223,7 +223,7 @@ public sealed class WatchBackPressureTests
     [Fact]
     public void Apply_goes_on_while_history_is_read_22264()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         for (int i = 0; i < 10; i++)
             bench.Put("a", "x");
 
@@ -252,7 +252,7 @@ public sealed class WatchBackPressureTests
     [Fact]
     public void Nobody_waits_for_the_hub_22264()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         using var output = new StuckOutput();
         WatchStream stuck = bench.Hub.OpenStream(output);
         stuck.Create(new WatchCreate(0, "a"u8.ToArray(), default, 0, WatchFilters.None, false, false, false));
@@ -277,9 +277,9 @@ public sealed class WatchBackPressureTests
     }
 
     [Fact]
-    public void A_request_is_carried_out_by_who_brings_it()
+    public void Request_runs_on_the_calling_thread()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         bench.Settle();
         int wakes = bench.Wakes;
@@ -291,9 +291,9 @@ public sealed class WatchBackPressureTests
     }
 
     [Fact]
-    public void What_is_left_of_a_request_is_the_hubs_threads()
+    public void Remaining_work_of_a_request_runs_on_the_hub_thread()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         bench.Put("a", "1");
         ClientStream client = bench.Open();
         bench.Settle();
@@ -313,10 +313,10 @@ public sealed class WatchBackPressureTests
     }
 
     [Fact]
-    public void Equal_watches_of_a_stream_share_what_there_is_room_for()
+    public void Equal_watches_of_a_stream_share_the_available_capacity()
     {
         const int Watches = 50;
-        var bench = new WatchBench(new WatchHubOptions { StreamPendingBytesMax = 6000 });
+        var bench = new WatchHarness(new WatchHubOptions { StreamPendingBytesMax = 6000 });
         ClientStream client = bench.Open();
         for (int i = 0; i < Watches; i++)
             client.Create("a");
@@ -360,9 +360,9 @@ public sealed class WatchBackPressureTests
     }
 
     [Fact]
-    public void One_that_is_far_behind_does_not_hold_up_one_that_is_near()
+    public void Far_behind_watcher_does_not_delay_a_nearly_synced_one()
     {
-        var bench = new WatchBench(new WatchHubOptions { CatchUpEventsMax = 10 });
+        var bench = new WatchHarness(new WatchHubOptions { CatchUpEventsMax = 10 });
         for (int i = 0; i < 1000; i++)
             bench.Put("a", "x");
 
@@ -378,9 +378,9 @@ public sealed class WatchBackPressureTests
     }
 
     [Fact]
-    public void When_the_inbox_overflows_watchers_read_what_passed_by()
+    public void Watchers_read_missed_events_after_an_inbox_overflow()
     {
-        var bench = new WatchBench(new WatchHubOptions { RingEventsMax = 10 });
+        var bench = new WatchHarness(new WatchHubOptions { RingEventsMax = 10 });
         ClientStream client = bench.Open();
         client.Create("a");
         bench.Settle();
@@ -397,7 +397,7 @@ public sealed class WatchBackPressureTests
     [Fact]
     public void A_response_larger_than_the_bound_still_goes_out()
     {
-        var bench = new WatchBench(new WatchHubOptions { StreamPendingBytesMax = 1000 });
+        var bench = new WatchHarness(new WatchHubOptions { StreamPendingBytesMax = 1000 });
         ClientStream client = bench.Open();
         client.Create("a");
         bench.Settle();
@@ -408,7 +408,7 @@ public sealed class WatchBackPressureTests
         Assert.Equal("put a@2", ClientStream.Text(client.TakeAll()));
     }
 
-    private static void Drain(WatchBench bench, ClientStream client)
+    private static void Drain(WatchHarness bench, ClientStream client)
     {
         do
         {

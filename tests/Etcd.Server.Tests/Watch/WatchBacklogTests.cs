@@ -5,7 +5,7 @@ public sealed class WatchBacklogTests
 {
     private static readonly string Large = new('v', 60_000);
 
-    private readonly WatchBench _bench = new(backlogBytesMax: 100_000);
+    private readonly WatchHarness _bench = new(backlogBytesMax: 100_000);
 
     [Fact]
     public void An_event_counts_once_for_all_streams_that_hold_it()

@@ -10,7 +10,7 @@ public sealed class WatchBurstTests
 
     private static readonly WatchHubOptions Options = new() { BurstWatchersMin = Watches };
 
-    private readonly WatchBench _bench = new(Options);
+    private readonly WatchHarness _bench = new(Options);
     private readonly ClientStream _client;
     private readonly List<long> _written = [];
     private readonly int _signalsBefore;

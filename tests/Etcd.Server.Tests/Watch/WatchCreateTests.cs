@@ -5,13 +5,13 @@ namespace Etcd.Server.Tests.Watch;
 /// <summary>What the answers to create and cancel requests say, in etcd's words and numbers.</summary>
 public sealed class WatchCreateTests
 {
-    private readonly WatchBench _bench = new();
+    private readonly WatchHarness _bench = new();
     private readonly ClientStream _client;
 
     public WatchCreateTests() => _client = _bench.Open();
 
     [Fact]
-    public void Ids_are_given_from_zero_on_and_pass_over_those_that_clients_chose()
+    public void Ids_start_at_zero_and_skip_client_chosen_ids()
     {
         _client.Create("a");
         _client.Create("b", id: 1);
@@ -140,17 +140,17 @@ public sealed class WatchCreateTests
     }
 
     [Fact]
-    public void Cancelling_what_does_not_exist_is_not_answered()
+    public void Canceling_an_unknown_watch_gets_no_response()
     {
         _client.Stream.Cancel(3);
         _bench.Settle();
 
         Assert.Null(_client.Take());
-        Assert.Equal(0, _client.Stream.PendingAnswers);
+        Assert.Equal(0, _client.Stream.PendingResponses);
     }
 
     [Fact]
-    public void Nothing_comes_after_canceled()
+    public void No_response_follows_the_canceled_response()
     {
         _client.Create("a");
         _bench.Put("a", "1");
@@ -182,7 +182,7 @@ public sealed class WatchCreateTests
     }
 
     [Fact]
-    public void A_start_in_the_compacted_past_is_told_so_after_created()
+    public void Compacted_start_revision_is_reported_after_the_created_response()
     {
         for (int i = 0; i < 5; i++)
             _bench.Put("a", "x");
@@ -226,11 +226,11 @@ public sealed class WatchCreateTests
         for (int i = 0; i < 10; i++)
             _client.Create("a");
 
-        Assert.Equal(10, _client.Stream.PendingAnswers);
+        Assert.Equal(10, _client.Stream.PendingResponses);
         _bench.Settle();
-        Assert.Equal(10, _client.Stream.PendingAnswers);
+        Assert.Equal(10, _client.Stream.PendingResponses);
         _client.TakeAll();
-        Assert.Equal(0, _client.Stream.PendingAnswers);
+        Assert.Equal(0, _client.Stream.PendingResponses);
     }
 
     [Fact]

@@ -11,7 +11,7 @@ public sealed class WatchEventTests
     [Fact]
     public void Events_come_with_their_revision_in_the_header()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a");
         bench.Settle();
@@ -30,7 +30,7 @@ public sealed class WatchEventTests
     [Fact]
     public void All_events_of_a_transaction_come_once_and_in_one_response_17247()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a", "z");
         client.Create("b");
@@ -52,7 +52,7 @@ public sealed class WatchEventTests
     public void Filters_leave_events_out(string filtersName, string expected)
     {
         WatchFilters filters = Enum.Parse<WatchFilters>(filtersName);
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a", filters: filters);
         bench.Settle();
@@ -66,9 +66,9 @@ public sealed class WatchEventTests
 
     /// <summary>Left out, it would look like a compacted one.</summary>
     [Fact]
-    public void A_damaged_previous_value_ends_the_watches_that_ask_for_it()
+    public void A_corrupt_previous_value_ends_the_watches_that_ask_for_it()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a", prevKv: true);
         client.Create("a", prevKv: true);
@@ -88,9 +88,9 @@ public sealed class WatchEventTests
     }
 
     [Fact]
-    public void Previous_values_come_to_those_who_ask_and_are_looked_up_once()
+    public void Previous_values_are_sent_on_request_and_looked_up_once()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream[] clients = [bench.Open(), bench.Open(), bench.Open()];
         clients[0].Create("a", prevKv: true);
         clients[1].Create("", "\0", prevKv: true);
@@ -118,7 +118,7 @@ public sealed class WatchEventTests
     [Fact]
     public void A_previous_value_that_is_compacted_is_left_out_though_an_earlier_watcher_had_it()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream earlier = bench.Open();
         earlier.Create("a", prevKv: true);
         bench.Settle();
@@ -138,7 +138,7 @@ public sealed class WatchEventTests
     [Fact]
     public void A_start_in_the_past_is_caught_up_in_slices_and_goes_on_live()
     {
-        var bench = new WatchBench(new WatchHubOptions { CatchUpEventsMax = 3 });
+        var bench = new WatchHarness(new WatchHubOptions { CatchUpEventsMax = 3 });
         for (int i = 0; i < 10; i++)
             bench.Put(i % 2 == 0 ? "a" : "b", "x");
 
@@ -155,9 +155,9 @@ public sealed class WatchEventTests
     }
 
     [Fact]
-    public void Watchers_that_need_the_same_past_share_its_reading()
+    public void Watchers_share_reads_of_the_same_history()
     {
-        var bench = new WatchBench(new WatchHubOptions { CatchUpShareBytes = int.MaxValue, CatchUpEventsMax = 10 });
+        var bench = new WatchHarness(new WatchHubOptions { CatchUpWindowBytes = int.MaxValue, CatchUpEventsMax = 10 });
         for (int i = 0; i < 50; i++)
             bench.Put("k" + (i % 5), "x");
 
@@ -174,7 +174,7 @@ public sealed class WatchEventTests
     [Fact]
     public void The_recent_past_is_read_from_memory()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         bench.Settle();
         bench.Put("a", "1");
@@ -188,9 +188,9 @@ public sealed class WatchEventTests
     }
 
     [Fact]
-    public void What_does_not_fit_into_the_ring_is_read_from_history()
+    public void Events_that_do_not_fit_the_ring_are_read_from_history()
     {
-        var bench = new WatchBench(new WatchHubOptions { RingEventsMax = 4 });
+        var bench = new WatchHarness(new WatchHubOptions { RingEventsMax = 4 });
         ClientStream client = bench.Open();
         bench.Settle();
         for (int i = 0; i < 10; i++)
@@ -209,7 +209,7 @@ public sealed class WatchEventTests
     [Fact]
     public void Large_revisions_come_in_fragments_to_those_who_allow_it()
     {
-        var bench = new WatchBench(new WatchHubOptions { FragmentBytesMax = 1000 });
+        var bench = new WatchHarness(new WatchHubOptions { FragmentBytesMax = 1000 });
         ClientStream client = bench.Open();
         client.Create("", "\0", fragment: true);
         client.Create("", "\0");
@@ -234,7 +234,7 @@ public sealed class WatchEventTests
     [Fact]
     public void Responses_are_cut_between_revisions_when_they_grow_large()
     {
-        var bench = new WatchBench(new WatchHubOptions { ResponseBytesSoftMax = 1000 });
+        var bench = new WatchHarness(new WatchHubOptions { ResponseBytesSoftMax = 1000 });
         ClientStream client = bench.Open();
         client.Create("", "\0");
         bench.Settle();
@@ -254,7 +254,7 @@ public sealed class WatchEventTests
     [Fact]
     public void A_future_start_gets_no_earlier_event_and_no_notification_20221()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a", start: 4, progress: true);
         bench.Settle();
@@ -279,7 +279,7 @@ public sealed class WatchEventTests
     [Fact]
     public void A_watch_from_the_compact_revision_sees_the_delete_at_it_18089_19179()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         bench.Put("a", "1");
         long deleted = bench.Put("a", null);
         bench.Put("b", "1");
@@ -295,7 +295,7 @@ public sealed class WatchEventTests
     [Fact]
     public void After_a_snapshot_was_installed_watches_go_on_where_they_were_15271()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a");
         client.Create("a", start: 6);
@@ -322,7 +322,7 @@ public sealed class WatchEventTests
     [Fact]
     public void A_client_that_comes_back_to_a_member_behind_does_not_go_back_in_time_15271()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         for (int i = 0; i < 3; i++)
             bench.Put("a", "before");
 
@@ -346,7 +346,7 @@ public sealed class WatchEventTests
     [Fact]
     public void After_a_snapshot_that_compacted_their_past_watches_end()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a");
         bench.Settle();
@@ -366,7 +366,7 @@ public sealed class WatchEventTests
     [Fact]
     public void Nobody_is_woken_and_nothing_is_kept_while_nobody_watches()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         bench.Put("a", "1");
         Assert.Equal(0, bench.Wakes);
 

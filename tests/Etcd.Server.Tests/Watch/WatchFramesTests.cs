@@ -23,18 +23,18 @@ public sealed class WatchFramesTests
     {
         long[] ids = [1, 2, 127, 128, 20_000, 1L << 40, long.MaxValue, .. Enumerable.Range(1000, 200).Select(i => (long)i)];
         WatchBatch[] alone = Responses(events, valueBytes, ids, client => client.TryTakeAll());
-        WatchShare[] together = Responses(events, valueBytes, ids, client => client.TryTakeShares(int.MaxValue));
+        WatchQueueEntry[] together = Responses(events, valueBytes, ids, client => client.TryTakeShares(int.MaxValue));
         Assert.Equal(ids.Length, Assert.Single(together).Count);
 
-        Assert.Equal(Written(alone.Select(b => new WatchShare(b))), Written(together));
+        Assert.Equal(Written(alone.Select(b => new WatchQueueEntry(b))), Written(together));
     }
 
     [Fact]
-    public void Responses_that_are_taken_in_pieces_are_the_same()
+    public void Responses_taken_in_chunks_are_identical()
     {
         long[] ids = [.. Enumerable.Range(1, 100).Select(i => (long)i)];
-        WatchShare[] whole = Responses(2, 50, ids, client => client.TryTakeShares(int.MaxValue));
-        WatchShare[] pieces = Responses(2, 50, ids, client => client.TryTakeShares(1000));
+        WatchQueueEntry[] whole = Responses(2, 50, ids, client => client.TryTakeShares(int.MaxValue));
+        WatchQueueEntry[] pieces = Responses(2, 50, ids, client => client.TryTakeShares(1000));
         Assert.True(pieces.Length > 10);
 
         Assert.Equal(Written(whole), Written(pieces));
@@ -42,7 +42,7 @@ public sealed class WatchFramesTests
 
     private static T[] Responses<T>(int events, int valueBytes, long[] ids, Func<WatchStream, IEnumerable<T>> take)
     {
-        var bench = new WatchBench(new WatchHubOptions { StreamPendingBytesMax = int.MaxValue });
+        var bench = new WatchHarness(new WatchHubOptions { StreamPendingBytesMax = int.MaxValue });
         ClientStream client = bench.Open();
         foreach (long id in ids)
             client.Create("k", "l", id: id);
@@ -54,10 +54,10 @@ public sealed class WatchFramesTests
         return [.. take(client.Stream)];
     }
 
-    private static byte[] Written(IEnumerable<WatchShare> shares)
+    private static byte[] Written(IEnumerable<WatchQueueEntry> shares)
     {
         var output = new SmallBuffers();
-        long messages = shares.Sum(share => WatchFrames.Write(output, share, WatchBench.Header));
+        long messages = shares.Sum(share => WatchFrames.Write(output, share, WatchHarness.Header));
         byte[] written = [.. output.Written];
         Assert.Equal(messages, Frames.Parse(written).Sum((WatchResponse r) => (long)r.CalculateSize()));
         return written;
@@ -94,9 +94,9 @@ internal static class WatchStreamExtensions
         return all;
     }
 
-    public static List<WatchShare> TryTakeShares(this WatchStream stream, int bytesMax)
+    public static List<WatchQueueEntry> TryTakeShares(this WatchStream stream, int bytesMax)
     {
-        var all = new List<WatchShare>();
+        var all = new List<WatchQueueEntry>();
         while (stream.TakeMany(bytesMax, all))
         {
         }

@@ -46,7 +46,7 @@ public sealed class WatchModelTests
         private static readonly string[] Keys = ["a", "aa", "ab", "b", "ba", "c", "\0", "z"];
 
         private readonly Random _random;
-        private readonly WatchBench _bench;
+        private readonly WatchHarness _bench;
         private readonly List<Client> _clients = [];
         private readonly List<Client> _closed = [];
         private readonly Queue<(StoreEvent[] Events, long Revision)> _untold = new();
@@ -54,7 +54,7 @@ public sealed class WatchModelTests
         public Run(int seed)
         {
             _random = new Random(seed);
-            _bench = new WatchBench(new WatchHubOptions
+            _bench = new WatchHarness(new WatchHubOptions
             {
                 RingEventsMax = _random.Next(2, 60),
                 RingBytesMax = _random.Next(100, 20_000),
@@ -63,7 +63,7 @@ public sealed class WatchModelTests
                 FragmentBytesMax = _random.Next(300, 2000),
                 CatchUpEventsMax = _random.Next(1, 30),
                 CatchUpWatchersMax = _random.Next(1, 10),
-                CatchUpShareBytes = _random.Next(1, 3000),
+                CatchUpWindowBytes = _random.Next(1, 3000),
                 NotifyBatchMax = _random.Next(1, 8),
                 ProgressInterval = TimeSpan.FromSeconds(10),
                 Seed = seed,
@@ -195,7 +195,7 @@ public sealed class WatchModelTests
     }
 
     /// <summary>One stream, and what its watches should have.</summary>
-    private sealed class Client(WatchBench bench, Random random)
+    private sealed class Client(WatchHarness bench, Random random)
     {
         private Expected? _last;
 

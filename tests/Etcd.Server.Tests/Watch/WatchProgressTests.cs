@@ -14,7 +14,7 @@ public sealed class WatchProgressTests
     [Fact]
     public void A_request_is_answered_for_the_whole_stream()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a");
         client.Create("b");
@@ -29,21 +29,21 @@ public sealed class WatchProgressTests
     }
 
     [Fact]
-    public void A_stream_without_watches_gets_no_answer()
+    public void A_stream_without_watches_gets_no_response()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Stream.RequestProgress();
         bench.Settle();
 
         Assert.Null(client.Take());
-        Assert.Equal(0, client.Stream.PendingAnswers);
+        Assert.Equal(0, client.Stream.PendingResponses);
     }
 
     [Fact]
-    public void While_a_watch_of_the_stream_lags_there_is_no_answer()
+    public void While_a_watch_of_the_stream_lags_there_is_no_response()
     {
-        var bench = new WatchBench(new WatchHubOptions { CatchUpEventsMax = 1 });
+        var bench = new WatchHarness(new WatchHubOptions { CatchUpEventsMax = 1 });
         for (int i = 0; i < 10; i++)
             bench.Put("a", "x");
 
@@ -63,7 +63,7 @@ public sealed class WatchProgressTests
     [Fact]
     public void Progress_is_ordered_with_events_15220()
     {
-        var bench = new WatchBench(new WatchHubOptions { StreamPendingBytesMax = 1000 });
+        var bench = new WatchHarness(new WatchHubOptions { StreamPendingBytesMax = 1000 });
         ClientStream client = bench.Open();
         client.Create("a");
         bench.Settle();
@@ -101,7 +101,7 @@ public sealed class WatchProgressTests
     [Fact]
     public void Progress_covers_what_its_client_could_have_read()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("b");
         bench.Settle();
@@ -117,9 +117,9 @@ public sealed class WatchProgressTests
     }
 
     [Fact]
-    public void An_idle_watch_is_told_from_time_to_time()
+    public void Idle_watch_gets_periodic_progress_notifications()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a", progress: true);
         client.Create("b");
@@ -139,9 +139,9 @@ public sealed class WatchProgressTests
     }
 
     [Fact]
-    public void A_watch_that_had_events_is_not_told_until_the_beat_after_the_next()
+    public void Watch_with_events_skips_the_next_progress_notification()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a", progress: true);
         TimeSpan beat = bench.Settle();
@@ -158,9 +158,9 @@ public sealed class WatchProgressTests
     }
 
     [Fact]
-    public void Without_such_watches_there_is_nothing_to_wait_for()
+    public void No_progress_timer_runs_without_watches_that_request_it()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         ClientStream client = bench.Open();
         client.Create("a", progress: true);
         client.Create("b", progress: true);
@@ -179,9 +179,9 @@ public sealed class WatchProgressTests
     }
 
     [Fact]
-    public void Streams_that_were_opened_together_are_told_at_different_times()
+    public void Streams_opened_together_are_notified_at_different_times()
     {
-        var bench = new WatchBench();
+        var bench = new WatchHarness();
         HashSet<TimeSpan> beats = [];
         for (int i = 0; i < 20; i++)
         {
@@ -199,7 +199,7 @@ public sealed class WatchProgressTests
     [Fact]
     public void The_interval_has_etcds_lower_bound()
     {
-        var bench = new WatchBench(new WatchHubOptions { ProgressInterval = TimeSpan.FromMilliseconds(1) });
+        var bench = new WatchHarness(new WatchHubOptions { ProgressInterval = TimeSpan.FromMilliseconds(1) });
         ClientStream client = bench.Open();
         client.Create("a", progress: true);
 

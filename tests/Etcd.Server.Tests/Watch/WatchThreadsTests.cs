@@ -108,20 +108,20 @@ public sealed class WatchThreadsTests
                 return false;
 
             var buffer = new ArrayBufferWriter<byte>();
-            batch.WriteTo(buffer, WatchBench.Header);
+            batch.WriteTo(buffer, WatchHarness.Header);
             See(WatchResponse.Parser.ParseFrom(buffer.WrittenSpan));
             return true;
         }
 
         private bool TakeMany()
         {
-            var shares = new List<WatchShare>();
+            var shares = new List<WatchQueueEntry>();
             _stream.TakeMany(4000, shares);
             if (shares.Count == 0)
                 return false;
 
             var buffer = new ArrayBufferWriter<byte>();
-            shares.ForEach(share => WatchFrames.Write(buffer, share, WatchBench.Header));
+            shares.ForEach(share => WatchFrames.Write(buffer, share, WatchHarness.Header));
             Frames.Parse(buffer.WrittenSpan).ForEach(See);
             return true;
         }

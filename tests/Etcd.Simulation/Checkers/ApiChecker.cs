@@ -98,7 +98,7 @@ internal sealed class ApiChecker(HistoryChecker history)
         }
         else if (error == EtcdErrors.AuthOldRevision)
         {
-            RightsModel first = history.StateAt(call.From).Rights;
+            PermissionsModel first = history.StateAt(call.From).Rights;
             isRight = Holds(call, state => !ReferenceEquals(state.Rights, first));
         }
         else

@@ -13,7 +13,7 @@ internal sealed class ClusterModel
 {
     public KvModel Keys { get; } = new();
 
-    public RightsModel Rights { get; private set; } = new();
+    public PermissionsModel Rights { get; private set; } = new();
 
     /// <summary>The members whose NOSPACE alarm is raised.</summary>
     public ImmutableSortedSet<ulong> Full { get; private set; } = [];

@@ -16,41 +16,41 @@ internal static class FinalChecker
         HistoryHash? first = null;
         foreach (Machine machine in cluster.Machines)
         {
-            if (!cluster.Membership.IsMember(machine.Id) || machine.Life is not { } life)
+            if (!cluster.Membership.IsMember(machine.Id) || machine.SimMemberProcess is not { } simMemberProcess)
                 continue;
 
-            CheckMembers(cluster, machine, life);
-            CheckKeys(machine, life.Store, model);
-            if (cluster.Machines.SelectMany(static m => m.RecoveredTerms).FirstOrDefault(terms => !life.History.AdmitsRequest(terms, out _)) is { } refused)
-                throw new SimulationFailure("one history", $"{machine.Name} has {life.History.Header}, and takes {refused} for another history");
+            CheckMembers(cluster, machine, simMemberProcess);
+            CheckKeys(machine, simMemberProcess.Store, model);
+            if (cluster.Machines.SelectMany(static m => m.RecoveredTerms).FirstOrDefault(terms => !simMemberProcess.History.AdmitsRequest(terms, out _)) is { } refused)
+                throw new SimulationFailure("one history", $"{machine.Name} has {simMemberProcess.History.Header}, and takes {refused} for another history");
 
-            CheckRights(machine, life.Api.Member.State.Auth.Current, cluster.History.Cluster.Rights);
-            CheckAlarms(machine, life.Api.Member.State, cluster.History.Cluster);
-            if (life.Api.Member.State.PreparedState.Value != cluster.History.Restores.Prepared)
-                throw new SimulationFailure("final state", $"{machine.Name} could switch to {life.Api.Member.State.PreparedState}, not to {cluster.History.Restores.Prepared}");
+            CheckRights(machine, simMemberProcess.Api.Member.State.Auth.Current, cluster.History.Cluster.Rights);
+            CheckAlarms(machine, simMemberProcess.Api.Member.State, cluster.History.Cluster);
+            if (simMemberProcess.Api.Member.State.PreparedState.Value != cluster.History.Restores.Prepared)
+                throw new SimulationFailure("final state", $"{machine.Name} could switch to {simMemberProcess.Api.Member.State.PreparedState}, not to {cluster.History.Restores.Prepared}");
 
-            if (!life.Leases.List().Select(static lease => lease.Value).Order().SequenceEqual(model.Leases))
+            if (!simMemberProcess.Leases.List().Select(static lease => lease.Value).Order().SequenceEqual(model.Leases))
                 throw new SimulationFailure("final state", $"{machine.Name} has other leases than it should");
 
-            life.Store.HashKv(0, out HistoryHash hash, out _);
+            simMemberProcess.Store.HashKv(0, out HistoryHash hash, out _);
             first ??= hash;
             if (first.Value.Hash != hash.Hash && first.Value.CompactRevision == hash.CompactRevision)
                 throw new SimulationFailure("final state", $"{machine.Name} hashes to {hash}, another member to {first}");
         }
     }
 
-    private static void CheckMembers(SimCluster cluster, Machine machine, Life life)
+    private static void CheckMembers(SimCluster cluster, Machine machine, SimMemberProcess simMemberProcess)
     {
-        if (!life.Raft.Configuration.Voters.Select(static v => v.Value).Order().SequenceEqual(cluster.Membership.Voters)
-            || !life.Raft.Configuration.Learners.Select(static v => v.Value).Order().SequenceEqual(cluster.Membership.Learners)
-            || !life.Members.Current.Members.Select(static m => m.Id).SequenceEqual(
+        if (!simMemberProcess.Raft.Configuration.Voters.Select(static v => v.Value).Order().SequenceEqual(cluster.Membership.Voters)
+            || !simMemberProcess.Raft.Configuration.Learners.Select(static v => v.Value).Order().SequenceEqual(cluster.Membership.Learners)
+            || !simMemberProcess.Members.Current.Members.Select(static m => m.Id).SequenceEqual(
                 cluster.Membership.Voters.Concat(cluster.Membership.Learners).Order().Select(static id => new Etcd.Server.Primitives.MemberId(id))))
         {
             throw new SimulationFailure("final state", $"{machine.Name} knows other members than there are");
         }
     }
 
-    private static void CheckRights(Machine machine, AuthSnapshot found, RightsModel expected)
+    private static void CheckRights(Machine machine, AuthSnapshot found, PermissionsModel expected)
     {
         bool isRight = found.IsEnabled == expected.IsEnabled && found.Revision == expected.Revision
             && found.Users.Count == expected.Users.Count

@@ -15,7 +15,7 @@ namespace Etcd.Simulation.Checkers;
 /// <param name="Full">The members whose NOSPACE alarm is raised.</param>
 /// <param name="Leases">The leases.</param>
 internal readonly record struct ModelState(
-    long Revision, long Compacted, RightsModel Rights, ImmutableSortedSet<ulong> Full, ImmutableSortedSet<long> Leases);
+    long Revision, long Compacted, PermissionsModel Rights, ImmutableSortedSet<ulong> Full, ImmutableSortedSet<long> Leases);
 
 /// <summary>
 /// Checks what clients see. Every answer equals the model's at the command's index in the log. The log respects real time: a command acknowledged
@@ -25,7 +25,7 @@ internal readonly record struct ModelState(
 internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, bool hasDamage = false)
 {
     private readonly ClusterModel _model = new() { HasDamage = hasDamage };
-    private readonly List<AppliedCommand> _applied = [new AppliedCommand(new ModelState(1, -1, new RightsModel(), [], []), default, false)];
+    private readonly List<AppliedCommand> _applied = [new AppliedCommand(new ModelState(1, -1, new PermissionsModel(), [], []), default, false)];
     private readonly List<(ulong Outcome, ulong Body)> _outcomes = [default];
     private readonly HashSet<(ulong Member, ulong Index)> _beyondQuota = [];
     private readonly Dictionary<ulong, long> _lackedRoom = [];
@@ -102,7 +102,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
         ModelOutcome outcome;
         var envelope = CommandReader.Read(entry.Data);
         Failover.OnFirstApply(entry, envelope);
-        if (CommandFields.IsOwn(envelope.Field))
+        if (CommandFields.IsExtension(envelope.Field))
         {
             Restores.Apply(envelope, entry.Index);
             outcome = new ModelOutcome(Model.Revision, null, null);

@@ -36,7 +36,7 @@ internal sealed class RestoreModel(KvModel keys, Action restored)
             return;
         }
 
-        PreparedName name = RestoreCommands.Read(command.Payload.Span);
+        PreparedStateName name = RestoreCommands.Read(command.Payload.Span);
         if (name.Id.Value != Prepared || Prepared == 0)
             return;
 

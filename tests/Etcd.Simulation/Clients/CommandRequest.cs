@@ -10,8 +10,8 @@ using Google.Protobuf;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>A request that goes through the log: a write, or a change of users or alarms.</summary>
-internal sealed class CommandRequest(Requester client, Life life, RaftCommandKind kind, IMessage what)
-    : ProposedRequest(client, life, kind, what)
+internal sealed class CommandRequest(Requester client, SimMemberProcess simMemberProcess, RaftCommandKind kind, IMessage what)
+    : ProposedRequest(client, simMemberProcess, kind, what)
 {
     // A member tries to raise its alarm for seven seconds. All requests that do not fit meanwhile wait for that.
     private const long AlarmTime = 7 * Scheduler.Second;
@@ -27,12 +27,12 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
 
     public override void Send()
     {
-        _appliedBefore = Life.Applied;
-        _failedBefore = Life.Node.Metrics.ProposalsFailed;
+        _appliedBefore = SimMemberProcess.Applied;
+        _failedBefore = SimMemberProcess.Node.Metrics.ProposalsFailed;
         _askedAfter = Cluster.History.AcknowledgedIndex;
-        SpaceQuota quota = Life.Api.Member.Quota;
+        SpaceQuota quota = SimMemberProcess.Api.Member.Quota;
         _isFull = quota.UsedBytes >= quota.Bytes;
-        _isFirstToMissRoom = !Cluster.History.LackedRoom(Life.Machine.Id, AlarmTime);
+        _isFirstToMissRoom = !Cluster.History.LackedRoom(SimMemberProcess.Machine.Id, AlarmTime);
         if (What is LeaseRevokeRequest revoke)
             Cluster.History.OnRevoke(revoke.ID);
 
@@ -66,13 +66,13 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
 
     private void OnDone(ApplyOutcome outcome)
     {
-        Cluster.History.OnAnswer(Client.Name, Life.Machine.Id, Command.Id, _askedAfter, outcome, null);
+        Cluster.History.OnAnswer(Client.Name, SimMemberProcess.Machine.Id, Command.Id, _askedAfter, outcome, null);
         Cluster.Trace.Mix(11, Command.Id, (ulong)outcome.Revision);
         if (Cluster.Trace.IsOn)
             Cluster.Trace.Say(Client.Name, $"request {Command.Id:x} answered: revision {outcome.Revision}");
 
         if (_isFull && Kind is RaftCommandKind.Put or RaftCommandKind.LeaseGrant)
-            throw new SimulationFailure("space", $"{Client.Name}: {Life.Machine.Name} had no space when it was asked for {Kind}, and did it");
+            throw new SimulationFailure("space", $"{Client.Name}: {SimMemberProcess.Machine.Name} had no space when it was asked for {Kind}, and did it");
 
         if (Kind is RaftCommandKind.Compaction or RaftCommandKind.Alarm)
             Cluster.Api.OnAdminRequest(Where(), Kind.ToString(), null);
@@ -109,8 +109,8 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
         }
         else
         {
-            Cluster.History.OnAnswer(Client.Name, Life.Machine.Id, Command.Id, _askedAfter, null, error);
-            if (Cluster.History.IsBeyondQuota(Life.Machine.Id, Command.Id))
+            Cluster.History.OnAnswer(Client.Name, SimMemberProcess.Machine.Id, Command.Id, _askedAfter, null, error);
+            if (Cluster.History.IsBeyondQuota(SimMemberProcess.Machine.Id, Command.Id))
                 CheckAlarm();
         }
 
@@ -142,14 +142,14 @@ internal sealed class CommandRequest(Requester client, Life life, RaftCommandKin
     private void CheckAlarm()
     {
         // The alarm's proposal fails early if the member is stalled, has lost its leader or was removed. Only the first two are counted.
-        if (Life.Node.Metrics.ProposalsFailed != _failedBefore || Life.IsRemoved)
+        if (SimMemberProcess.Node.Metrics.ProposalsFailed != _failedBefore || SimMemberProcess.IsRemoved)
             return;
 
         if (Cluster.History.ClocksAreRight && _isFirstToMissRoom && Cluster.Scheduler.Now - _asked < AlarmTime)
             Cluster.Api.OnNoSpace(Where(), Kind.ToString());
     }
 
-    private ApiCall Where() => new(Client.Name, Call.Token is null ? null : Client.User, Life.Machine.Id.Value, _appliedBefore, Life.Applied);
+    private ApiCall Where() => new(Client.Name, Call.Token is null ? null : Client.User, SimMemberProcess.Machine.Id.Value, _appliedBefore, SimMemberProcess.Applied);
 
     private void OnAnswered()
     {

@@ -7,27 +7,27 @@ using Etcd.Simulation.Members;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>A linearizable read of one key below the API, so without a user.</summary>
-internal sealed class KeyRead(Requester client, Life life, string key) : ClientRequest
+internal sealed class KeyRead(Requester client, SimMemberProcess simMemberProcess, string key) : ClientRequest
 {
     private readonly SimCluster _cluster = client.Cluster;
     private readonly long _notBefore = client.Cluster.History.AcknowledgedRevision;
     private Task? _confirmed;
 
     /// <summary>Reads what the member shows now: a serializable read, which must never go back.</summary>
-    public static void AtOnce(Requester client, Life life, string key)
+    public static void AtOnce(Requester client, SimMemberProcess simMemberProcess, string key)
     {
-        (long revision, (long, string)? found) = Look(life.Store, key);
-        client.Cluster.History.OnRead(client.Name, key, life.ShownRevision, revision, found, linearizable: false);
-        life.ShownRevision = revision;
+        (long revision, (long, string)? found) = Look(simMemberProcess.Store, key);
+        client.Cluster.History.OnRead(client.Name, key, simMemberProcess.ShownRevision, revision, found, linearizable: false);
+        simMemberProcess.ShownRevision = revision;
         client.Answered++;
     }
 
     public void Send()
     {
         if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"reads {key} from {life.Machine.Name}, not before revision {_notBefore}");
+            _cluster.Trace.Say(client.Name, $"reads {key} from {simMemberProcess.Machine.Name}, not before revision {_notBefore}");
 
-        _confirmed = life.Node.LinearizeAsync(CancellationToken.None).AsTask();
+        _confirmed = simMemberProcess.Node.LinearizeAsync(CancellationToken.None).AsTask();
     }
 
     public override bool IsOver()
@@ -44,13 +44,13 @@ internal sealed class KeyRead(Requester client, Life life, string key) : ClientR
             return true;
         }
 
-        (long revision, (long, string)? found) = Look(life.Store, key);
-        _cluster.Trace.Mix(13, life.Machine.Id.Value, (ulong)revision);
+        (long revision, (long, string)? found) = Look(simMemberProcess.Store, key);
+        _cluster.Trace.Mix(13, simMemberProcess.Machine.Id.Value, (ulong)revision);
         if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"has read {key} from {life.Machine.Name} at revision {revision}");
+            _cluster.Trace.Say(client.Name, $"has read {key} from {simMemberProcess.Machine.Name} at revision {revision}");
 
         _cluster.History.OnRead(client.Name, key, _notBefore, revision, found, linearizable: true);
-        life.ShownRevision = Math.Max(life.ShownRevision, revision);
+        simMemberProcess.ShownRevision = Math.Max(simMemberProcess.ShownRevision, revision);
         client.Answered++;
         client.End(this);
         return true;

@@ -6,12 +6,12 @@ using Google.Protobuf;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>A call that carries a command for the log.</summary>
-internal abstract class ProposedRequest(Requester client, Life life, RaftCommandKind kind, IMessage what) : ClientRequest
+internal abstract class ProposedRequest(Requester client, SimMemberProcess simMemberProcess, RaftCommandKind kind, IMessage what) : ClientRequest
 {
     // More bytes than any request needs.
     private const int Room = 8000;
 
-    public Life Life { get; } = life;
+    public SimMemberProcess SimMemberProcess { get; } = simMemberProcess;
 
     protected Requester Client { get; } = client;
 
@@ -28,14 +28,14 @@ internal abstract class ProposedRequest(Requester client, Life life, RaftCommand
 
     public virtual void Send()
     {
-        SpaceQuota quota = Life.Api.Member.Quota;
+        SpaceQuota quota = SimMemberProcess.Api.Member.Quota;
         if (quota.UsedBytes + Room >= quota.Bytes || quota.IndexBytes + Room >= quota.IndexBytesMax)
-            Cluster.History.OnLackOfRoom(Life.Machine.Id);
+            Cluster.History.OnLackOfRoom(SimMemberProcess.Machine.Id);
 
-        Response = Life.Api.SendAsync(Command, Call);
-        Cluster.Trace.Mix(10, Life.Machine.Id.Value, Command.Id, (ulong)Command.Kind);
+        Response = SimMemberProcess.Api.SendAsync(Command, Call);
+        Cluster.Trace.Mix(10, SimMemberProcess.Machine.Id.Value, Command.Id, (ulong)Command.Kind);
         if (Cluster.Trace.IsOn)
-            Cluster.Trace.Say(Client.Name, $"asks {Life.Machine.Name}: {Command.Kind} {What} (request {Command.Id:x}) {Command.Retryable}");
+            Cluster.Trace.Say(Client.Name, $"asks {SimMemberProcess.Machine.Name}: {Command.Kind} {What} (request {Command.Id:x}) {Command.Retryable}");
     }
 
     /// <summary>Cancels the call, in the member's process. Whatever the member still responds is checked as usual.</summary>
@@ -45,7 +45,7 @@ internal abstract class ProposedRequest(Requester client, Life life, RaftCommand
         if (Response is not { IsCompleted: false } || Command.Kind == RaftCommandKind.Authenticate)
             return;
 
-        Cluster.History.Failover.OnCancelled(Command.Id, Cluster.Consensus.CommittedTerm(Life.Applied));
+        Cluster.History.Failover.OnCancelled(Command.Id, Cluster.Consensus.CommittedTerm(SimMemberProcess.Applied));
         Call.Cancel();
         Client.End(this);
     }

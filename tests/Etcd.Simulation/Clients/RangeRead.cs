@@ -8,7 +8,7 @@ using Etcd.Simulation.Members;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>A read through the API: of a key or a range, now or at a past revision, with the rights of the client's user.</summary>
-internal sealed class RangeRead(Requester client, Life life, RangeRequest request) : ClientRequest
+internal sealed class RangeRead(Requester client, SimMemberProcess simMemberProcess, RangeRequest request) : ClientRequest
 {
     private readonly SimCluster _cluster = client.Cluster;
     private readonly CallContext _call = new(client.Call.Token);
@@ -18,12 +18,12 @@ internal sealed class RangeRead(Requester client, Life life, RangeRequest reques
 
     public void Send()
     {
-        _notBefore = request.Serializable ? life.ShownRevision : _cluster.History.AcknowledgedRevision;
-        _from = request.Serializable ? life.Applied : Math.Max(life.Applied, _cluster.History.AcknowledgedIndex);
+        _notBefore = request.Serializable ? simMemberProcess.ShownRevision : _cluster.History.AcknowledgedRevision;
+        _from = request.Serializable ? simMemberProcess.Applied : Math.Max(simMemberProcess.Applied, _cluster.History.AcknowledgedIndex);
         if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"reads {request} from {life.Machine.Name}, not before revision {_notBefore}");
+            _cluster.Trace.Say(client.Name, $"reads {request} from {simMemberProcess.Machine.Name}, not before revision {_notBefore}");
 
-        _answer = life.Api.RangeAsync(request, _call);
+        _answer = simMemberProcess.Api.RangeAsync(request, _call);
     }
 
     public override bool IsOver()
@@ -54,21 +54,21 @@ internal sealed class RangeRead(Requester client, Life life, RangeRequest reques
         foreach (ReadOnlyMemory<byte> record in exchange.Result.Kvs)
             response.Kvs.Add(KeyValue.Parser.ParseFrom(record.Span));
 
-        _cluster.Trace.Mix(15, life.Machine.Id.Value, (ulong)revision, (ulong)response.Count);
+        _cluster.Trace.Mix(15, simMemberProcess.Machine.Id.Value, (ulong)revision, (ulong)response.Count);
         if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"has read {response.Count} keys from {life.Machine.Name} at revision {revision}");
+            _cluster.Trace.Say(client.Name, $"has read {response.Count} keys from {simMemberProcess.Machine.Name} at revision {revision}");
 
         _cluster.Api.OnRange(Where(), request, _notBefore, revision, response);
-        life.ShownRevision = Math.Max(life.ShownRevision, revision);
+        simMemberProcess.ShownRevision = Math.Max(simMemberProcess.ShownRevision, revision);
         client.MustSignIn = false;
         client.Answered++;
     }
 
     private void OnError(EtcdError error)
     {
-        _cluster.Trace.Mix(16, life.Machine.Id.Value, (ulong)error.Id);
+        _cluster.Trace.Mix(16, simMemberProcess.Machine.Id.Value, (ulong)error.Id);
         if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"could not read from {life.Machine.Name}: {error.Text}");
+            _cluster.Trace.Say(client.Name, $"could not read from {simMemberProcess.Machine.Name}: {error.Text}");
 
         _cluster.History.Count(error);
         client.MustSignIn = error == EtcdErrors.InvalidAuthToken || error == EtcdErrors.UserEmpty;
@@ -80,5 +80,5 @@ internal sealed class RangeRead(Requester client, Life life, RangeRequest reques
         }
     }
 
-    private ApiCall Where() => new(client.Name, _call.Token is null ? null : client.User, life.Machine.Id.Value, _from, life.Applied);
+    private ApiCall Where() => new(client.Name, _call.Token is null ? null : client.User, simMemberProcess.Machine.Id.Value, _from, simMemberProcess.Applied);
 }

@@ -5,12 +5,12 @@ using Etcd.Simulation.Members;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>A keep-alive at any member, which forwards it to the leader.</summary>
-internal sealed class RenewRequest(Requester client, Life life, long lease) : ClientRequest
+internal sealed class RenewRequest(Requester client, SimMemberProcess simMemberProcess, long lease) : ClientRequest
 {
     private readonly long _asked = client.Cluster.Scheduler.Now;
     private Task<long>? _ttl;
 
-    public void Send() => _ttl = life.Api.RenewAsync(new LeaseId(lease));
+    public void Send() => _ttl = simMemberProcess.Api.RenewAsync(new LeaseId(lease));
 
     public override bool IsOver()
     {
@@ -23,7 +23,7 @@ internal sealed class RenewRequest(Requester client, Life life, long lease) : Cl
             client.Cluster.History.OnRenewed(lease, _asked);
 
         if (client.Cluster.Trace.IsOn)
-            client.Cluster.Trace.Say(client.Name, $"keep-alive of lease {lease} at {life.Machine.Name}: {Error?.Text ?? "renewed"}");
+            client.Cluster.Trace.Say(client.Name, $"keep-alive of lease {lease} at {simMemberProcess.Machine.Name}: {Error?.Text ?? "renewed"}");
 
         client.End(this);
         return true;

@@ -44,34 +44,34 @@ internal abstract class Requester(SimCluster cluster, string name, SimRandom ran
     protected abstract void Think();
 
     /// <summary>Hands a request to a member, without a timeout.</summary>
-    protected static void Submit(Life life, ClientRequest request, Action send) => life.Machine.Do(life, () =>
+    protected static void Submit(SimMemberProcess simMemberProcess, ClientRequest request, Action send) => simMemberProcess.Machine.Do(simMemberProcess, () =>
     {
         send();
-        life.Pending.Add(request);
+        simMemberProcess.Pending.Add(request);
     });
 
-    protected void Begin(Life life, ClientRequest request, Action send)
+    protected void Begin(SimMemberProcess simMemberProcess, ClientRequest request, Action send)
     {
         _current = request;
-        Submit(life, request, send);
+        Submit(simMemberProcess, request, send);
         Cluster.Scheduler.After(Random.LogUniform(200 * Scheduler.Millisecond, 6 * Scheduler.Second), () => End(request));
     }
 
     /// <summary>Sends a command.</summary>
-    protected void Send(Life life, RaftCommandKind kind, IMessage what) => Send(new CommandRequest(this, life, kind, what));
+    protected void Send(SimMemberProcess simMemberProcess, RaftCommandKind kind, IMessage what) => Send(new CommandRequest(this, simMemberProcess, kind, what));
 
     /// <summary>Sends a command, and sometimes cancels it later.</summary>
     protected void Send(ProposedRequest request)
     {
-        Life life = request.Life;
-        Begin(life, request, request.Send);
+        SimMemberProcess simMemberProcess = request.SimMemberProcess;
+        Begin(simMemberProcess, request, request.Send);
         if (Random.Chance(Cluster.Options.CancelShare))
-            life.Machine.DoAfter(life, Random.LogUniform(Scheduler.Millisecond, 2 * Scheduler.Second), request.Cancel);
+            simMemberProcess.Machine.DoAfter(simMemberProcess, Random.LogUniform(Scheduler.Millisecond, 2 * Scheduler.Second), request.Cancel);
     }
 
     /// <summary>Signs in if the members want that.</summary>
     /// <returns>Whether that is the next request.</returns>
-    protected bool SignIn(Life life)
+    protected bool SignIn(SimMemberProcess simMemberProcess)
     {
         if (!MustSignIn || User is null)
             return false;
@@ -82,7 +82,7 @@ internal abstract class Requester(SimCluster cluster, string name, SimRandom ran
             for (int i = 0; i < letters.Length; i++)
                 letters[i] = (char)('a' + (int)((hash >> (4 * i)) & 15));
         });
-        Send(life, RaftCommandKind.Authenticate, new InternalAuthenticateRequest { Name = User, SimpleToken = prefix });
+        Send(simMemberProcess, RaftCommandKind.Authenticate, new InternalAuthenticateRequest { Name = User, SimpleToken = prefix });
         return true;
     }
 }

@@ -40,42 +40,42 @@ internal sealed class RetryingClient : Requester
     protected override void Think() =>
         Cluster.Scheduler.After(Random.LogUniform(Scheduler.Millisecond, SwarmOptions.Ticks(2 * Cluster.Options.ThinkMsMax)), () =>
         {
-            if (Cluster.ClientsRun && (SomeMember() is not { } life || !(SignIn(life) || TrySend(life))))
+            if (Cluster.ClientsRun && (SomeMember() is not { } simMemberProcess || !(SignIn(simMemberProcess) || TrySend(simMemberProcess))))
                 Think();
         });
 
-    private Life? SomeMember() => Random.Pick(Cluster.Machines).Life is { IsServing: true } life ? life : null;
+    private SimMemberProcess? SomeMember() => Random.Pick(Cluster.Machines).SimMemberProcess is { IsServing: true } simMemberProcess ? simMemberProcess : null;
 
-    private bool TrySend(Life life)
+    private bool TrySend(SimMemberProcess simMemberProcess)
     {
-        if (_write is null && !TryBeginWrite(life))
+        if (_write is null && !TryBeginWrite(simMemberProcess))
             return false;
 
         // Without the extensions, a member responds with Unimplemented.
         RetriedWrite write = _write!;
-        if (_open == 0 && (_isUnsupported || !life.HasExtensions))
+        if (_open == 0 && (_isUnsupported || !simMemberProcess.HasExtensions))
         {
             _write = null;
             Cluster.History.Failover.Count(FailoverPath.FellBack);
-            Send(life, write.Kind, write.Request);
+            Send(simMemberProcess, write.Kind, write.Request);
             return true;
         }
 
-        if (!life.HasExtensions)
+        if (!simMemberProcess.HasExtensions)
             return false;
 
         _open++;
-        Send(new WriteAttempt(this, life, write, OnResponse));
+        Send(new WriteAttempt(this, simMemberProcess, write, OnResponse));
         while (Random.Chance(0.3))
             Hedge(write);
 
         return true;
     }
 
-    private bool TryBeginWrite(Life life)
+    private bool TryBeginWrite(SimMemberProcess simMemberProcess)
     {
-        if (_position is null && life.HasExtensions && !life.Machine.IsPaused)
-            _position = life.Api.Position;
+        if (_position is null && simMemberProcess.HasExtensions && !simMemberProcess.Machine.IsPaused)
+            _position = simMemberProcess.Api.Position;
 
         if (_position is not { } since)
             return false;
@@ -93,10 +93,10 @@ internal sealed class RetryingClient : Requester
         _open++;
         Cluster.Scheduler.After(Random.LogUniform(10 * Scheduler.Microsecond, 10 * Scheduler.Second), () =>
         {
-            if (Cluster.ClientsRun && SomeMember() is { HasExtensions: true } life)
+            if (Cluster.ClientsRun && SomeMember() is { HasExtensions: true } simMemberProcess)
             {
-                var attempt = new WriteAttempt(this, life, write, OnResponse);
-                Submit(life, attempt, attempt.Send);
+                var attempt = new WriteAttempt(this, simMemberProcess, write, OnResponse);
+                Submit(simMemberProcess, attempt, attempt.Send);
             }
         });
     }
@@ -113,7 +113,7 @@ internal sealed class RetryingClient : Requester
         if (attempt.HasResult)
         {
             // An older position stays valid, and brings the next write closer to what members have forgotten.
-            (_write, _position) = (null, Random.Chance(0.7) ? attempt.Life.Api.Position : _position);
+            (_write, _position) = (null, Random.Chance(0.7) ? attempt.SimMemberProcess.Api.Position : _position);
         }
         else if (attempt.Error == EtcdErrors.PermissionDenied || (_open == 0 && attempt.Trailer == WriteTrailer.Stale))
         {

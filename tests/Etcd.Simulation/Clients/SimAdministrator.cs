@@ -19,7 +19,7 @@ internal sealed class SimAdministrator : Requester
     public SimAdministrator(SimCluster cluster, SimRandom random)
         : base(cluster, "admin", random) => User = Root;
 
-    private RightsModel Rights => Cluster.History.Cluster.Rights;
+    private PermissionsModel Rights => Cluster.History.Cluster.Rights;
 
     /// <summary>A user for a client: mostly one with rights of its own, sometimes root, sometimes nobody.</summary>
     public static string? SomeUser(SimRandom random) => random.Next(8) switch { 0 => null, 1 => Root, _ => OneOf("u", random) };
@@ -44,14 +44,14 @@ internal sealed class SimAdministrator : Requester
         if (!Cluster.ClientsRun)
             return;
 
-        if (Random.Pick(Cluster.Machines).Life is not { IsServing: true } life)
+        if (Random.Pick(Cluster.Machines).SimMemberProcess is not { IsServing: true } simMemberProcess)
         {
             Think();
         }
-        else if (!SignIn(life))
+        else if (!SignIn(simMemberProcess))
         {
             (RaftCommandKind kind, IMessage request) = Draw();
-            Send(life, kind, request);
+            Send(simMemberProcess, kind, request);
         }
     }
 

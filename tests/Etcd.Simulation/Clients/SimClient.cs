@@ -49,7 +49,7 @@ internal sealed class SimClient : Requester
         if (_favourite is null || Random.Chance(0.2))
             _favourite = Random.Pick(Cluster.Machines);
 
-        if (_favourite.Life is not { IsServing: true } life)
+        if (_favourite.SimMemberProcess is not { IsServing: true } simMemberProcess)
         {
             // The member is down or not ready: connection refused.
             _favourite = null;
@@ -57,57 +57,57 @@ internal sealed class SimClient : Requester
             return;
         }
 
-        if (SignIn(life))
+        if (SignIn(simMemberProcess))
             return;
 
         if (_more.Chance(Options.WideShare))
         {
-            AskWide(life);
+            AskWide(simMemberProcess);
             return;
         }
 
         int kind = Random.Next(100);
         if (kind < 35)
         {
-            var read = new KeyRead(this, life, Key());
-            Begin(life, read, read.Send);
+            var read = new KeyRead(this, simMemberProcess, Key());
+            Begin(simMemberProcess, read, read.Send);
         }
         else if (kind < 45)
         {
             string key = Key();
-            life.Machine.Do(life, () => KeyRead.AtOnce(this, life, key));
+            simMemberProcess.Machine.Do(simMemberProcess, () => KeyRead.AtOnce(this, simMemberProcess, key));
             Think();
         }
         else if (kind is >= 66 and < 72 && _leases.Count > 0)
         {
-            Life member = (_more.Chance(0.5) ? Leading() : null) ?? life;
+            SimMemberProcess member = (_more.Chance(0.5) ? Leading() : null) ?? simMemberProcess;
             var renew = new RenewRequest(this, member, Random.Pick(_leases));
             Begin(member, renew, renew.Send);
         }
         else
         {
             (RaftCommandKind command, IMessage request) = Draw(kind);
-            Send(life, command, request);
+            Send(simMemberProcess, command, request);
         }
     }
 
-    private void AskWide(Life life)
+    private void AskWide(SimMemberProcess simMemberProcess)
     {
         if (_more.Chance(0.5))
         {
-            var read = new RangeRead(this, life, _wide.Range());
-            Begin(life, read, read.Send);
+            var read = new RangeRead(this, simMemberProcess, _wide.Range());
+            Begin(simMemberProcess, read, read.Send);
         }
         else
         {
-            Send(life, RaftCommandKind.Txn, _wide.Txn(_leases));
+            Send(simMemberProcess, RaftCommandKind.Txn, _wide.Txn(_leases));
         }
     }
 
     /// <summary>A member that considers itself the leader; there may be two.</summary>
-    private Life? Leading()
+    private SimMemberProcess? Leading()
     {
-        Life[] leading = [.. Cluster.Machines.Where(static m => m.Life?.Raft.Role == RaftRole.Leader).Select(static m => m.Life!)];
+        SimMemberProcess[] leading = [.. Cluster.Machines.Where(static m => m.SimMemberProcess?.Raft.Role == RaftRole.Leader).Select(static m => m.SimMemberProcess!)];
         return leading.Length == 0 ? null : Random.Pick(leading);
     }
 

@@ -38,8 +38,8 @@ internal sealed class SimOperator(SimCluster cluster, SimRandom random)
 
     private void ChangeMembership()
     {
-        Machine[] up = [.. cluster.Machines.Where(static m => m.Life is not null)];
-        if (up.Length == 0 || random.Pick(up).Life is not { } life)
+        Machine[] up = [.. cluster.Machines.Where(static m => m.SimMemberProcess is not null)];
+        if (up.Length == 0 || random.Pick(up).SimMemberProcess is not { } simMemberProcess)
             return;
 
         ConfChangeCommand? change = Draw();
@@ -47,9 +47,9 @@ internal sealed class SimOperator(SimCluster cluster, SimRandom random)
             return;
 
         if (cluster.Trace.IsOn)
-            cluster.Trace.Say("op", $"asks {life.Machine.Name}: {change.Kind} {change.Id}{(change.IsPromotion ? " (promotion)" : "")}");
+            cluster.Trace.Say("op", $"asks {simMemberProcess.Machine.Name}: {change.Kind} {change.Id}{(change.IsPromotion ? " (promotion)" : "")}");
 
-        life.Machine.Do(life, () => _ = life.Node.ProposeConfChangeAsync(change));
+        simMemberProcess.Machine.Do(simMemberProcess, () => _ = simMemberProcess.Node.ProposeConfChangeAsync(change));
     }
 
     private ConfChangeCommand? Draw()
@@ -79,15 +79,15 @@ internal sealed class SimOperator(SimCluster cluster, SimRandom random)
 
     private void Transfer()
     {
-        Machine[] up = [.. cluster.Machines.Where(static m => m.Life is not null)];
+        Machine[] up = [.. cluster.Machines.Where(static m => m.SimMemberProcess is not null)];
         if (up.Length == 0 || cluster.Membership.Voters.Count == 0)
             return;
 
-        Life life = random.Pick(up).Life!;
+        SimMemberProcess simMemberProcess = random.Pick(up).SimMemberProcess!;
         var target = new MemberId(random.Pick([.. cluster.Membership.Voters]));
         if (cluster.Trace.IsOn)
-            cluster.Trace.Say("op", $"asks {life.Machine.Name} to hand the leadership to {target}");
+            cluster.Trace.Say("op", $"asks {simMemberProcess.Machine.Name} to hand the leadership to {target}");
 
-        life.Machine.Do(life, () => _ = life.Node.TransferLeadershipAsync(target, TimeSpan.FromSeconds(2)));
+        simMemberProcess.Machine.Do(simMemberProcess, () => _ = simMemberProcess.Node.TransferLeadershipAsync(target, TimeSpan.FromSeconds(2)));
     }
 }

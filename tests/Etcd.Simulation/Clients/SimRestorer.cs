@@ -43,24 +43,24 @@ internal sealed class SimRestorer(SimCluster cluster, SimRandom random)
 
     private void Act()
     {
-        if (Pick() is not { } life)
+        if (Pick() is not { } simMemberProcess)
             return;
 
         if (_saved.Count == 0 || random.Chance(0.3))
-            Ask(life, "saves the state", () => SaveAsync(life), static _ => { });
+            Ask(simMemberProcess, "saves the state", () => SaveAsync(simMemberProcess), static _ => { });
         else
-            Prepare(life, random.Pick(_saved));
+            Prepare(simMemberProcess, random.Pick(_saved));
     }
 
-    private Life? Pick()
+    private SimMemberProcess? Pick()
     {
-        Life[] serving = [.. cluster.Machines.Where(m => m.Life is { IsServing: true } && cluster.Membership.IsMember(m.Id)).Select(static m => m.Life!)];
+        SimMemberProcess[] serving = [.. cluster.Machines.Where(m => m.SimMemberProcess is { IsServing: true } && cluster.Membership.IsMember(m.Id)).Select(static m => m.SimMemberProcess!)];
         return serving.Length == 0 ? null : random.Pick(serving);
     }
 
-    private async Task<bool> SaveAsync(Life life)
+    private async Task<bool> SaveAsync(SimMemberProcess simMemberProcess)
     {
-        using StateExport state = (await life.Api.Member.ExportAsync()).WithWholeLeases();
+        using StateExport state = (await simMemberProcess.Api.Member.ExportAsync()).WithLeaseTtlsReset();
         var database = new MemoryStream();
         state.WriteTo(database);
         byte[] hash = SHA256.HashData(database.ToArray());
@@ -72,23 +72,23 @@ internal sealed class SimRestorer(SimCluster cluster, SimRandom random)
         return true;
     }
 
-    private void Prepare(Life life, byte[] snapshot)
+    private void Prepare(SimMemberProcess simMemberProcess, byte[] snapshot)
     {
         var patience = new CancellationTokenSource();
         if (!Insists && random.Chance(0.2))
             cluster.Scheduler.After(random.LogUniform(Scheduler.Millisecond, 2 * Scheduler.Second), patience.Cancel);
 
         Ask(
-            life,
+            simMemberProcess,
             $"prepares a snapshot of {snapshot.Length} bytes",
-            () => life.Api.Member.Api.Restores.PrepareAsync(PiecesAsync(snapshot), random.Chance(0.5) ? snapshot.Length : 0, patience.Token),
+            () => simMemberProcess.Api.Member.Api.LiveRestores.PrepareAsync(PiecesAsync(snapshot), random.Chance(0.5) ? snapshot.Length : 0, patience.Token),
             prepared => cluster.Scheduler.After(
                 random.LogUniform(Scheduler.Millisecond, Insists ? 2 * Scheduler.Millisecond : Scheduler.Second), () => Use(prepared.Id)));
     }
 
     private void Use(ulong id)
     {
-        if (Pick() is not { } life)
+        if (Pick() is not { } simMemberProcess)
             return;
 
         int choice = Insists ? 0 : random.Next(10);
@@ -96,30 +96,30 @@ internal sealed class SimRestorer(SimCluster cluster, SimRandom random)
         {
             bool keepsLeases = random.Chance(0.5);
             Ask(
-                life,
+                simMemberProcess,
                 $"switches to {id}{(keepsLeases ? ", keeping leases" : "")}",
                 () => keepsLeases
-                    ? life.Api.Member.Api.Restores.SwitchKeepingLeasesAsync(id, CancellationToken.None)
-                    : life.Api.Member.Api.Restores.SwitchAsync(id, CancellationToken.None),
+                    ? simMemberProcess.Api.Member.Api.LiveRestores.SwitchKeepingLeasesAsync(id, CancellationToken.None)
+                    : simMemberProcess.Api.Member.Api.LiveRestores.SwitchAsync(id, CancellationToken.None),
                 switched => cluster.History.Restores.OnSwitched(id, switched),
                 () => cluster.History.Restores.OnRefused(id));
         }
         else if (choice == 7)
         {
-            Ask(life, $"discards {id}", async () =>
+            Ask(simMemberProcess, $"discards {id}", async () =>
             {
-                await life.Api.Member.Api.Restores.DiscardAsync(id, CancellationToken.None);
+                await simMemberProcess.Api.Member.Api.LiveRestores.DiscardAsync(id, CancellationToken.None);
                 return true;
             }, static _ => { });
         }
     }
 
-    private void Ask<T>(Life life, string what, Func<Task<T>> ask, Action<T> then, Action? notFound = null) => life.Machine.Do(life, () =>
+    private void Ask<T>(SimMemberProcess simMemberProcess, string what, Func<Task<T>> ask, Action<T> then, Action? notFound = null) => simMemberProcess.Machine.Do(simMemberProcess, () =>
     {
         if (cluster.Trace.IsOn)
-            cluster.Trace.Say("restorer", $"{what} at {life.Machine.Name}");
+            cluster.Trace.Say("restorer", $"{what} at {simMemberProcess.Machine.Name}");
 
-        life.Pending.Add(new Question<T>(cluster, what, ask(), then, notFound));
+        simMemberProcess.Pending.Add(new Question<T>(cluster, what, ask(), then, notFound));
     });
 
     private static async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(byte[] snapshot)

@@ -65,15 +65,15 @@ internal sealed class SimWatcher : Requester
 
             Think();
         }
-        else if (Random.Pick(Cluster.Machines).Life is not { IsServing: true } life || !Cluster.Membership.IsMember(life.Machine.Id))
+        else if (Random.Pick(Cluster.Machines).SimMemberProcess is not { IsServing: true } simMemberProcess || !Cluster.Membership.IsMember(simMemberProcess.Machine.Id))
         {
             Think();
         }
-        else if (!SignIn(life))
+        else if (!SignIn(simMemberProcess))
         {
-            _call = new WatchCall(this, life);
-            life.Pending.Add(_call);
-            life.Machine.Do(life, _call.Open);
+            _call = new WatchCall(this, simMemberProcess);
+            simMemberProcess.Pending.Add(_call);
+            simMemberProcess.Machine.Do(simMemberProcess, _call.Open);
             Think();
         }
     }

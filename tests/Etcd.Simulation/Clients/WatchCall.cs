@@ -9,7 +9,7 @@ using Etcd.Simulation.Members;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>One watch stream to one member. It ends with the member's process, or when the client closes it.</summary>
-internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, IWatchOutput
+internal sealed class WatchCall(SimWatcher client, SimMemberProcess simMemberProcess) : ClientRequest, IWatchOutput
 {
     // At most so many responses are read at once, so that others wait and can overtake them.
     private const int ResponsesMax = 8;
@@ -25,11 +25,11 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
     /// <summary>Whether the member has opened the stream; a paused one does so later.</summary>
     public bool IsOpen => _stream is not null;
 
-    public MemberId Member => life.Machine.Id;
+    public MemberId Member => simMemberProcess.Machine.Id;
 
     public void Open()
     {
-        _stream = life.Api.OpenStream(this);
+        _stream = simMemberProcess.Api.OpenStream(this);
         foreach (WatchChecker watch in client.Watches.ToArray())
         {
             if (!_isOver)
@@ -38,7 +38,7 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
     }
 
     /// <summary>Does something in the member's process, if the stream is still open then.</summary>
-    public void Do(Action what) => life.Machine.Do(life, () =>
+    public void Do(Action what) => simMemberProcess.Machine.Do(simMemberProcess, () =>
     {
         if (!_isOver)
             what();
@@ -47,8 +47,8 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
     public void Create(WatchChecker watch)
     {
         WatchCreateRequest request = watch.Request;
-        var call = new ApiCall(client.Name, client.Call.Token is null ? null : client.User, life.Machine.Id.Value, life.Applied, life.Applied);
-        ValueTask<EtcdError?> checking = life.Api.RefuseWatchAsync(request, client.Call);
+        var call = new ApiCall(client.Name, client.Call.Token is null ? null : client.User, simMemberProcess.Machine.Id.Value, simMemberProcess.Applied, simMemberProcess.Applied);
+        ValueTask<EtcdError?> checking = simMemberProcess.Api.RefuseWatchAsync(request, client.Call);
         if (!checking.IsCompletedSuccessfully)
         {
             // The member waits for the entry that made the token, or cannot serve. The client tries again on its next stream.
@@ -73,7 +73,7 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
         }
 
         Say($"watches {request}");
-        _asked.Enqueue((watch, life.ShownRevision));
+        _asked.Enqueue((watch, simMemberProcess.ShownRevision));
         _stream!.Create(new WatchCreate(
             request.WatchId,
             request.Key.Memory,
@@ -128,7 +128,7 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
             return;
 
         _reads = true;
-        life.Machine.DoAfter(life, client.ReadDelay(), Read);
+        simMemberProcess.Machine.DoAfter(simMemberProcess, client.ReadDelay(), Read);
     }
 
     private void Read()
@@ -155,13 +155,13 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
     private WatchResponse Decode(WatchBatch batch)
     {
         _bytes.ResetWrittenCount();
-        batch.WriteTo(_bytes, new WatchHeader(SimCluster.ClusterId, life.Machine.Id.Value, life.Raft.Term.Value));
+        batch.WriteTo(_bytes, new WatchHeader(SimCluster.ClusterId, simMemberProcess.Machine.Id.Value, simMemberProcess.Raft.Term.Value));
         return WatchResponse.Parser.ParseFrom(_bytes.WrittenSpan);
     }
 
     private void Take(WatchResponse response)
     {
-        _cluster.Trace.Mix(17, life.Machine.Id.Value, (ulong)response.Header.Revision, (ulong)response.Events.Count);
+        _cluster.Trace.Mix(17, simMemberProcess.Machine.Id.Value, (ulong)response.Header.Revision, (ulong)response.Events.Count);
         if (_cluster.Trace.IsOn)
             Say($"hears {response}");
 
@@ -196,6 +196,6 @@ internal sealed class WatchCall(SimWatcher client, Life life) : ClientRequest, I
     private void Say(string what)
     {
         if (_cluster.Trace.IsOn)
-            _cluster.Trace.Say(client.Name, $"{what} ({life.Machine.Name})");
+            _cluster.Trace.Say(client.Name, $"{what} ({simMemberProcess.Machine.Name})");
     }
 }

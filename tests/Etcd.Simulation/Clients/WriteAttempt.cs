@@ -15,8 +15,8 @@ namespace Etcd.Simulation.Clients;
 internal sealed record RetriedWrite(RaftCommandKind Kind, IMessage Request, RetryableWrite Identity, ulong AskedAfter);
 
 /// <summary>One call of oncepb.KV. Its response is held to once.proto, even if the client no longer waits for it.</summary>
-internal sealed class WriteAttempt(Requester client, Life life, RetriedWrite write, Action<WriteAttempt> responded)
-    : ProposedRequest(client, life, write.Kind, write.Request)
+internal sealed class WriteAttempt(Requester client, SimMemberProcess simMemberProcess, RetriedWrite write, Action<WriteAttempt> responded)
+    : ProposedRequest(client, simMemberProcess, write.Kind, write.Request)
 {
     private bool _hasWaited;
 
@@ -74,7 +74,7 @@ internal sealed class WriteAttempt(Requester client, Life life, RetriedWrite wri
         ulong applied = Failover.AppliedAttempt(write.Identity.Id);
         Cluster.History.OnWriteResult(Client.Name, applied, write.AskedAfter, outcome, Error);
         Failover.Count(applied == Command.Id ? FailoverPath.Applied : _hasWaited ? FailoverPath.Joined : FailoverPath.Recalled);
-        if (Cluster.History.IsBeyondQuota(Life.Machine.Id, applied))
+        if (Cluster.History.IsBeyondQuota(SimMemberProcess.Machine.Id, applied))
             Failover.Count(FailoverPath.BeyondQuota);
     }
 
@@ -90,6 +90,6 @@ internal sealed class WriteAttempt(Requester client, Life life, RetriedWrite wri
             _ => true,
         };
         if (!isJustified)
-            throw new SimulationFailure("trailer", $"{Client.Name}: {Life.Machine.Name} has no reason to call request {Command.Id:x} {trailer}");
+            throw new SimulationFailure("trailer", $"{Client.Name}: {SimMemberProcess.Machine.Name} has no reason to call request {Command.Id:x} {trailer}");
     }
 }

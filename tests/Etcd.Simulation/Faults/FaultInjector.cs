@@ -197,7 +197,7 @@ internal sealed class FaultInjector(SimCluster cluster, SimRandom random)
         if (cluster.Machines.Count == 0)
             return null;
 
-        return random.Chance(0.5) && cluster.Machines.FirstOrDefault(static m => m.Life?.Raft.Role == RaftRole.Leader) is { } leader
+        return random.Chance(0.5) && cluster.Machines.FirstOrDefault(static m => m.SimMemberProcess?.Raft.Role == RaftRole.Leader) is { } leader
             ? leader
             : random.Pick(cluster.Machines);
     }

@@ -24,8 +24,8 @@ internal static class Refusals
     /// <summary>Tells a member that another refuses connections, whether or not that is true.</summary>
     public static void Report(Machine observer, Machine suspect)
     {
-        if (observer.Life is { } life)
-            observer.Do(life, () => life.Inbox.ReportRefused(suspect.Id));
+        if (observer.SimMemberProcess is { } simMemberProcess)
+            observer.Do(simMemberProcess, () => simMemberProcess.Inbox.ReportRefused(suspect.Id));
     }
 
     /// <summary>Makes a follower suspect a healthy leader again and again; if the link flaps, it is also down for a while each time.</summary>

@@ -203,7 +203,7 @@ internal sealed record SwarmOptions
     public WatchHubOptions WatchHub => new()
     {
         StreamPendingBytesMax = WatchQueueBytes,
-        CatchUpShareBytes = WatchQueueBytes / 2,
+        CatchUpWindowBytes = WatchQueueBytes / 2,
         RingEventsMax = WatchRingEvents,
         CatchUpEventsMax = Math.Max(1, WatchRingEvents / 2),
         ResponseBytesSoftMax = WatchQueueBytes,

@@ -30,11 +30,11 @@ internal sealed class CatchUpChecker(SimCluster cluster, Machine leader, Machine
         if (cluster.Scheduler.Now - _returnedAt > StartupMax + (2 * transferTime))
             throw Failure("has not caught up");
 
-        return laggard.Life is { IsServing: true } life && life.Applied + LagEntriesMax >= cluster.Consensus.Committed;
+        return laggard.SimMemberProcess is { IsServing: true } simMemberProcess && simMemberProcess.Applied + LagEntriesMax >= cluster.Consensus.Committed;
     }
 
     private SimulationFailure Failure(string what) => new(
         "catch-up",
         $"{laggard.Name} {what} {(cluster.Scheduler.Now - _returnedAt) / Scheduler.Millisecond} ms after its return, with "
-        + $"{spareBytesPerSecond} B/s to spare: {laggard.Life?.Describe()}; the cluster has committed {cluster.Consensus.Committed}");
+        + $"{spareBytesPerSecond} B/s to spare: {laggard.SimMemberProcess?.Describe()}; the cluster has committed {cluster.Consensus.Committed}");
 }

@@ -80,7 +80,7 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
     {
         if (Leader is { } leader)
         {
-            if (IsAgreedLeader(leader) && leader.Life!.Raft.Term == _term)
+            if (IsAgreedLeader(leader) && leader.SimMemberProcess!.Raft.Term == _term)
                 return;
 
             if (HealthOf(leader) == cluster.Machines.Min(HealthOf))
@@ -91,13 +91,13 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
         }
 
         if (cluster.Machines.Find(IsAgreedLeader) is { } next)
-            (Leader, _term, _changedAt, _leaderHasExtensions) = (next, next.Life!.Raft.Term, Now, next.Life.HasExtensions);
+            (Leader, _term, _changedAt, _leaderHasExtensions) = (next, next.SimMemberProcess!.Raft.Term, Now, next.SimMemberProcess.HasExtensions);
         else if (Now - _changedAt > FailoverMax)
             throw new SimulationFailure("failover", $"no working leader: {string.Join("; ", cluster.Machines.Select(Describe))}");
     }
 
     private bool IsAgreedLeader(Machine leader) =>
-        MustServe(leader) && cluster.Machines.TrueForAll(machine => !MustServe(machine) || machine.Life?.Raft.Leader == leader.Id);
+        MustServe(leader) && cluster.Machines.TrueForAll(machine => !MustServe(machine) || machine.SimMemberProcess?.Raft.Leader == leader.Id);
 
     /// <summary>Whether a probe has met its rule; false if it is too early to tell.</summary>
     private bool HasPassed(Probe probe)
@@ -120,7 +120,7 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
     private bool IsServed(Probe probe)
     {
         // Any failover may fail a read. A write may be lost only with an old release, if the leader is gone. Keep-alives must be retried.
-        bool keepsWrites = _wasHandover || (_lastLeaderHadExtensions && probe.Machine.Life is { HasExtensions: true });
+        bool keepsWrites = _wasHandover || (_lastLeaderHadExtensions && probe.Machine.SimMemberProcess is { HasExtensions: true });
         bool mustSurvive = probe.Kind == ProbeKind.KeepAlive || (probe.Kind == ProbeKind.Write && keepsWrites);
         bool metFailover = Leader is null || probe.SentAt <= _changedAt;
         if (metFailover && (!mustSurvive || HistoryChecker.ProvesNeverRan(probe.Error)))
@@ -152,5 +152,5 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
         throw new SimulationFailure(rule, $"a {probe.Kind} sent {ageMs} ms ago got {outcome} from {Describe(probe.Machine)}");
     }
 
-    private string Describe(Machine machine) => $"{machine.Name} ({HealthOf(machine)}, {machine.Life?.Describe() ?? "down"})";
+    private string Describe(Machine machine) => $"{machine.Name} ({HealthOf(machine)}, {machine.SimMemberProcess?.Describe() ?? "down"})";
 }

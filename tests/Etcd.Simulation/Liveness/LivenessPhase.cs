@@ -51,7 +51,7 @@ internal sealed class LivenessPhase(SimCluster cluster, LastingFault fault, SimR
         clients.ForEach(static client => client.Stop());
     }
 
-    private bool IsReady() => _checker.Leader is not null && cluster.Machines.TrueForAll(static m => m.Life is { IsServing: true });
+    private bool IsReady() => _checker.Leader is not null && cluster.Machines.TrueForAll(static m => m.SimMemberProcess is { IsServing: true });
 
     private List<Machine> ChooseVictims()
     {

@@ -31,17 +31,17 @@ internal sealed class ProbeClient(SimCluster cluster, Machine machine, LivenessC
 
     public void Start()
     {
-        _grant = Write(machine.Life!, RaftCommandKind.LeaseGrant, new LeaseGrantRequest { ID = _lease, TTL = _ttlSeconds });
+        _grant = Write(machine.SimMemberProcess!, RaftCommandKind.LeaseGrant, new LeaseGrantRequest { ID = _lease, TTL = _ttlSeconds });
         StartPuts(Interval, valueBytes: 8);
-        Every(Interval, life => Read(life, ProbeKind.LinearizableRead));
-        Every(Interval, life => Read(life, ProbeKind.SerializableRead));
+        Every(Interval, simMemberProcess => Read(simMemberProcess, ProbeKind.LinearizableRead));
+        Every(Interval, simMemberProcess => Read(simMemberProcess, ProbeKind.SerializableRead));
         Every(_ttlSeconds * Scheduler.Second / 3, KeepAlive);
     }
 
     public void StartPuts(long interval, int valueBytes)
     {
         var put = new PutRequest { Key = _key, Value = ByteString.CopyFromUtf8(new string('x', valueBytes)) };
-        Every(interval, life => Write(life, RaftCommandKind.Put, put));
+        Every(interval, simMemberProcess => Write(simMemberProcess, RaftCommandKind.Put, put));
     }
 
     public void Stop() => _isStopped = true;
@@ -65,7 +65,7 @@ internal sealed class ProbeClient(SimCluster cluster, Machine machine, LivenessC
         // An open loop does not react to responses.
     }
 
-    private void Every(long interval, Action<Life> send)
+    private void Every(long interval, Action<SimMemberProcess> send)
     {
         Cluster.Scheduler.After(Random.NextInt64(interval), Repeat);
 
@@ -74,41 +74,41 @@ internal sealed class ProbeClient(SimCluster cluster, Machine machine, LivenessC
             if (_isStopped)
                 return;
 
-            if (machine is { IsPaused: false, Life: { IsServing: true } life })
-                send(life);
+            if (machine is { IsPaused: false, SimMemberProcess: { IsServing: true } simMemberProcess })
+                send(simMemberProcess);
 
             Cluster.Scheduler.After(interval, Repeat);
         }
     }
 
-    private Probe Write(Life life, RaftCommandKind kind, IMessage command)
+    private Probe Write(SimMemberProcess simMemberProcess, RaftCommandKind kind, IMessage command)
     {
-        var request = new CommandRequest(this, life, kind, command);
-        return Track(life, ProbeKind.Write, request, request.Send);
+        var request = new CommandRequest(this, simMemberProcess, kind, command);
+        return Track(simMemberProcess, ProbeKind.Write, request, request.Send);
     }
 
-    private void Read(Life life, ProbeKind kind)
+    private void Read(SimMemberProcess simMemberProcess, ProbeKind kind)
     {
-        var request = new RangeRead(this, life, new RangeRequest { Key = _key, Serializable = kind == ProbeKind.SerializableRead });
-        Track(life, kind, request, request.Send);
+        var request = new RangeRead(this, simMemberProcess, new RangeRequest { Key = _key, Serializable = kind == ProbeKind.SerializableRead });
+        Track(simMemberProcess, kind, request, request.Send);
     }
 
-    private void KeepAlive(Life life)
+    private void KeepAlive(SimMemberProcess simMemberProcess)
     {
         // A keep-alive stream handles one request at a time.
         if (!HasLease || _keepAlive is { IsAnswered: false })
             return;
 
-        var request = new RenewRequest(this, life, _lease);
-        _keepAlive = Track(life, ProbeKind.KeepAlive, request, request.Send);
+        var request = new RenewRequest(this, simMemberProcess, _lease);
+        _keepAlive = Track(simMemberProcess, ProbeKind.KeepAlive, request, request.Send);
     }
 
-    private Probe Track(Life life, ProbeKind kind, ClientRequest request, Action send)
+    private Probe Track(SimMemberProcess simMemberProcess, ProbeKind kind, ClientRequest request, Action send)
     {
         var probe = new Probe(machine, kind, Cluster.Scheduler.Now);
         _pending.Add(request, probe);
         checker.OnSent(probe);
-        Submit(life, request, send);
+        Submit(simMemberProcess, request, send);
         return probe;
     }
 }

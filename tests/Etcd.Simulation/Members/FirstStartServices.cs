@@ -6,15 +6,15 @@ using Etcd.Server.Primitives;
 namespace Etcd.Simulation.Members;
 
 /// <summary>The peer port of a process without data. It answers questions about first starts, and nothing else.</summary>
-internal sealed class FirstStartServices(Func<FirstStartQuestion, FirstStartAnswer> answer) : IPeerServices
+internal sealed class FirstStartServices(Func<FirstStartRequest, FirstStartResponse> answer) : IPeerServices
 {
     IReadOnlyList<Member> IPeerServices.Members => [];
 
     string? IPeerServices.ClusterVersion => null;
 
-    FirstStartAnswer IPeerServices.AnswerFirstStart(FirstStartQuestion question) => answer(question);
+    FirstStartResponse IPeerServices.AnswerFirstStart(FirstStartRequest question) => answer(question);
 
-    ValueTask<Replacement> IPeerServices.ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => NotStarted<Replacement>();
+    ValueTask<ReplacementResponse> IPeerServices.ReplaceAsync(ReplacementRequest request, CancellationToken cancellation) => NotStarted<ReplacementResponse>();
 
     ValueTask<IReadOnlyList<Member>> IPeerServices.PromoteReplacementAsync(MemberId learner, CancellationToken cancellation) => NotStarted<IReadOnlyList<Member>>();
 
@@ -30,7 +30,7 @@ internal sealed class FirstStartServices(Func<FirstStartQuestion, FirstStartAnsw
 
     ValueTask<PeerStateSource> IPeerServices.StateAsync(CancellationToken cancellation) => NotStarted<PeerStateSource>();
 
-    Task IPeerServices.HoldStateAsync(PreparedName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) =>
+    Task IPeerServices.HoldStateAsync(PreparedStateName name, long bytes, IAsyncEnumerable<ReadOnlyMemory<byte>> content, CancellationToken cancellation) =>
         NotStarted<bool>().AsTask();
 
     private static ValueTask<T> NotStarted<T>() => ValueTask.FromException<T>(EtcdErrors.Stopped.ToException());

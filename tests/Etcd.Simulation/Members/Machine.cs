@@ -82,9 +82,9 @@ internal sealed class Machine : INetworkMember
     public SimProcess? Process { get; private set; }
 
     /// <summary>The running member; null if there is none.</summary>
-    public Life? Life => Process as Life;
+    public SimMemberProcess? SimMemberProcess => Process as SimMemberProcess;
 
-    public bool IsUp => Life is not null;
+    public bool IsUp => SimMemberProcess is not null;
 
     /// <summary>Whether it stays down until <see cref="Release"/>.</summary>
     public bool IsHeldDown { get; private set; }
@@ -112,10 +112,10 @@ internal sealed class Machine : INetworkMember
     private SwarmOptions Options => _cluster.Options;
 
     /// <summary>The files with the store's records.</summary>
-    public IReadOnlyList<string> StoreFiles => Disk.DirectoryExists(Life.StoreFolder)
-        ? [.. Disk.List(Life.StoreFolder)
+    public IReadOnlyList<string> StoreFiles => Disk.DirectoryExists(SimMemberProcess.StoreFolder)
+        ? [.. Disk.List(SimMemberProcess.StoreFolder)
             .Where(static name => name.EndsWith(".seg", StringComparison.Ordinal))
-            .Select(static name => Life.StoreFolder + "/" + name)
+            .Select(static name => SimMemberProcess.StoreFolder + "/" + name)
             .Where(path => Disk.ReadAll(path).Length > 0)]
         : [];
 
@@ -127,9 +127,9 @@ internal sealed class Machine : INetworkMember
         if (Process is not null || IsHeldDown || IsGone)
             return;
 
-        if (Options.DiskLossRate > 0 && !_cluster.Mutation.ForgetsLosses && !WriteAheadLog.Exists(Disk, Life.Wal))
+        if (Options.DiskLossRate > 0 && !_cluster.Mutation.ForgetsLosses && !WriteAheadLog.Exists(Disk, SimMemberProcess.Wal))
         {
-            var asking = new FirstLife(_cluster, this, "s" + (++_starts).ToString(CultureInfo.InvariantCulture) + "of" + Name.Replace("'", "x", StringComparison.Ordinal));
+            var asking = new FirstStartProcess(_cluster, this, "s" + (++_starts).ToString(CultureInfo.InvariantCulture) + "of" + Name.Replace("'", "x", StringComparison.Ordinal));
             Process = asking;
             Say("asks whether it had data");
             Do(asking, asking.Start);
@@ -145,10 +145,10 @@ internal sealed class Machine : INetworkMember
     {
         _cluster.Trace.Mix(30, Id.Value, 0);
         SynchronizationContext? outside = SynchronizationContext.Current;
-        Life life;
+        SimMemberProcess simMemberProcess;
         try
         {
-            Process = life = new Life(_cluster, this, _random.Fork(), bootstrap);
+            Process = simMemberProcess = new SimMemberProcess(_cluster, this, _random.Fork(), bootstrap);
         }
         catch (SimulatedCrashException)
         {
@@ -165,16 +165,16 @@ internal sealed class Machine : INetworkMember
             SynchronizationContext.SetSynchronizationContext(outside);
         }
 
-        if (_hadExtensions == !life.HasExtensions)
+        if (_hadExtensions == !simMemberProcess.HasExtensions)
             _cluster.History.Failover.Count(FailoverPath.ReleaseChanged);
 
-        _hadExtensions = life.HasExtensions;
-        Say((life.HasExtensions ? "started: " : "started as an old release: ") + life.Describe());
-        Do(life, life.Start);
+        _hadExtensions = simMemberProcess.HasExtensions;
+        Say((simMemberProcess.HasExtensions ? "started: " : "started as an old release: ") + simMemberProcess.Describe());
+        Do(simMemberProcess, simMemberProcess.Start);
     }
 
     /// <summary>The others say that a member may start here: this machine's own or, if that one has lost its data, the one that replaces it.</summary>
-    public void Begin(FirstLife asked, ClusterBootstrap found) => Scheduler.After(StepDelay(), () =>
+    public void Begin(FirstStartProcess asked, ClusterBootstrap found) => Scheduler.After(StepDelay(), () =>
     {
         if (!IsAlive(asked))
             return;
@@ -187,7 +187,7 @@ internal sealed class Machine : INetworkMember
     });
 
     /// <summary>The member must not start, because it has lost its data.</summary>
-    public void Refuse(FirstLife asked, Exception reason) => Scheduler.After(StepDelay(), () =>
+    public void Refuse(FirstStartProcess asked, Exception reason) => Scheduler.After(StepDelay(), () =>
     {
         if (Options.Rejoins)
             throw new SimulationFailure("replacement", $"{Name} is not replaced: {reason.Message}", reason);
@@ -277,41 +277,41 @@ internal sealed class Machine : INetworkMember
         Scheduler.After(delay, () =>
         {
             if (IsAlive(life))
-                Do((Life)life, () => say(((Life)life).Inbox));
+                Do((SimMemberProcess)life, () => say(((SimMemberProcess)life).Inbox));
         });
 
     public void Receive(Message message)
     {
-        if (Life is not { } life)
+        if (SimMemberProcess is not { } simMemberProcess)
             return;
 
-        if (!life.Takes(message.From))
+        if (!simMemberProcess.Takes(message.From))
             _cluster.Machines.Find(machine => machine.Id == message.From)?.LearnRemoval();
         else
-            Do(life, () => life.Inbox.Deliver(_cluster.Mutation.Receive(life, message)));
+            Do(simMemberProcess, () => simMemberProcess.Inbox.Deliver(_cluster.Mutation.Receive(simMemberProcess, message)));
     }
 
     /// <summary>Another member answers that this one was removed.</summary>
     private void LearnRemoval()
     {
-        if (Life is { } life)
-            DoAfter(life, StepDelay(), life.Removed);
+        if (SimMemberProcess is { } simMemberProcess)
+            DoAfter(simMemberProcess, StepDelay(), simMemberProcess.Removed);
     }
 
     public void ReceiveSnapshot(Message message, byte[] content, Action<bool> whenDone)
     {
-        if (Life is not { } life)
+        if (SimMemberProcess is not { } simMemberProcess)
         {
             whenDone(false);
             return;
         }
 
-        Do(life, () =>
+        Do(simMemberProcess, () =>
         {
             bool arrived = false;
             try
             {
-                life.TakeSnapshot(message, content);
+                simMemberProcess.TakeSnapshot(message, content);
                 arrived = true;
             }
             catch (FileSystemException e)

@@ -24,10 +24,10 @@ internal sealed class MemberApi
     private readonly ApiContext _api;
     private readonly KvService _keys;
     private readonly RetryableWrites _retryable;
-    private readonly Slots _slots = new("simulated", int.MaxValue) { BytesEach = 16 };
+    private readonly SlotPool _slotPool = new("simulated", int.MaxValue) { BytesEach = 16 };
     private readonly List<(Task Response, Reservation Memory)> _open = [];
 
-    public MemberApi(EtcdMember member)
+    public MemberApi(ServerMember member)
     {
         Member = member;
         _api = member.Api;
@@ -36,13 +36,13 @@ internal sealed class MemberApi
 
         // The first few calls of a method are admitted whatever the budget is.
         for (int i = 0; i < 8; i++)
-            _api.Admission.Open(_slots);
+            _api.Admission.Open(_slotPool);
     }
 
-    public EtcdMember Member { get; }
+    public ServerMember Member { get; }
 
     /// <summary>The position that oncepb.KV returns.</summary>
-    public (ulong Index, long Revision) Position => _retryable.Here;
+    public (ulong Index, long Revision) Position => _retryable.CurrentPosition;
 
     /// <summary>Sends a command on behalf of the caller.</summary>
     public Task<ApplyOutcome> SendAsync(RaftCommand command, ServerCallContext call) => Admit(call, () => command.Kind switch
@@ -71,7 +71,7 @@ internal sealed class MemberApi
         return call.Response.IsCompleted;
     });
 
-    public Task<long> RenewAsync(LeaseId lease) => _api.LeaseTime.RenewAsync(lease, null, CancellationToken.None);
+    public Task<long> RenewAsync(LeaseId lease) => _api.LeaseRenewals.RenewAsync(lease, null, CancellationToken.None);
 
     /// <summary>Why the caller may not create a watch; null if it may.</summary>
     public ValueTask<EtcdError?> RefuseWatchAsync(WatchCreateRequest create, ServerCallContext call) =>
@@ -82,7 +82,7 @@ internal sealed class MemberApi
     /// <summary>Gives a call its reservation, as the HTTP server does. The task is the service's own, so the run gains no event.</summary>
     private Task<T> Admit<T>(ServerCallContext call, Func<Task<T>> serve)
     {
-        if (_api.Admission.Open(_slots) is not { } memory)
+        if (_api.Admission.Open(_slotPool) is not { } memory)
             return Task.FromException<T>(EtcdErrors.TooManyRequests.ToException());
 
         call.GetHttpContext().Features.Set(memory);

@@ -34,10 +34,10 @@ internal abstract class ServiceCalls : IPeerCalls
     public Task<bool> IsDowngradeEnabledAsync(IReadOnlyList<string> urls, CancellationToken cancellation) =>
         AskAsync(urls, async other => await other.Services.IsDowngradeEnabledAsync(CancellationToken.None), cancellation);
 
-    public Task<FirstStartAnswer> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartQuestion question, CancellationToken cancellation) =>
+    public Task<FirstStartResponse> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation) =>
         AskAsync(urls, async other => await Task.FromResult(other.Services.AnswerFirstStart(question)), cancellation);
 
-    public Task<Replacement> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) =>
+    public Task<ReplacementResponse> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) =>
         AskAsync(urls, async other => await other.Services.ReplaceAsync(request, CancellationToken.None), cancellation);
 
     public Task PromoteReplacementAsync(IReadOnlyList<string> leaderUrls, MemberId learner, CancellationToken cancellation) =>
@@ -50,7 +50,7 @@ internal abstract class ServiceCalls : IPeerCalls
         return new PeerState(index, term, stream, stream) { Bytes = content.Length };
     }
 
-    public Task HoldStateAsync(IReadOnlyList<string> urls, PreparedName name, long bytes, Func<Stream> open, CancellationToken cancellation)
+    public Task HoldStateAsync(IReadOnlyList<string> urls, PreparedStateName name, long bytes, Func<Stream> open, CancellationToken cancellation)
     {
         byte[] content = new byte[bytes];
         using (Stream state = open())
@@ -80,9 +80,9 @@ internal abstract class ServiceCalls : IPeerCalls
         using PeerStateSource state = await other.Services.StateAsync(CancellationToken.None);
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         var content = new MemoryStream();
-        content.WriteByte(PeerState.Waits);
-        content.WriteByte(PeerState.Begins);
-        foreach (ReadOnlyMemory<byte> piece in state.Pieces)
+        content.WriteByte(PeerState.KeepAliveMarker);
+        content.WriteByte(PeerState.DataMarker);
+        foreach (ReadOnlyMemory<byte> piece in state.Chunks)
         {
             hash.AppendData(piece.Span);
             content.Write(piece.Span);

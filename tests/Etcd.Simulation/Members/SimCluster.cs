@@ -109,7 +109,7 @@ internal sealed class SimCluster
             return;
         }
 
-        if (Machines.Find(static m => m.Life is { } life && life.Raft.Leader == m.Id)?.Life is { } leader)
+        if (Machines.Find(static m => m.SimMemberProcess is { } simMemberProcess && simMemberProcess.Raft.Leader == m.Id)?.SimMemberProcess is { } leader)
             leader.Machine.Do(leader, () => _ = leader.Node.ProposeConfChangeAsync(ConfChangeCommand.Remove(lost.Id)));
 
         Scheduler.After(Scheduler.Second, () => RemoveLost(lost));

@@ -8,14 +8,14 @@ using Etcd.Simulation.Network;
 namespace Etcd.Simulation.Members;
 
 /// <summary>The network endpoint of one process.</summary>
-internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) : IPeerConnections
+internal sealed class SimPeers(Machine machine, SimMemberProcess simMemberProcess, SimCluster cluster) : IPeerConnections
 {
     private readonly SimNetwork _network = cluster.Network;
     private readonly HashSet<MemberId> _known = [];
     private readonly HashSet<MemberId> _heard = [];
     private readonly HashSet<MemberId> _removed = [];
 
-    public IPeerCalls Calls { get; } = new SimPeerCalls(life, cluster);
+    public IPeerCalls Calls { get; } = new SimPeerCalls(simMemberProcess, cluster);
 
     public PeerMetrics Metrics { get; } = new();
 
@@ -34,22 +34,22 @@ internal sealed class SimPeers(Machine machine, Life life, SimCluster cluster) :
         foreach (ref readonly Message message in messages)
         {
             cluster.History.Failover.OnSend(message);
-            if (machine.CanSend(life) && Reaches(message.To))
-                _network.Send(machine, life, message);
+            if (machine.CanSend(simMemberProcess) && Reaches(message.To))
+                _network.Send(machine, simMemberProcess, message);
         }
     }
 
     public void SendSnapshot(in Message message, ISnapshotContent content)
     {
-        if (!machine.CanSend(life) || !Reaches(message.To))
+        if (!machine.CanSend(simMemberProcess) || !Reaches(message.To))
         {
             content.Dispose();
             MemberId to = message.To;
-            ((INetworkMember)machine).After(life, 1, inbox => inbox.ReportSnapshot(to, false));
+            ((INetworkMember)machine).After(simMemberProcess, 1, inbox => inbox.ReportSnapshot(to, false));
             return;
         }
 
-        _network.SendSnapshot(machine, life, message, () => Written(content));
+        _network.SendSnapshot(machine, simMemberProcess, message, () => Written(content));
     }
 
     /// <summary>The snapshot's bytes; null if the sender finds its store damaged.</summary>

@@ -2,7 +2,7 @@ using Etcd.Server.Peers;
 
 namespace Etcd.Simulation.Members;
 
-/// <summary>A process on a machine: a member (<see cref="Life"/>), or what asks the others before there is one (<see cref="FirstLife"/>).</summary>
+/// <summary>A process on a machine: a member (<see cref="SimMemberProcess"/>), or what asks the others before there is one (<see cref="FirstStartProcess"/>).</summary>
 internal abstract class SimProcess(Machine machine) : IProcess
 {
     public Machine Machine { get; } = machine;

@@ -8,7 +8,7 @@ namespace Etcd.Simulation.Members;
 /// hardware that delay stands for the step's duration, and the step is one event. Under a fault it runs as a <see cref="Coroutine"/> and
 /// blocks inside the affected call, where the member's clock and ticks can observe it.
 /// </summary>
-internal sealed class SimThread(Life life, Scheduler scheduler, MemberStep step, Func<MemberStep, TimeSpan> run) : IDisposable
+internal sealed class SimThread(SimMemberProcess simMemberProcess, Scheduler scheduler, MemberStep step, Func<MemberStep, TimeSpan> run) : IDisposable
 {
     private const long StallPollInterval = 100 * Scheduler.Millisecond;
 
@@ -21,7 +21,7 @@ internal sealed class SimThread(Life life, Scheduler scheduler, MemberStep step,
     /// <summary>Whether the caller runs on this thread.</summary>
     public bool IsCurrent => _isRunning && !_isBlocked;
 
-    private Machine Machine => life.Machine;
+    private Machine Machine => simMemberProcess.Machine;
 
     private bool MayBlock => step switch
     {
@@ -49,7 +49,7 @@ internal sealed class SimThread(Life life, Scheduler scheduler, MemberStep step,
 
     private void Sleep(long ticks)
     {
-        Machine.DoAfter(life, ticks, _coroutine!.Resume);
+        Machine.DoAfter(simMemberProcess, ticks, _coroutine!.Resume);
         _isBlocked = true;
         _coroutine.Suspend();
         _isBlocked = false;
@@ -63,7 +63,7 @@ internal sealed class SimThread(Life life, Scheduler scheduler, MemberStep step,
         if (due < _due)
         {
             _due = due;
-            Machine.DoAfter(life, delay, () => OnDue(due));
+            Machine.DoAfter(simMemberProcess, delay, () => OnDue(due));
         }
     }
 

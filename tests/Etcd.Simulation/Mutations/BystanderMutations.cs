@@ -8,7 +8,7 @@ namespace Etcd.Simulation.Mutations;
 /// <summary>A bug that only <see cref="BystanderPhase"/> can find. This base class changes nothing.</summary>
 internal class BystanderMutation : VolumeMutation
 {
-    protected static Decision Removed { get; } = new(NextStep.Withdraw, "a peer has its ID as removed") { Fault = HistoryFault.Removed };
+    protected static LifecycleDecision Removed { get; } = new(LifecycleStep.Withdraw, "a peer has its ID as removed") { Fault = HistoryFault.Removed };
 }
 
 /// <summary>
@@ -33,38 +33,38 @@ internal sealed class OverlookArchiveWriter : BystanderMutation
 /// <summary>A member withdraws because of any recovery in its archive, also a drill's.</summary>
 internal sealed class YieldToDrill : BystanderMutation
 {
-    public override Decision Decide(ServerOptions flags, Facts facts) =>
-        facts is ArchiveFacts archive && archive.Surplus.Evidence.Contains("was recovered", StringComparison.Ordinal)
+    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) =>
+        lifecycleFacts is ArchiveFacts archive && archive.Surplus.Evidence.Contains("was recovered", StringComparison.Ordinal)
             ? Removed
-            : base.Decide(flags, facts);
+            : base.Decide(flags, lifecycleFacts);
 }
 
 /// <summary>A member withdraws before any peer with a later epoch that has removed its ID, also one of an earlier installation.</summary>
-internal sealed class YieldToStranger : BystanderMutation
+internal sealed class YieldToUnrelatedPeer : BystanderMutation
 {
-    public override Decision Decide(ServerOptions flags, Facts facts) =>
-        facts is OpenFacts { Own: var own } open && open.Peers.Any(s => s.Report is { } peer && peer.Epoch() > own.Epoch() && peer.HasRemoved(own.Member))
+    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) =>
+        lifecycleFacts is OpenedDataFacts { Own: var own } open && open.Peers.Any(s => s.Report is { } peer && peer.Epoch() > own.Epoch() && peer.HasRemoved(own.Member))
             ? Removed
-            : base.Decide(flags, facts);
+            : base.Decide(flags, lifecycleFacts);
 }
 
 /// <summary>A member takes a recovered copy with its own addresses for its successor, although it has served beside that.</summary>
 internal sealed class IgnoreContacts : BystanderMutation
 {
-    public override Decision Decide(ServerOptions flags, Facts facts) => base.Decide(
+    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => base.Decide(
         flags,
-        facts is OpenFacts open
+        lifecycleFacts is OpenedDataFacts open
             ? open with { Peers = [.. open.Peers.Select(static s => s with { Report = s.Report is { } r ? r with { Since = long.MaxValue } : null })] }
-            : facts);
+            : lifecycleFacts);
 }
 
 /// <summary>A restored member is replaced because the cluster at its peers' URLs has once removed its ID.</summary>
 internal sealed class ReplaceRestored : BystanderMutation
 {
-    public override Decision Decide(ServerOptions flags, Facts facts) => facts switch
+    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => lifecycleFacts switch
     {
-        OpenFacts { Own: { Terms: "" } own } open when open.Peers.Any(s => s.Report?.HasRemoved(own.Member) == true) => Removed,
-        WithdrawnFacts { IsRetired: true } => new(NextStep.Replace),
-        _ => base.Decide(flags, facts),
+        OpenedDataFacts { Own: { Terms: "" } own } open when open.Peers.Any(s => s.Report?.HasRemoved(own.Member) == true) => Removed,
+        WithdrawnFacts { IsRetired: true } => new(LifecycleStep.Replace),
+        _ => base.Decide(flags, lifecycleFacts),
     };
 }

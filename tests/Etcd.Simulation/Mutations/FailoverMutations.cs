@@ -8,8 +8,8 @@ namespace Etcd.Simulation.Mutations;
 /// <summary>A deposed leader passes a bound proposal on like a plain one, although its origin will repeat it.</summary>
 internal sealed class ForwardBound : Mutation
 {
-    public override Message Receive(Life life, Message message) =>
-        message.Type == MessageType.BoundProp && message.LogTerm != life.Raft.Term ? message with { Type = MessageType.Prop } : message;
+    public override Message Receive(SimMemberProcess simMemberProcess, Message message) =>
+        message.Type == MessageType.BoundProp && message.LogTerm != simMemberProcess.Raft.Term ? message with { Type = MessageType.Prop } : message;
 }
 
 /// <summary>A member forwards writes as etcd does, so those that are lost with a leader time out.</summary>

@@ -32,7 +32,7 @@ internal class Mutation
     public virtual IStateMachine Wrap(Machine machine, IStateMachine state, AuthStore auth) => state;
 
     /// <summary>Changes a message that a member receives.</summary>
-    public virtual Message Receive(Life life, Message message) => message;
+    public virtual Message Receive(SimMemberProcess simMemberProcess, Message message) => message;
 
     /// <summary>Changes the responses of a watch stream on their way to the client.</summary>
     /// <param name="responses">The responses that wait for the client, first one first.</param>

@@ -10,7 +10,7 @@ internal static class AllMutations
 {
     public static IReadOnlyDictionary<string, Func<Mutation>> ByName { get; } = new SortedDictionary<string, Func<Mutation>>(StringComparer.Ordinal)
     {
-        ["answer-before-sync"] = static () => new AnswerBeforeSync(),
+        ["answer-before-sync"] = static () => new AcknowledgeBeforeSync(),
         ["vote-after-loss"] = static () => new VoteAfterLoss(),
         ["vote-twice"] = static () => new VoteTwice(),
         ["commit-old-term"] = static () => new CommitOldTerm(),
@@ -22,7 +22,7 @@ internal static class AllMutations
         ["forward-bound"] = static () => new ForwardBound(),
         ["never-repeat"] = static () => new NeverRepeat(),
         ["overlook-inherited"] = static () => new OverlookInherited(),
-        ["old-rights"] = static () => new OldRights(),
+        ["old-rights"] = static () => new StalePermissions(),
         ["progress-first"] = static () => new ProgressFirst(),
         ["refuse-committed"] = static () => new RefuseCommitted(),
         ["propose-when-idle"] = static () => new ProposeWhenIdle(),
@@ -31,16 +31,16 @@ internal static class AllMutations
         ["trim-during-snapshot"] = static () => new TrimDuringSnapshot(),
         ["forget-proof"] = static () => new ForgetProof(HistoryFault.Diverged),
         ["forget-removal"] = static () => new ForgetProof(HistoryFault.Removed),
-        ["ignore-strangers"] = static () => new IgnoreStrangers(),
+        ["ignore-strangers"] = static () => new IgnoreUnknownPeers(),
         ["time-as-proof"] = static () => new TimeAsProof(),
         ["overlook-rollback"] = static () => new OverlookRollback(),
-        ["condemn-healthy"] = static () => new CondemnHealthy(),
+        ["condemn-healthy"] = static () => new RejectHealthyData(),
         ["admit-any-history"] = static () => new AdmitAnyHistory(),
         ["start-copy"] = static () => new StartCopy(),
         ["unreadable-as-empty"] = static () => new UnreadableAsEmpty(),
         ["overlook-archive-writer"] = static () => new OverlookArchiveWriter(),
         ["yield-to-drill"] = static () => new YieldToDrill(),
-        ["yield-to-stranger"] = static () => new YieldToStranger(),
+        ["yield-to-stranger"] = static () => new YieldToUnrelatedPeer(),
         ["ignore-contacts"] = static () => new IgnoreContacts(),
         ["replace-restored"] = static () => new ReplaceRestored(),
     };
@@ -50,7 +50,7 @@ internal static class AllMutations
 /// The log reports a sync that it only does before the next write. The observer sits outside and is deceived like the member, so the checkers find
 /// the consequence: after a crash, the log lacks entries that others relied on.
 /// </summary>
-internal sealed class AnswerBeforeSync : Mutation
+internal sealed class AcknowledgeBeforeSync : Mutation
 {
     public override ILogStore Wrap(Machine machine, ILogStore log) => new Log(log);
 

@@ -10,7 +10,7 @@ using Google.Protobuf;
 namespace Etcd.Simulation.Mutations;
 
 /// <summary>A member ignores the auth revision: it applies requests of users who were identified before the rights changed.</summary>
-internal sealed class OldRights : Mutation
+internal sealed class StalePermissions : Mutation
 {
     public override IStateMachine Wrap(Machine machine, IStateMachine state, AuthStore auth) => new State(state, auth);
 
@@ -39,7 +39,7 @@ internal sealed class RefuseCommitted : Mutation
     {
         public override ApplyOutcome? Apply(in Entry entry, out ulong requestId)
         {
-            if (machine.Life?.Api.Member is not { Quota: { IsLimited: true } quota } member || quota.UsedBytes < quota.Bytes || entry.Data.IsEmpty)
+            if (machine.SimMemberProcess?.Api.Member is not { Quota: { IsLimited: true } quota } member || quota.UsedBytes < quota.Bytes || entry.Data.IsEmpty)
                 return base.Apply(entry, out requestId);
 
             var command = CommandReader.Read(entry.Data);

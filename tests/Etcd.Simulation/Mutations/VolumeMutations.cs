@@ -13,7 +13,7 @@ internal class VolumeMutation : Mutation
 {
     public virtual bool ComparesTerms => true;
 
-    public virtual Decision Decide(ServerOptions flags, Facts facts) => LifecycleRules.Decide(flags, facts);
+    public virtual LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => LifecycleRules.Decide(flags, lifecycleFacts);
 
     public virtual SenderProcess CheckProcess(string sender, string connected, string? responding) => PeerAdmission.CheckProcess(sender, connected, responding);
 
@@ -39,8 +39,8 @@ internal sealed class ForgetProof(HistoryFault fault) : VolumeMutation
 {
     public override void BeforeStart(SimDisk disk)
     {
-        if (disk.Unreadable is null && new StartRecords(disk, Host.MemberDirectory, syncs: true) is var records && records.Verdict?.Fault == fault)
-            records.Acquit();
+        if (disk.Unreadable is null && new StartRecords(disk, Host.MemberDirectory, syncs: true) is var records && records.HistoryVerdict?.Fault == fault)
+            records.ClearVerdict();
     }
 }
 
@@ -52,7 +52,7 @@ internal sealed class OverlookRollback : VolumeMutation
 }
 
 /// <summary>A follower reads a heartbeat's commit index as one too high, and so misses an entry that never existed.</summary>
-internal sealed class CondemnHealthy : VolumeMutation
+internal sealed class RejectHealthyData : VolumeMutation
 {
     public override Message Receive(IRaft raft, Message message) =>
         message.Type == MessageType.Heartbeat && message.Commit == raft.LastIndex ? message with { Commit = message.Commit.Next } : message;
@@ -67,13 +67,13 @@ internal sealed class AdmitAnyHistory : VolumeMutation
 /// <summary>A member starts without comparing its flags with its data.</summary>
 internal sealed class StartCopy : VolumeMutation
 {
-    public override Decision Decide(ServerOptions flags, Facts facts) => base.Decide(flags, facts is OpenFacts open ? open with { Move = null } : facts);
+    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => base.Decide(flags, lifecycleFacts is OpenedDataFacts open ? open with { PeerUrlChange = null } : lifecycleFacts);
 }
 
 /// <summary>A member does not compare its history with peers that refuse it, or that its data does not know.</summary>
-internal sealed class IgnoreStrangers : VolumeMutation
+internal sealed class IgnoreUnknownPeers : VolumeMutation
 {
-    public override Decision Decide(ServerOptions flags, Facts facts) => base.Decide(flags, facts is OpenFacts open ? open with { Peers = [] } : facts);
+    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => base.Decide(flags, lifecycleFacts is OpenedDataFacts open ? open with { Peers = [] } : lifecycleFacts);
 }
 
 /// <summary>A member takes itself for a copy if a peer still receives from its last process after 15 s.</summary>

@@ -134,7 +134,7 @@ internal sealed class Simulator
 
         new SimOperator(_cluster, _random.Fork()).Start();
         new SimAdministrator(_cluster, more.Fork()).Start();
-        new SpaceKeeper(_cluster, more.Fork()).Start();
+        new SimQuotaOperator(_cluster, more.Fork()).Start();
         for (int i = 0; i < _cluster.Options.Watchers; i++)
         {
             var watcher = new SimWatcher(_cluster, "w" + (i + 1), more.Fork());
@@ -288,7 +288,7 @@ internal sealed class Simulator
 
         foreach (Machine machine in _cluster.Machines)
         {
-            if (_cluster.Membership.IsMember(machine.Id) && !HasConverged(machine.Life))
+            if (_cluster.Membership.IsMember(machine.Id) && !HasConverged(machine.SimMemberProcess))
                 return false;
         }
 
@@ -298,14 +298,14 @@ internal sealed class Simulator
     /// <summary>
     /// Whether a member has applied everything, knows the leader and the cluster's version, and serves.
     /// </summary>
-    private bool HasConverged(Life? life) =>
-        life is not null
-        && life.Applied == _cluster.Consensus.Committed
-        && life.Raft.Committed.Value == life.Applied
-        && !life.Raft.Leader.IsNone
-        && life.Members.Current.Version is not null
-        && life.IsServing
-        && (_cluster.Options.DamageRate == 0 || life.IsWhole());
+    private bool HasConverged(SimMemberProcess? simMemberProcess) =>
+        simMemberProcess is not null
+        && simMemberProcess.Applied == _cluster.Consensus.Committed
+        && simMemberProcess.Raft.Committed.Value == simMemberProcess.Applied
+        && !simMemberProcess.Raft.Leader.IsNone
+        && simMemberProcess.Members.Current.Version is not null
+        && simMemberProcess.IsServing
+        && (_cluster.Options.DamageRate == 0 || simMemberProcess.IsWhole());
 
-    private string Describe() => string.Join("; ", _watchers.SelectMany(static watcher => watcher.Late).Concat(_cluster.Machines.Select(m => $"{m.Name} {m.Id} {(m.Life is { } life ? life.Describe() : m.IsHeldDown ? "held down" : "down")}")));
+    private string Describe() => string.Join("; ", _watchers.SelectMany(static watcher => watcher.Late).Concat(_cluster.Machines.Select(m => $"{m.Name} {m.Id} {(m.SimMemberProcess is { } simMemberProcess ? simMemberProcess.Describe() : m.IsHeldDown ? "held down" : "down")}")));
 }

@@ -36,7 +36,7 @@ public sealed class AccessRuleTests
     }
 
     [Fact]
-    public void A_write_needs_a_right_at_its_place()
+    public void A_write_needs_permission_at_its_log_index()
     {
         Apply(Put("u", _history.Cluster.Rights.Revision));
         Breaks("answer", () => Answer(new ApplyOutcome(2), null));
@@ -51,7 +51,7 @@ public sealed class AccessRuleTests
     }
 
     [Fact]
-    public void A_read_needs_a_right_at_its_place()
+    public void A_read_needs_permission_at_its_log_index()
     {
         var read = new RangeRequest { Key = ByteString.CopyFromUtf8("k3") };
         Breaks("access", () => _api.OnRange(Call("u", _last, _last), read, 0, 1, new RangeResponse()));
@@ -66,7 +66,7 @@ public sealed class AccessRuleTests
     }
 
     [Fact]
-    public void A_watch_needs_a_right()
+    public void A_watch_needs_permission()
     {
         var watch = new WatchCreateRequest { Key = ByteString.CopyFromUtf8("k"), RangeEnd = ByteString.CopyFromUtf8("l") };
         Breaks("access", () => _api.OnWatch(Call("u", _last, _last), watch, null));
@@ -112,7 +112,7 @@ public sealed class AccessRuleTests
     }
 
     [Fact]
-    public void A_member_with_other_data_is_noticed() => Breaks("corrupt", () => Apply(new InternalRaftRequest
+    public void A_member_with_other_data_is_detected() => Breaks("corrupt", () => Apply(new InternalRaftRequest
     {
         Alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = 1 },
     }));

@@ -17,7 +17,7 @@ public sealed class CheckerTests
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]
-    public void A_change_whose_forerunner_is_not_known_to_be_committed_is_noticed(ulong commit, bool isRight)
+    public void Overlapping_membership_changes_are_detected(ulong commit, bool isRight)
     {
         var state = new HardState(new Term(1), MemberId.None, new LogIndex(commit));
         Entry[] entries =
@@ -39,7 +39,7 @@ public sealed class CheckerTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void Work_on_the_thread_pool_is_noticed(bool failsLater)
+    public void Work_on_the_thread_pool_is_detected(bool failsLater)
     {
         var simulator = new Simulator(1);
         simulator.Cluster.Scheduler.At(0, static () => _ = Task.Run(static () => { }));
@@ -68,12 +68,12 @@ public sealed class CheckerTests
     }
 
     [Fact]
-    public void A_state_that_differs_is_noticed()
+    public void A_state_that_differs_is_detected()
     {
         var run = new Scenario(1);
         run.PutAndWait(run.Leader());
         run.Converge();
-        run.Up.First().Life!.Leases.Grant(new LeaseId(5), 100);
+        run.Up.First().SimMemberProcess!.Leases.Grant(new LeaseId(5), 100);
         Assert.Equal("final state", Assert.Throws<SimulationFailure>(run.Converge).Checker);
     }
 

@@ -34,7 +34,7 @@ public sealed class ConsensusRuleTests
     }
 
     [Fact]
-    public void An_entry_of_two_members_is()
+    public void An_entry_on_two_of_three_members_can_be_committed()
     {
         Write(1, At(4, 2));
         Write(2, At(4, 2));
@@ -44,7 +44,7 @@ public sealed class ConsensusRuleTests
     }
 
     [Fact]
-    public void Members_apply_the_same()
+    public void Members_apply_the_same_entries()
     {
         Commit(At(4, 2));
         Write(3, At(4, 3));
@@ -55,21 +55,21 @@ public sealed class ConsensusRuleTests
     public void A_log_has_no_holes() => Breaks("log order", () => Write(1, At(5, 2)));
 
     [Fact]
-    public void Terms_do_not_fall_in_a_log()
+    public void Terms_never_decrease_in_a_log()
     {
         Write(1, At(4, 3));
         Breaks("log order", () => Write(1, At(5, 2)));
     }
 
     [Fact]
-    public void What_is_committed_stays()
+    public void A_committed_entry_is_never_overwritten()
     {
         Commit(At(4, 2));
         Breaks("committed lost", () => Write(1, At(4, 3)));
     }
 
     [Fact]
-    public void Terms_do_not_fall_on_the_disk()
+    public void The_persisted_term_never_decreases()
     {
         _checker.OnAppend(new MemberId(1), State(3, 0, First), []);
         Breaks("monotone state", () => _checker.OnAppend(new MemberId(1), State(2, 0, First), []));
@@ -115,7 +115,7 @@ public sealed class ConsensusRuleTests
     public void A_term_is_durable_before_its_leader_speaks() => Breaks("durable before leading", () => Lead(1, 2));
 
     [Fact]
-    public void A_leader_has_what_is_committed()
+    public void A_leader_has_all_committed_entries()
     {
         Commit(At(4, 2));
         Enter(3, 3);
@@ -137,14 +137,14 @@ public sealed class ConsensusRuleTests
     }
 
     [Fact]
-    public void Entries_of_one_place_and_term_are_the_same()
+    public void Entries_with_the_same_index_and_term_are_identical()
     {
         Write(1, At(4, 2, 7));
         Breaks("log matching", () => Write(2, At(4, 2, 8)));
     }
 
     [Fact]
-    public void Entries_of_one_place_and_term_follow_the_same()
+    public void Entries_with_the_same_index_and_term_have_the_same_predecessors()
     {
         Write(1, At(4, 2), At(5, 3));
         Breaks("log matching", () => Write(2, At(4, 3), At(5, 3)));
@@ -160,14 +160,14 @@ public sealed class ConsensusRuleTests
     }
 
     [Fact]
-    public void A_snapshot_stands_for_what_is_committed()
+    public void A_snapshot_matches_the_committed_log()
     {
         Write(1, At(4, 2));
         Breaks("snapshot", () => _checker.OnSnapshotSaved(new MemberId(1), new LogIndex(4), new Term(2)));
     }
 
     [Fact]
-    public void What_was_synced_is_there_after_a_crash()
+    public void Synced_writes_survive_a_crash()
     {
         Write(1, At(4, 2));
         Entry[] found = [.. Enumerable.Range(1, (int)First).Select(static i => At((ulong)i, 1, (byte)i, EntryType.ConfChange))];

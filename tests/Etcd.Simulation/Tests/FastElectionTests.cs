@@ -49,7 +49,7 @@ public sealed class FastElectionTests
         Scenario scenario = Start(3);
         Machine leader = scenario.Leader();
         var grant = RaftCommand.Create(RaftCommandKind.LeaseGrant, new LeaseGrantRequest { ID = 7, TTL = 60 }.ToByteArray());
-        leader.Do(leader.Life!, () => _ = leader.Life!.Node.ProposeAsync(grant));
+        leader.Do(leader.SimMemberProcess!, () => _ = leader.SimMemberProcess!.Node.ProposeAsync(grant));
         scenario.Run(200);
         if (hangs)
             leader.Pause(60 * Scheduler.Second);
@@ -57,12 +57,12 @@ public sealed class FastElectionTests
             leader.HoldDown();
 
         List<Task> calls = [];
-        foreach (Life life in scenario.Up.Where(m => m != leader).Select(static m => m.Life!))
+        foreach (SimMemberProcess simMemberProcess in scenario.Up.Where(m => m != leader).Select(static m => m.SimMemberProcess!))
         {
-            life.Machine.Do(life, () => calls.AddRange(
-                life.Node.LinearizeAsync(CancellationToken.None).AsTask(),
-                life.Api.RenewAsync(new LeaseId(7)),
-                life.Api.Member.Api.LeaseTime.TimeToLiveAsync(new LeaseId(7), withKeys: false, CancellationToken.None)));
+            simMemberProcess.Machine.Do(simMemberProcess, () => calls.AddRange(
+                simMemberProcess.Node.LinearizeAsync(CancellationToken.None).AsTask(),
+                simMemberProcess.Api.RenewAsync(new LeaseId(7)),
+                simMemberProcess.Api.Member.Api.LeaseRenewals.TimeToLiveAsync(new LeaseId(7), withKeys: false, CancellationToken.None)));
         }
 
         scenario.Leader(leader);
@@ -76,7 +76,7 @@ public sealed class FastElectionTests
         Machine leader = scenario.Leader();
         scenario.Up.First(m => m != leader).HoldDown();
         leader.HoldDown();
-        Life last = scenario.Up.Single().Life!;
+        SimMemberProcess last = scenario.Up.Single().SimMemberProcess!;
         CancellationToken streams = last.Api.Member.LeaderLost;
         scenario.Run(800);
         Assert.Equal((MemberId.None, leader.Id, 1), (last.Raft.Leader, last.Api.Member.Leader, last.Node.Metrics.FastElections));

@@ -58,7 +58,7 @@ public sealed class HistoryRuleTests
     }
 
     [Fact]
-    public void Readers_see_what_is_applied()
+    public void The_visible_revision_matches_the_applied_entries()
     {
         Put(7, "v");
         _checker.OnVisible(new MemberId(1), 1, 2);
@@ -66,13 +66,13 @@ public sealed class HistoryRuleTests
     }
 
     [Fact]
-    public void What_is_answered_is_in_the_log()
+    public void An_acknowledged_request_is_in_the_log()
     {
         Breaks("committed lost", () => _checker.OnAnswer("c", Answering, 7, _checker.AcknowledgedIndex, new ApplyOutcome(2), null));
     }
 
     [Fact]
-    public void Places_follow_time()
+    public void Log_order_respects_real_time()
     {
         Put(7, "v");
         Put(8, "w");
@@ -81,7 +81,7 @@ public sealed class HistoryRuleTests
     }
 
     [Fact]
-    public void Answers_are_the_models()
+    public void Responses_match_the_model()
     {
         Put(7, "v");
         Breaks("answer", () => _checker.OnAnswer("c", Answering, 7, _checker.AcknowledgedIndex, new ApplyOutcome(3), null));

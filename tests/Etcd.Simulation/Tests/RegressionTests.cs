@@ -84,7 +84,7 @@ public sealed class RegressionTests
 
     /// <summary>The receiver of a snapshot loses power, at each of its disk operations in turn.</summary>
     [Fact]
-    public void A_snapshot_is_taken_wherever_it_is_interrupted()
+    public void A_snapshot_install_recovers_from_a_crash_at_any_disk_operation()
     {
         bool isInterrupted = true;
         for (int operation = 1; isInterrupted; operation++)
@@ -96,11 +96,11 @@ public sealed class RegressionTests
             for (int i = 0; i < 15; i++)
                 run.PutAndWait(leader);
 
-            Life before = slow.Life!;
+            SimMemberProcess before = slow.SimMemberProcess!;
             slow.Disk.CrashAtOperation = slow.Disk.Operations + operation;
             run.Cluster.Network.Heal();
-            run.RunUntil("it has crashed, or everything", () => slow.Life != before || before.Applied == leader.Life!.Applied);
-            isInterrupted = slow.Life != before;
+            run.RunUntil("it has crashed, or everything", () => slow.SimMemberProcess != before || before.Applied == leader.SimMemberProcess!.Applied);
+            isInterrupted = slow.SimMemberProcess != before;
             Assert.True(isInterrupted || operation > 10, $"a snapshot takes more than {operation - 1} operations");
             run.PutAndWait(run.Leader());
             run.Converge();
@@ -144,7 +144,7 @@ public sealed class RegressionTests
             only.Disk.CrashAtOperation = only.Disk.Operations + operation;
             for (int i = 0; i < 30; i++)
             {
-                if (only.Life is not null)
+                if (only.SimMemberProcess is not null)
                 {
                     Scenario.Asked asked = run.Put(only, "k" + i, "v");
                     run.Run(10);
@@ -172,7 +172,7 @@ public sealed class RegressionTests
         Machine learner = run.Cluster.Add(isFirst: false);
         Task<ApplyOutcome> added = run.Change(leader, ConfChangeCommand.Add(SimCluster.MemberOf(learner.Id, isLearner: true)));
         run.RunUntil("the learner is added", () => added.IsCompletedSuccessfully);
-        run.RunUntil("the learner has caught up", () => learner.Life?.Applied >= 4);
+        run.RunUntil("the learner has caught up", () => learner.SimMemberProcess?.Applied >= 4);
         Task<ApplyOutcome> promoted = run.Change(leader, ConfChangeCommand.Promote(SimCluster.MemberOf(learner.Id, isLearner: true)));
         run.RunUntil("the learner is promoted", () => promoted.IsCompletedSuccessfully);
         Machine voter = run.Cluster.Add(isFirst: false);
@@ -194,13 +194,13 @@ public sealed class RegressionTests
         Task<ApplyOutcome> removed = run.Change(leader, ConfChangeCommand.Remove(zombie.Id));
         run.RunUntil("it is removed", () => removed.IsCompletedSuccessfully);
         run.PutAndWait(leader);
-        Term term = leader.Life!.Raft.Term;
+        Term term = leader.SimMemberProcess!.Raft.Term;
         run.Run(10_000);
         run.Cluster.Network.Heal();
         run.Run(10_000);
-        Assert.Equal(term, leader.Life!.Raft.Term);
-        Assert.Equal(RaftRole.Leader, leader.Life!.Raft.Role);
-        Assert.DoesNotContain(zombie.Id, leader.Life!.Members.Current.Members.Select(static m => m.Id));
+        Assert.Equal(term, leader.SimMemberProcess!.Raft.Term);
+        Assert.Equal(RaftRole.Leader, leader.SimMemberProcess!.Raft.Role);
+        Assert.DoesNotContain(zombie.Id, leader.SimMemberProcess!.Members.Current.Members.Select(static m => m.Id));
         run.PutAndWait(leader);
 
         // A removed id cannot be added again.
@@ -224,10 +224,10 @@ public sealed class RegressionTests
         for (int i = 0; i < 200; i++)
         {
             run.Run(50);
-            Machine? leads = run.Up.FirstOrDefault(static m => m.Life!.Raft.Role == RaftRole.Leader);
+            Machine? leads = run.Up.FirstOrDefault(static m => m.SimMemberProcess!.Raft.Role == RaftRole.Leader);
             if (leads is not null)
             {
-                Assert.True(run.Cluster.Consensus.Disk(leads.Id).DurableState.Term >= leads.Life!.Raft.Term);
+                Assert.True(run.Cluster.Consensus.Disk(leads.Id).DurableState.Term >= leads.SimMemberProcess!.Raft.Term);
                 leads.PowerFailure();
             }
         }
@@ -248,13 +248,13 @@ public sealed class RegressionTests
         run.RunUntil("authentication", () => run.Cluster.History.Cluster.Rights.IsEnabled);
         run.Cluster.ClientsRun = false;
         run.Converge();
-        Life life = run.Leader().Life!;
-        run.Isolate(life.Machine);
-        run.RunUntil("an outage", () => life.Node.Outage is not null);
+        SimMemberProcess simMemberProcess = run.Leader().SimMemberProcess!;
+        run.Isolate(simMemberProcess.Machine);
+        run.RunUntil("an outage", () => simMemberProcess.Node.Outage is not null);
 
         Task? check = null;
-        var call = new CallContext($"abcdefghijklmnop.{life.Applied + 10}");
-        life.Machine.Do(life, () => check = life.Api.RefuseWatchAsync(new WatchCreateRequest(), call).AsTask());
+        var call = new CallContext($"abcdefghijklmnop.{simMemberProcess.Applied + 10}");
+        simMemberProcess.Machine.Do(simMemberProcess, () => check = simMemberProcess.Api.RefuseWatchAsync(new WatchCreateRequest(), call).AsTask());
 
         Assert.Equal(EtcdErrors.NoLeader, Assert.IsType<EtcdErrorException>(check!.Exception?.InnerException).Error);
     }
@@ -298,7 +298,7 @@ public sealed class RegressionTests
         run.Cluster.Network.Heal();
         run.Run(20_000);
         Assert.False(lost.HasBegun);
-        Assert.True(behind.Life!.Raft.Leader.IsNone);
+        Assert.True(behind.SimMemberProcess!.Raft.Leader.IsNone);
 
         two.First(m => m != lost).Release();
         run.RunUntil("the lost one is replaced", () => run.Cluster.Membership is { Learners.Count: 0, Voters.Count: 3 } members && !members.IsMember(lost.Id));
@@ -310,7 +310,7 @@ public sealed class RegressionTests
     [Theory]
     [MemberData(nameof(Seeds))]
     [Trait("Category", "CI")]
-    public void A_first_start_gets_over_crashes(ulong seed)
+    public void A_first_start_survives_crashes(ulong seed)
     {
         var run = new Scenario(seed, new SwarmOptions { Members = 2 + (int)(seed % 4), DiskLossRate = 1, Rejoins = true });
         var random = new SimRandom(seed);
@@ -344,7 +344,7 @@ public sealed class RegressionTests
         var run = new Scenario(seed, new SwarmOptions { DiskLossRate = 1, Rejoins = true });
         Machine leader = run.Leader();
         Machine lost = run.Up.First(m => m != leader);
-        Assert.DoesNotContain(run.Up, m => m.Life!.Members.Current.Find(lost.Id) is { ClientUrls.Count: > 0 });
+        Assert.DoesNotContain(run.Up, m => m.SimMemberProcess!.Members.Current.Find(lost.Id) is { ClientUrls.Count: > 0 });
         foreach (Machine other in run.Cluster.Machines.Where(m => m != lost))
             other.PowerFailure();
 
@@ -368,7 +368,7 @@ public sealed class RegressionTests
         late.HoldDown();
         Machine leader = run.Leader();
         Machine lost = run.Up.First(m => m != leader);
-        Assert.DoesNotContain(run.Up, m => m.Life!.Members.Current.Find(lost.Id) is { ClientUrls.Count: > 0 });
+        Assert.DoesNotContain(run.Up, m => m.SimMemberProcess!.Members.Current.Find(lost.Id) is { ClientUrls.Count: > 0 });
         lost.LoseDisk();
         late.Release();
         run.RunUntil("it is replaced", () => lost.IsGone);
@@ -399,12 +399,12 @@ public sealed class RegressionTests
 
         leader.LoseDisk();
         run.Run(20_000);
-        Assert.All(left, m => Assert.True(m.Life!.Raft.Leader.IsNone));
+        Assert.All(left, m => Assert.True(m.SimMemberProcess!.Raft.Leader.IsNone));
         foreach (Machine other in left)
         {
             other.HoldDown();
             using RecoveredMember alone = MemberRecovery.Open(
-                other.Disk, Life.Folders, new MemberBootstrap(other.Id, SimCluster.ClusterId, []), new WalOptions { SegmentBytes = 16 * 1024 }, forceNewCluster: true);
+                other.Disk, SimMemberProcess.Folders, new MemberBootstrap(other.Id, SimCluster.ClusterId, []), new WalOptions { SegmentBytes = 16 * 1024 }, forceNewCluster: true);
             Assert.Equal(2, alone.Forced!.Removed.Count);
             var terms = alone.Log.Entries.ToDictionary(static e => e.Index.Value, static e => e.Term.Value);
             for (ulong index = alone.Log.Applied.Value + 1; index <= run.Cluster.Consensus.Committed; index++)
@@ -414,7 +414,7 @@ public sealed class RegressionTests
 
     /// <summary>The new disk is full at first, so that the replacement cannot create its log. It must not be replaced again at each attempt.</summary>
     [Fact]
-    public void A_replacement_that_cannot_start_yet_stays_the_same()
+    public void A_replacement_that_cannot_start_yet_is_not_replaced_again()
     {
         var run = new Scenario(1, new SwarmOptions { DiskLossRate = 1, Rejoins = true });
         run.PutAndWait(run.Leader());

@@ -65,15 +65,15 @@ public sealed class RepeatedWriteTests
         follower.Kill();
         follower.Start();
         scenario.Put(leader, "k", "v");
-        scenario.RunUntil("the follower knows its leader", () => follower.Life!.Raft.Leader == leader.Id);
-        Assert.True(follower.Life!.Node.TakesRetryableWrites);
+        scenario.RunUntil("the follower knows its leader", () => follower.SimMemberProcess!.Raft.Leader == leader.Id);
+        Assert.True(follower.SimMemberProcess!.Node.TakesRetryableWrites);
     }
 
     [Theory]
     [InlineData("forward-bound", 0, "at most once")]
     [InlineData("overlook-inherited", 5, "exactly once")]
     [Trait("Category", "CI")]
-    public void A_duplicate_is_noticed(string mutation, int retryingClients, string rule)
+    public void A_duplicate_is_detected(string mutation, int retryingClients, string rule)
     {
         SimulationFailure failure = Assert.Throws<SimulationFailure>(() =>
         {

@@ -25,7 +25,7 @@ internal sealed class Scenario
 
     public SimCluster Cluster { get; }
 
-    public IEnumerable<Machine> Up => Cluster.Machines.Where(static m => m.Life is not null);
+    public IEnumerable<Machine> Up => Cluster.Machines.Where(static m => m.SimMemberProcess is not null);
 
     /// <summary>Advances the time.</summary>
     public void Run(long milliseconds) =>
@@ -48,7 +48,7 @@ internal sealed class Scenario
         Machine? leader = null;
         RunUntil("a leader", () =>
         {
-            leader = Up.FirstOrDefault(m => !except.Contains(m) && !m.IsPaused && m.Life!.Raft.Role == RaftRole.Leader);
+            leader = Up.FirstOrDefault(m => !except.Contains(m) && !m.IsPaused && m.SimMemberProcess!.Raft.Role == RaftRole.Leader);
             return leader is not null;
         });
         return leader!;
@@ -59,10 +59,10 @@ internal sealed class Scenario
     {
         var put = new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) };
         var command = RaftCommand.Create(RaftCommandKind.Put, put.ToByteArray());
-        Life life = machine.Life!;
+        SimMemberProcess simMemberProcess = machine.SimMemberProcess!;
         var asked = new Asked();
         ulong after = Cluster.History.AcknowledgedIndex;
-        machine.Do(life, () => asked.Answer = life.Node.ProposeAsync(command));
+        machine.Do(simMemberProcess, () => asked.Answer = simMemberProcess.Node.ProposeAsync(command));
         asked.WhenAnswered = answer => Cluster.History.OnAnswer("test", machine.Id, command.Id, after, answer, null);
         return asked;
     }
@@ -80,8 +80,8 @@ internal sealed class Scenario
     /// </summary>
     public AskedRead Read(Machine machine, string key)
     {
-        var read = new AskedRead(this, machine.Life!, key, Cluster.History.AcknowledgedRevision);
-        machine.Do(machine.Life!, read.Ask);
+        var read = new AskedRead(this, machine.SimMemberProcess!, key, Cluster.History.AcknowledgedRevision);
+        machine.Do(machine.SimMemberProcess!, read.Ask);
         return read;
     }
 
@@ -89,8 +89,8 @@ internal sealed class Scenario
     public Task<ApplyOutcome> Change(Machine machine, ConfChangeCommand change)
     {
         Task<ApplyOutcome>? answer = null;
-        Life life = machine.Life!;
-        machine.Do(life, () => answer = life.Node.ProposeConfChangeAsync(change));
+        SimMemberProcess simMemberProcess = machine.SimMemberProcess!;
+        machine.Do(simMemberProcess, () => answer = simMemberProcess.Node.ProposeConfChangeAsync(change));
         return answer!;
     }
 
@@ -99,7 +99,7 @@ internal sealed class Scenario
     {
         RunUntil("all members agree", () => Cluster.Machines.All(m =>
             !Cluster.Membership.IsMember(m.Id)
-            || (m.Life is { } life && life.Applied == Cluster.Consensus.Committed && life.Raft.Committed.Value == life.Applied && !life.Raft.Leader.IsNone)));
+            || (m.SimMemberProcess is { } simMemberProcess && simMemberProcess.Applied == Cluster.Consensus.Committed && simMemberProcess.Raft.Committed.Value == simMemberProcess.Applied && !simMemberProcess.Raft.Leader.IsNone)));
         FinalChecker.Check(Cluster);
     }
 
@@ -139,7 +139,7 @@ internal sealed class Scenario
         }
     }
 
-    internal sealed class AskedRead(Scenario scenario, Life life, string key, long notBefore)
+    internal sealed class AskedRead(Scenario scenario, SimMemberProcess simMemberProcess, string key, long notBefore)
     {
         private Task? _confirmed;
         private bool _seen;
@@ -161,11 +161,11 @@ internal sealed class Scenario
             }
         }
 
-        public void Ask() => _confirmed = life.Node.LinearizeAsync(CancellationToken.None).AsTask();
+        public void Ask() => _confirmed = simMemberProcess.Node.LinearizeAsync(CancellationToken.None).AsTask();
 
         private void Look()
         {
-            long revision = life.Store.CurrentRevision;
+            long revision = simMemberProcess.Store.CurrentRevision;
             ModelVersion? expected = scenario.Cluster.History.Model.At(key, revision);
             scenario.Cluster.History.OnRead("test", key, notBefore, revision, expected is { } e ? (e.Modified, e.Value!) : null, linearizable: true);
         }

@@ -23,7 +23,7 @@ public sealed class SeedTests
     [Theory]
     [MemberData(nameof(Regressions))]
     [Trait("Category", "CI")]
-    public void Seeds_that_found_something_find_nothing_any_more(ulong seed, string what)
+    public void Regression_seeds_pass(ulong seed, string what)
     {
         TestContext.Current.TestOutputHelper?.WriteLine(what);
         new Simulator(seed, change: static options => options.WithFirstLoad).Run();

@@ -95,14 +95,14 @@ public sealed class VolumeTests : IDisposable
         _cluster.Require("leader", () => others.Any(Leads));
         RollBack(10 * Scheduler.Second, others);
         Assert.Contains(_cluster.Archive.Keys, name =>
-            PieceName.TryParse(Path.GetFileName(name), out PieceName piece) && others.All(other => piece.Last.Value > other.Facts.Log.Last));
+            LogChunkName.TryParse(Path.GetFileName(name), out LogChunkName piece) && others.All(other => piece.Last.Value > other.Facts.Log.Last));
 
         // Without the archive, they serve despite its later entries, and leave no trace of that there.
         Array.ForEach(others, static host => host.Flags = host.Flags with { Archive = new("", "") });
         Array.ForEach(others, static host => host.Start());
         _deployment.Write(10 * Scheduler.Second);
         absent.Start();
-        _deployment.Write(Repairs.ProofTime);
+        _deployment.Write(RepairOperator.ProofTime);
 
         Assert.Equal(0, _cluster.Counts.Of(VolumePath.BehindArchive));
         Assert.Contains(absent, _deployment.Ready());
@@ -145,7 +145,7 @@ public sealed class VolumeTests : IDisposable
 
         joiner.IsolateFor(60 * Scheduler.Second);
         MemberId id = joiner.Process.Running.Member.MemberId;
-        Assert.True(_cluster.Hosts[0].Process!.Parts.Starts.Knows(id));
+        Assert.True(_cluster.Hosts[0].Process!.Dependencies.Starts.Knows(id));
         return (joiner, id);
     }
 

@@ -23,7 +23,7 @@ public sealed class WatchRuleTests
     }
 
     [Fact]
-    public void A_right_history_is_right()
+    public void A_correct_event_history_is_accepted()
     {
         WatchChecker watch = Watch(1);
         watch.OnResponse(Events(2, 3));
@@ -69,7 +69,7 @@ public sealed class WatchRuleTests
     }
 
     [Fact]
-    public void Events_are_those_that_happened()
+    public void Events_match_the_model()
     {
         WatchResponse other = Events(2);
         other.Events[0].Kv.Value = ByteString.CopyFromUtf8("7");
@@ -78,7 +78,7 @@ public sealed class WatchRuleTests
     }
 
     [Fact]
-    public void Bookmarks_are_true()
+    public void Progress_notifications_report_only_delivered_revisions()
     {
         Breaks("watch bookmark", () => Watch(1).OnResponse(Progress(2)));
         Breaks("watch bookmark", () => Watch(0, created: 4).OnResponse(Progress(3)));
@@ -110,7 +110,7 @@ public sealed class WatchRuleTests
     }
 
     [Fact]
-    public void Nothing_follows_the_end()
+    public void No_response_follows_the_end_of_a_watch()
     {
         WatchChecker watch = Watch(1);
         watch.OnCancel();
@@ -122,7 +122,7 @@ public sealed class WatchRuleTests
     [Theory]
     [InlineData(4, "")]
     [InlineData(0, "etcdserver: corrupt cluster")]
-    public void Only_the_answer_to_a_cancel_follows_an_end_that_the_member_has_made(long compacted, string reason)
+    public void Only_a_cancel_response_may_follow_a_cancellation_by_the_server(long compacted, string reason)
     {
         _model.Apply(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = 4 } });
         WatchChecker watch = Watch(1, hasDamage: true);
@@ -136,7 +136,7 @@ public sealed class WatchRuleTests
     }
 
     [Fact]
-    public void A_watch_begins_after_what_was_shown() => Breaks("watch created", () => NotCreated(0, false).OnResponse(Created(3), notBefore: 4));
+    public void A_watch_is_not_created_before_an_already_observed_revision() => Breaks("watch created", () => NotCreated(0, false).OnResponse(Created(3), notBefore: 4));
 
     private static void Breaks(string rule, Action what) => Assert.Equal(rule, Assert.Throws<SimulationFailure>(what).Checker);
 

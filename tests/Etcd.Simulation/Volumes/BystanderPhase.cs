@@ -79,7 +79,7 @@ internal sealed class BystanderPhase
         RestartAll();
         RequireQuorum();
         _first.MayHaveRivals = true;
-        new Repairs(_first, _healthy.Deployment).Run();
+        new RepairOperator(_first, _healthy.Deployment).Run();
         _healthy.Deployment.RequireAllWrites();
     }
 
@@ -91,7 +91,7 @@ internal sealed class BystanderPhase
         {
             _first.HasMistake = true;
             RecoverAtFirstMachine(_healthy.Deployment, new RecoverOptions { Keep = Hosts[0].Name });
-            new Repairs(_first, _healthy.Deployment).Run();
+            new RepairOperator(_first, _healthy.Deployment).Run();
             _first.HasMistake = false;
         }
 
@@ -125,7 +125,7 @@ internal sealed class BystanderPhase
     private void RestoreSnapshot()
     {
         using StateExport state = Hosts[0].Process!.Serving!.State.ExportApplied();
-        byte[] database = [.. state.Pieces().SelectMany(static piece => piece.ToArray())];
+        byte[] database = [.. state.Chunks().SelectMany(static piece => piece.ToArray())];
         foreach (Host host in Others)
         {
             var disk = new SimDisk(new SimDiskOptions { Random = _random });
@@ -169,12 +169,12 @@ internal sealed class BystanderPhase
     /// <summary>Follows what a copy is told, or else what the members and <c>recover</c> say. A drill's operator may skip to its end.</summary>
     private void FollowAdvice() => OnSecond(() =>
     {
-        if (Others.FirstOrDefault(static host => host.Advice.Contains(Advice.ForCopy, StringComparison.Ordinal)) is { } copy)
+        if (Others.FirstOrDefault(static host => host.Advice.Contains(OperatorAdvice.ForCopy, StringComparison.Ordinal)) is { } copy)
             _other.Deployment.MakeOwnCluster(copy, updatesUrl: _random.Chance(0.7));
         else if (_second.Flags.AutoBootstrap && _random.Chance(0.5))
             RecoverAtFirstMachine(_other.Deployment, new RecoverOptions { WithoutArchive = true });
 
-        new Repairs(_second, _other.Deployment).Run();
+        new RepairOperator(_second, _other.Deployment).Run();
     });
 
     private void ActDuringOutage()
@@ -204,7 +204,7 @@ internal sealed class BystanderPhase
 
         _first.Calm();
         _healthy.Deployment.Write(ContactsDurable);
-        if (!_first.RunUntil(() => _healthy.Deployment.Ready().Intersect(sound).Count() == sound.Length, Repairs.ProofTime))
+        if (!_first.RunUntil(() => _healthy.Deployment.Ready().Intersect(sound).Count() == sound.Length, RepairOperator.ProofTime))
             throw new SimulationFailure("quorum", $"a member no longer acknowledges writes: {_first.Describe()}");
 
         Host host = _random.Pick(sound);

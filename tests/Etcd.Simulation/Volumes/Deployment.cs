@@ -50,7 +50,7 @@ internal sealed class Deployment(VolumeCluster cluster)
     public bool BecomesHealthy()
     {
         cluster.Calm();
-        return cluster.RunUntil(() => Hosts.All(IsConnected) && Ready().Length == _size && Hosts.All(IsConnected), Repairs.ProofTime);
+        return cluster.RunUntil(() => Hosts.All(IsConnected) && Ready().Length == _size && Hosts.All(IsConnected), RepairOperator.ProofTime);
 
         bool IsConnected(Host host) => host.Process?.Serving is { } member && member.Members.Count == _size && member.Peers.ActivePeers == _size - 1;
     }
@@ -75,7 +75,7 @@ internal sealed class Deployment(VolumeCluster cluster)
     public void Update(Host host)
     {
         string list = cluster.Flags.AutoBootstrap ? cluster.ListOf(_size) : host.Flags.InitialCluster;
-        if (host.Flags.InitialCluster != list || host.Process?.Parts.Options.ForceNewCluster == true)
+        if (host.Flags.InitialCluster != list || host.Process?.Dependencies.Options.ForceNewCluster == true)
             host.Restart();
 
         host.Flags = host.Flags with { InitialCluster = list, ForceNewCluster = false };
@@ -135,7 +135,7 @@ internal sealed class Deployment(VolumeCluster cluster)
             InitialClusterState = InitialClusterState.Existing,
         };
         host.Wipe();
-        cluster.RunUntil(() => host.Process?.Serving is not null, Repairs.ProofTime);
+        cluster.RunUntil(() => host.Process?.Serving is not null, RepairOperator.ProofTime);
     }
 
     /// <summary>Follows the advice for a copy, except that it keeps its archive and its credentials.</summary>
@@ -145,7 +145,7 @@ internal sealed class Deployment(VolumeCluster cluster)
         copy.Flags = copy.Flags with { ForceNewCluster = true };
         copy.Start();
         copy.Flags = copy.Flags with { ForceNewCluster = false };
-        cluster.RunUntil(() => copy.Process?.Serving is not null, Repairs.ProofTime);
+        cluster.RunUntil(() => copy.Process?.Serving is not null, RepairOperator.ProofTime);
         copy.Advice = "";
         if (updatesUrl)
             Call(copy, serving => serving.Api.Changes.UpdateAsync(serving.MemberId, [copy.Url], CancellationToken.None));
@@ -160,7 +160,7 @@ internal sealed class Deployment(VolumeCluster cluster)
         var terminal = new Host(cluster, "recover", VolumeCluster.UrlAt(200), Hosts[0].Flags);
         using var output = new StringWriter();
         cluster.Hosts.Add(terminal);
-        Task command = terminal.Run(parts => new RecoverCommand(options with { IsConfirmed = true }, parts, output).RunAsync());
+        Task command = terminal.Run(dependencies => new RecoverCommand(options with { IsConfirmed = true }, dependencies, output).RunAsync());
         cluster.RunUntil(() => command.IsCompleted, interruptAfter);
         Exception? error = command.Exception?.InnerException;
         terminal.Say($"prints:\n{output}{error?.Message}");
@@ -169,7 +169,7 @@ internal sealed class Deployment(VolumeCluster cluster)
         return error is null or RecoveryException ? error?.Message ?? "" : throw new SimulationFailure("recover", error.Message, error);
     }
 
-    private static Task? Send(Host host, Func<EtcdMember, Task> call)
+    private static Task? Send(Host host, Func<ServerMember, Task> call)
     {
         Task? response = null;
         if (host.Process is { Serving: { } member } process)
@@ -178,10 +178,10 @@ internal sealed class Deployment(VolumeCluster cluster)
         return response;
     }
 
-    private void Call(Host host, Func<EtcdMember, Task> call)
+    private void Call(Host host, Func<ServerMember, Task> call)
     {
         Task? response = Send(host, call);
-        cluster.RunUntil(() => response?.IsCompleted != false, Repairs.ProofTime);
+        cluster.RunUntil(() => response?.IsCompleted != false, RepairOperator.ProofTime);
     }
 
     private Task? Put(Host host)

@@ -84,11 +84,11 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
     }
 
     /// <summary>Runs a command instead of a server.</summary>
-    public Task Run(Func<LifecycleParts, Task> command)
+    public Task Run(Func<LifecycleDependencies, Task> command)
     {
         Task running = Task.CompletedTask;
         Process = new HostProcess(cluster, this);
-        Process.Do(() => running = command(Process.Parts));
+        Process.Do(() => running = command(Process.Dependencies));
         return running;
     }
 

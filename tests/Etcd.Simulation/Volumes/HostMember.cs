@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Etcd.Simulation.Volumes;
 
 /// <summary>Stands for the threads of one member that a <see cref="HostProcess"/> runs.</summary>
-internal sealed class HostMember : IMemberHost, ICompletions
+internal sealed class HostMember : IMemberHost, ICompletionScheduler
 {
     private readonly VolumeCluster _cluster;
     private readonly long[] _due = Array.ConvertAll(Enum.GetValues<MemberStep>(), static _ => long.MaxValue);
@@ -22,17 +22,17 @@ internal sealed class HostMember : IMemberHost, ICompletions
 
     public HostMember(VolumeCluster cluster, HostProcess process, ClusterBootstrap bootstrap)
     {
-        (_cluster, Process, Checker, Name) = (cluster, process, new ProofChecker(cluster, process.Host), process.Parts.NewName());
-        var settings = new MemberSettings(process.Parts.Options, MemoryBudget.Unlimited);
-        Member = new EtcdMember(
+        (_cluster, Process, Checker, Name) = (cluster, process, new ProofChecker(cluster, process.Host), process.Dependencies.NewName());
+        var settings = new MemberSettings(process.Dependencies.Options, MemoryBudget.Unlimited);
+        Member = new ServerMember(
             settings with
             {
-                Wal = process.Parts.Wal,
-                Rules = process.Parts.Rules,
+                Wal = process.Dependencies.Wal,
+                Rules = process.Dependencies.Rules,
                 Node = settings.Node with { PendingRequestSlots = 64, RememberedWrites = 1 },
                 Watches = settings.Watches with { RingEventsMax = 4 },
                 Raft = id => settings.Raft(id) with { Random = cluster.Random.Next },
-                ArchiveTarget = (_, _, stop) => settings.Options.Archive.Name.Length > 0 ? process.Parts.OpenArchive(stop) : null,
+                ArchiveTarget = (_, _, stop) => settings.Options.Archive.Name.Length > 0 ? process.Dependencies.OpenArchive(stop) : null,
             },
             this,
             bootstrap);
@@ -43,7 +43,7 @@ internal sealed class HostMember : IMemberHost, ICompletions
     /// <summary>The value of <see cref="PeerHeaders.Process"/>.</summary>
     public string Name { get; }
 
-    public EtcdMember Member { get; }
+    public ServerMember Member { get; }
 
     public ProofChecker Checker { get; }
 
@@ -55,13 +55,13 @@ internal sealed class HostMember : IMemberHost, ICompletions
 
     public bool TakesClients { get; set; } = true;
 
-    IFileSystem IMemberHost.Files => Process.Parts.Files;
+    IFileSystem IMemberHost.Files => Process.Dependencies.Files;
 
-    TimeProvider IMemberHost.Clock => Process.Parts.Clock;
+    TimeProvider IMemberHost.Clock => Process.Dependencies.Clock;
 
     ILogger IMemberHost.Log => NullLogger.Instance;
 
-    ICompletions IMemberHost.Completions => this;
+    ICompletionScheduler IMemberHost.CompletionScheduler => this;
 
     public void Start()
     {
@@ -104,14 +104,14 @@ internal sealed class HostMember : IMemberHost, ICompletions
 
     IPeerConnections IMemberHost.Connect(PeerIdentity self, Action removed) => Peers = new HostPeers(_cluster, this, self, removed);
 
-    MemberParts IMemberHost.Observe(MemberParts parts, RecoveredMember recovered)
+    NodeDependencies IMemberHost.Observe(NodeDependencies dependencies, RecoveredMember recovered)
     {
         Checker.OnRecovered(recovered);
-        Raft = new ObservedRaft((RaftNode)parts.Raft, Checker);
-        return parts with { Raft = Raft };
+        Raft = new ObservedRaft((RaftNode)dependencies.Raft, Checker);
+        return dependencies with { Raft = Raft };
     }
 
-    void IMemberHost.Start(EtcdMember member) => _cluster.Scheduler.After(member.TickInterval.Ticks, () => Do(() =>
+    void IMemberHost.Start(ServerMember member) => _cluster.Scheduler.After(member.TickInterval.Ticks, () => Do(() =>
     {
         member.Tick();
         Peers.Dial();
@@ -126,7 +126,7 @@ internal sealed class HostMember : IMemberHost, ICompletions
         return ValueTask.CompletedTask;
     }
 
-    void ICompletions.Post(IThreadPoolWorkItem work) => Process.DoAfter(Scheduler.Microsecond, work.Execute);
+    void ICompletionScheduler.Post(IThreadPoolWorkItem work) => Process.DoAfter(Scheduler.Microsecond, work.Execute);
 
     /// <summary>The delay stands for the step's duration. Wake-ups until then are merged.</summary>
     private void WakeAfter(MemberStep step, long least)

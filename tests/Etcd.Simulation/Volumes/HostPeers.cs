@@ -29,7 +29,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         NotListening,
     }
 
-    public IPeerCalls Calls => process.Process.Parts.Calls;
+    public IPeerCalls Calls => process.Process.Dependencies.Calls;
 
     public PeerMetrics Metrics { get; } = new();
 

@@ -29,22 +29,22 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
     {
         (_cluster, Host) = (cluster, host);
         var calls = new HostCalls(cluster, this);
-        Parts = new LifecycleParts(host.Flags, host.Disk, calls, calls, new ProcessClock(this, new SimClock(cluster.Scheduler)), this)
+        Dependencies = new LifecycleDependencies(host.Flags, host.Disk, calls, calls, new ProcessClock(this, new SimClock(cluster.Scheduler)), this)
         {
             Rules = cluster.Mutation.Decide,
             NewName = () => $"{cluster.Random.NextBits():x}",
-            RunBeside = static work => work(),
+            RunInBackground = static work => work(),
             OpenArchive = _ => new SimArchive(cluster, this),
             Wal = Wal,
         };
-        Status = new ProcessStatus(Parts);
+        Status = new ProcessStatus(Dependencies);
     }
 
     public static WalOptions Wal { get; } = new() { SegmentBytes = 8 * 1024, BufferBytes = 16 * 1024 };
 
     public Host Host { get; }
 
-    public LifecycleParts Parts { get; }
+    public LifecycleDependencies Dependencies { get; }
 
     public ProcessStatus Status { get; }
 
@@ -58,7 +58,7 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
     public bool IsListening { get; private set; }
 
     /// <summary>The member, if clients are let through to it.</summary>
-    public EtcdMember? Serving => Running is { TakesClients: true, Member: { Serving.IsCompletedSuccessfully: true } member } ? member : null;
+    public ServerMember? Serving => Running is { TakesClients: true, Member: { Serving.IsCompletedSuccessfully: true } member } ? member : null;
 
     public bool IsWithdrawn => Status.State is MemberState.Removed or MemberState.RolledBack or MemberState.Diverged;
 
@@ -72,9 +72,9 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
 
     public ulong ClusterId => Running?.Member.ClusterId ?? 0;
 
-    private ServerOptions Flags => Parts.Options;
+    private ServerOptions Flags => Dependencies.Options;
 
-    public void Start() => Do(() => _running = new MemberDriver(Parts, Status, this).RunAsync(_stop.Token));
+    public void Start() => Do(() => _running = new MemberDriver(Dependencies, Status, this).RunAsync(_stop.Token));
 
     /// <summary>Sends SIGTERM.</summary>
     public void Stop() => Do(_stop.Cancel);
@@ -124,9 +124,9 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
 
     Task IMemberPorts.ServeIdleAsync() => Task.CompletedTask;
 
-    EtcdMember IMemberPorts.Open(ClusterBootstrap bootstrap) => (_opened = new HostMember(_cluster, this, bootstrap)).Member;
+    ServerMember IMemberPorts.Open(ClusterBootstrap bootstrap) => (_opened = new HostMember(_cluster, this, bootstrap)).Member;
 
-    Task IMemberPorts.ServeAsync(EtcdMember member)
+    Task IMemberPorts.ServeAsync(ServerMember member)
     {
         (Running, IsListening) = (_opened, true);
         _opened!.Start();
@@ -137,7 +137,7 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
     {
         Running!.TakesClients = false;
         Running.Checker.OnActing();
-        return Task.Delay(TimeSpan.FromTicks(_cluster.Random.LogUniform(Scheduler.Millisecond, 500 * Scheduler.Millisecond)), Parts.Clock);
+        return Task.Delay(TimeSpan.FromTicks(_cluster.Random.LogUniform(Scheduler.Millisecond, 500 * Scheduler.Millisecond)), Dependencies.Clock);
     }
 
     Task IMemberPorts.CloseAsync()
@@ -160,9 +160,9 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
         string line = string.Join("; ", ((IEnumerable<KeyValuePair<string, object?>>)state!).Reverse().Select(
             static field => field.Value is IEnumerable<string> list ? string.Join(", ", list) : field.Value));
         Host.Say("logs " + line);
-        if (eventId.Name is nameof(LifecycleLog.Withdrawn) or nameof(LifecycleLog.Rival) or nameof(Server.Membership.MembershipLog.WaitsToFoundOrJoin))
+        if (eventId.Name is nameof(LifecycleLogMessages.Withdrawn) or nameof(LifecycleLogMessages.Rival) or nameof(Server.Membership.MembershipLogMessages.WaitsToFoundOrJoin))
             Host.Advice = line;
-        else if (eventId.Name is nameof(LifecycleLog.SetAside))
+        else if (eventId.Name is nameof(LifecycleLogMessages.SetAside))
             OnSetAside();
         else if (exception is not null)
             Judge(exception);
@@ -204,13 +204,13 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
         Host.Say("fails: " + (Host.Advice = failure.Message));
         switch (failure)
         {
-            case ClusterStartException when failure.Message.Contains(Advice.ForCopy, StringComparison.Ordinal):
+            case ClusterStartException when failure.Message.Contains(OperatorAdvice.ForCopy, StringComparison.Ordinal):
                 _cluster.Count(VolumePath.CopyRefused);
                 if (!Host.Facts.IsCopy)
                     Host.Fail("innocent", $"takes itself for a copy: {failure.Message}");
 
                 break;
-            case ClusterStartException when !Flags.AutoBootstrap && !Parts.HasData:
+            case ClusterStartException when !Flags.AutoBootstrap && !Dependencies.HasData:
             case NotSupportedException when Flags.ForceNewCluster:
                 break;
             case FileSystemException { Error: FileSystemError.AccessDenied } when Host.Disk.Unreadable is not null:

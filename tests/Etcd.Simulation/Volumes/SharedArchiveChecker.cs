@@ -35,7 +35,7 @@ internal sealed class SharedArchiveChecker
     private void OnSecond(string name)
     {
         string last = Path.GetFileName(name);
-        bool continues = (_timelines.Contains(TimelineOf(name)) && PieceName.TryParse(last, out _))
+        bool continues = (_timelines.Contains(TimelineOf(name)) && LogChunkName.TryParse(last, out _))
             || _timelines.Any(timeline =>
                 name.StartsWith(Path.GetDirectoryName(timeline) + "/", StringComparison.Ordinal) && last == $"lineage-{Path.GetFileName(timeline)}");
 

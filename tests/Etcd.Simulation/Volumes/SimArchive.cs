@@ -5,7 +5,7 @@ namespace Etcd.Simulation.Volumes;
 /// <summary>One process's access to the cluster's object store. An isolated machine cannot reach it.</summary>
 internal sealed class SimArchive(VolumeCluster cluster, HostProcess process) : IArchiveTarget
 {
-    private readonly string _root = process.Parts.Options.Archive.Name + "/";
+    private readonly string _root = process.Dependencies.Options.Archive.Name + "/";
 
     private Dictionary<string, byte[]> Objects =>
         process.Host.IsIsolated || process.Host.Disk.HasCrashed || !cluster.ReachesArchive

@@ -8,7 +8,7 @@ namespace Etcd.Simulation.Volumes;
 
 /// <summary>
 /// Founds a cluster, and draws a sequence of an operator's actions between writes, crashes and partitions. The next action often begins before
-/// the last has taken effect. In the end, <see cref="Repairs"/> follows the members' advice.
+/// the last has taken effect. In the end, <see cref="RepairOperator"/> follows the members' advice.
 /// </summary>
 internal sealed class VolumePhase(VolumeCluster cluster)
 {
@@ -45,7 +45,7 @@ internal sealed class VolumePhase(VolumeCluster cluster)
             {
                 Take(_random.Pick(actions));
                 if (left == 1 || _random.Chance(0.25))
-                    new Repairs(cluster, _deployment).Run();
+                    new RepairOperator(cluster, _deployment).Run();
             }
 
             _deployment.RequireAllWrites();
@@ -208,12 +208,12 @@ internal sealed class VolumePhase(VolumeCluster cluster)
         BackUp();
         if (hasProof && _deployment.BecomesHealthy() && _deployment.Leader!.Facts.Log.Last is var last)
         {
-            cluster.Require("archive", () => cluster.Archive.Keys.Any(name => PieceName.TryParse(Path.GetFileName(name), out PieceName piece) && piece.Last.Value >= last));
+            cluster.Require("archive", () => cluster.Archive.Keys.Any(name => LogChunkName.TryParse(Path.GetFileName(name), out LogChunkName piece) && piece.Last.Value >= last));
         }
 
         cluster.HasMistake = true;
         Mount(_backups[^1], Hosts);
-        if (hasProof && cluster.RunUntil(() => _deployment.Ready().Length > 0, Repairs.ProofTime))
+        if (hasProof && cluster.RunUntil(() => _deployment.Ready().Length > 0, RepairOperator.ProofTime))
             throw new SimulationFailure("archive", "rolled-back members have acknowledged a write, although the archive has later ones");
     }
 

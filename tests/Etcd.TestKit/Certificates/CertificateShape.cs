@@ -10,7 +10,7 @@ namespace Etcd.TestKit.Certificates;
 /// <param name="Trusted">The certificates of the other side's CA file.</param>
 /// <param name="Chain">The leaf, and the certificates sent with it.</param>
 /// <param name="Refusal">Part of the cause of its refusal; null if it must be accepted.</param>
-internal sealed record CertificateShape(Issued[] Trusted, Issued[] Chain, string? Refusal = null)
+internal sealed record CertificateShape(IssuedCertificate[] Trusted, IssuedCertificate[] Chain, string? Refusal = null)
 {
     /// <summary>The same as <see cref="Refusal"/> for a server's certificate, which must also name localhost.</summary>
     public string? ServerRefusal { get; init; } = Refusal;

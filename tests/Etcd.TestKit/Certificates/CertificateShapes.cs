@@ -35,21 +35,21 @@ internal static class CertificateShapes
 
     private static X509Extension UnknownCritical => new("1.3.6.1.4.1.32473.1", [5, 0], critical: true);
 
-    public static Issued Ca(Issued? issuer, params X509Extension[] extensions) => Issued.By(issuer, [IsCa, .. extensions]);
+    public static IssuedCertificate Ca(IssuedCertificate? issuer, params X509Extension[] extensions) => IssuedCertificate.By(issuer, [IsCa, .. extensions]);
 
     /// <summary>A certificate for localhost and 127.0.0.1.</summary>
-    public static Issued Leaf(Issued? issuer, params X509Extension[] extensions) => Issued.By(issuer, [Names(), .. extensions]);
+    public static IssuedCertificate Leaf(IssuedCertificate? issuer, params X509Extension[] extensions) => IssuedCertificate.By(issuer, [Names(), .. extensions]);
 
     /// <summary>A leaf directly under a trust anchor.</summary>
-    public static CertificateShape Under(Issued anchor, string? refusal = null, params X509Extension[] extensions) =>
+    public static CertificateShape Under(IssuedCertificate anchor, string? refusal = null, params X509Extension[] extensions) =>
         new([anchor], [Leaf(anchor, extensions)], refusal);
 
     /// <summary>The same rules hold whether the anchor is a root or has an issuer that is not in the CA file.</summary>
-    private static IEnumerable<(string Name, CertificateShape Shape)> Anchored(Issued? parent)
+    private static IEnumerable<(string Name, CertificateShape Shape)> Anchored(IssuedCertificate? parent)
     {
-        Issued ca = Ca(parent);
-        var lookalike = Issued.By(parent, [IsCa], subject: ca.Certificate.Subject);
-        var last = Issued.By(parent, [X509BasicConstraintsExtension.CreateForCertificateAuthority(0)]);
+        IssuedCertificate ca = Ca(parent);
+        var lookalike = IssuedCertificate.By(parent, [IsCa], subject: ca.Certificate.Subject);
+        var last = IssuedCertificate.By(parent, [X509BasicConstraintsExtension.CreateForCertificateAuthority(0)]);
         return
         [
             ("leaf", Under(ca)),
@@ -58,13 +58,13 @@ internal static class CertificateShapes
             ("forged leaf", new([ca], [Leaf(lookalike)], Unknown)),
             ("forged CA", Through(ca, Ca(lookalike), Unknown)),
             ("lookalike of the anchor", Through(ca, lookalike, Unknown)),
-            ("expired leaf", new([ca], [Issued.By(ca, [Names()], Expired)], Untimely)),
-            ("expired CA", Through(ca, Issued.By(ca, [IsCa], Expired), Untimely)),
-            ("expired anchor", Under(Issued.By(parent, [IsCa], Expired), Untimely)),
-            ("future anchor", Under(Issued.By(parent, [IsCa], Future), Untimely)),
+            ("expired leaf", new([ca], [IssuedCertificate.By(ca, [Names()], Expired)], Untimely)),
+            ("expired CA", Through(ca, IssuedCertificate.By(ca, [IsCa], Expired), Untimely)),
+            ("expired anchor", Under(IssuedCertificate.By(parent, [IsCa], Expired), Untimely)),
+            ("future anchor", Under(IssuedCertificate.By(parent, [IsCa], Future), Untimely)),
             ("through a leaf", Through(ca, Leaf(ca, NoCa), Unknown)),
-            ("through version 1", Through(ca, Issued.Version1(ca), Unknown)),
-            ("anchor of version 1", Under(Issued.Version1(parent), parent is null ? null : Unknown) with { EtcdAccepts = true }),
+            ("through version 1", Through(ca, IssuedCertificate.Version1(ca), Unknown)),
+            ("anchor of version 1", Under(IssuedCertificate.Version1(parent), parent is null ? null : Unknown) with { EtcdAccepts = true }),
             ("anchor is no CA", Under(Leaf(parent, NoCa), Unknown)),
             ("anchor without basic constraints", Under(Leaf(parent, new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, true)), Unknown)),
             ("CA without keyCertSign", Through(ca, Ca(ca, SignsOnly), Unknown)),
@@ -81,40 +81,40 @@ internal static class CertificateShapes
             ("anchor for code signing", Under(Ca(parent, CodeSigning), Usage, AnyUsage)),
             ("unknown critical extension", Under(ca, Critical, UnknownCritical)),
             ("anchor with an unknown critical extension", Under(Ca(parent, UnknownCritical), Critical)),
-            ("common name only", new([ca], [Issued.By(ca, [NoCa], subject: "CN=localhost")]) { ServerRefusal = "legacy Common Name" }),
-            ("another host", new([ca], [Issued.By(ca, [Names("other.test")], subject: "CN=localhost")]) { ServerRefusal = "not localhost" }),
+            ("common name only", new([ca], [IssuedCertificate.By(ca, [NoCa], subject: "CN=localhost")]) { ServerRefusal = "legacy Common Name" }),
+            ("another host", new([ca], [IssuedCertificate.By(ca, [Names("other.test")], subject: "CN=localhost")]) { ServerRefusal = "not localhost" }),
         ];
     }
 
     private static IEnumerable<(string Name, CertificateShape Shape)> Pinned()
     {
-        Issued ca = Ca(null);
-        Issued leaf = Leaf(ca);
+        IssuedCertificate ca = Ca(null);
+        IssuedCertificate leaf = Leaf(ca);
         return
         [
             ("pinned", Pin(leaf)),
             ("pinned: sent with its CA", new([leaf], [leaf, ca])),
             ("pinned: self-signed", Pin(Leaf(null, NoCa, SignsOnly))),
             ("pinned: sibling", new([leaf], [Leaf(ca), leaf, ca], Unknown)),
-            ("pinned: lookalike", new([leaf], [Issued.By(ca, [Names()], subject: leaf.Certificate.Subject)], Unknown)),
-            ("pinned: expired", Pin(Issued.By(ca, [Names()], Expired), Untimely)),
+            ("pinned: lookalike", new([leaf], [IssuedCertificate.By(ca, [Names()], subject: leaf.Certificate.Subject)], Unknown)),
+            ("pinned: expired", Pin(IssuedCertificate.By(ca, [Names()], Expired), Untimely)),
             ("pinned: for code signing", Pin(Leaf(ca, CodeSigning), Usage)),
             ("pinned: unknown critical extension", Pin(Leaf(ca, UnknownCritical), Critical)),
         ];
 
-        static CertificateShape Pin(Issued pinned, string? refusal = null) => new([pinned], [pinned], refusal);
+        static CertificateShape Pin(IssuedCertificate pinned, string? refusal = null) => new([pinned], [pinned], refusal);
     }
 
     private static IEnumerable<(string Name, CertificateShape Shape)> Hierarchies()
     {
-        Issued root = Ca(null);
-        (Issued ca, Issued sibling) = (Ca(root), Ca(root));
-        var expired = Issued.By(null, [IsCa], Expired);
-        Issued survivor = Ca(expired);
-        var old = Issued.By(root, [IsCa], Expired);
-        var renewed = Issued.By(root, [IsCa], subject: old.Certificate.Subject, key: old.Key);
-        Issued first = Ca(null);
-        var second = Issued.By(null, [IsCa], subject: first.Certificate.Subject);
+        IssuedCertificate root = Ca(null);
+        (IssuedCertificate ca, IssuedCertificate sibling) = (Ca(root), Ca(root));
+        var expired = IssuedCertificate.By(null, [IsCa], Expired);
+        IssuedCertificate survivor = Ca(expired);
+        var old = IssuedCertificate.By(root, [IsCa], Expired);
+        var renewed = IssuedCertificate.By(root, [IsCa], subject: old.Certificate.Subject, key: old.Key);
+        IssuedCertificate first = Ca(null);
+        var second = IssuedCertificate.By(null, [IsCa], subject: first.Certificate.Subject);
         return
         [
             ("intermediate sent with its root", new([ca], [Leaf(ca), ca, root])),
@@ -127,7 +127,7 @@ internal static class CertificateShapes
         ];
     }
 
-    private static CertificateShape Through(Issued anchor, Issued issuer, string? refusal = null) => new([anchor], [Leaf(issuer), issuer], refusal);
+    private static CertificateShape Through(IssuedCertificate anchor, IssuedCertificate issuer, string? refusal = null) => new([anchor], [Leaf(issuer), issuer], refusal);
 
     private static X509Extension Names(string host = "localhost")
     {

@@ -63,23 +63,23 @@ internal sealed class HistoryRecorder(int keys, TimeSpan attemptMax)
         var operation = new KvOperation(kind, key, value, expected, Stopwatch.GetTimestamp(), null, null);
         try
         {
-            KvAnswer answer = await AskAsync(member, operation);
+            KvCallResult result = await AskAsync(member, operation);
             Interlocked.Increment(ref _answered);
-            operation = operation with { Returned = Stopwatch.GetTimestamp(), Answer = answer };
-            _modRevisions[key] = writes && answer.Done ? answer.Revision : answer.Found?.ModRevision ?? 0;
+            operation = operation with { Returned = Stopwatch.GetTimestamp(), Result = result };
+            _modRevisions[key] = writes && result.Done ? result.Revision : result.Found?.ModRevision ?? 0;
         }
         catch (RpcException)
         {
             // It may have been applied, or may yet be.
         }
 
-        if (operation.Answer is not null || kind != KvOperationKind.Get)
+        if (operation.Result is not null || kind != KvOperationKind.Get)
             _operations.Enqueue(operation);
 
-        return operation.Answer is not null;
+        return operation.Result is not null;
     }
 
-    private async Task<KvAnswer> AskAsync(KV.KVClient member, KvOperation operation)
+    private async Task<KvCallResult> AskAsync(KV.KVClient member, KvOperation operation)
     {
         ByteString key = Utf8(operation.Key);
         var options = new CallOptions(deadline: DateTime.UtcNow + attemptMax);
@@ -87,16 +87,16 @@ internal sealed class HistoryRecorder(int keys, TimeSpan attemptMax)
         {
             case KvOperationKind.Get:
                 RangeResponse read = await member.RangeAsync(new RangeRequest { Key = key }, options);
-                return new KvAnswer(read.Header.Revision, true, Entry(read.Kvs));
+                return new KvCallResult(read.Header.Revision, true, Entry(read.Kvs));
             case KvOperationKind.Put:
                 PutResponse put = await member.PutAsync(new PutRequest { Key = key, Value = Utf8(operation.Value!) }, options);
-                return new KvAnswer(put.Header.Revision, true, null);
+                return new KvCallResult(put.Header.Revision, true, null);
             case KvOperationKind.Delete:
                 DeleteRangeResponse deleted = await member.DeleteRangeAsync(new DeleteRangeRequest { Key = key }, options);
-                return new KvAnswer(deleted.Header.Revision, deleted.Deleted > 0, null);
+                return new KvCallResult(deleted.Header.Revision, deleted.Deleted > 0, null);
             default:
                 TxnResponse txn = await member.TxnAsync(CompareAndPut(operation), options);
-                return new KvAnswer(txn.Header.Revision, txn.Succeeded, txn.Succeeded ? null : Entry(txn.Responses[0].ResponseRange.Kvs));
+                return new KvCallResult(txn.Header.Revision, txn.Succeeded, txn.Succeeded ? null : Entry(txn.Responses[0].ResponseRange.Kvs));
         }
     }
 

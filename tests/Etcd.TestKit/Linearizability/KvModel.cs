@@ -19,15 +19,15 @@ internal sealed class KvModel(long revision)
     public bool TryStep(KvOperation operation, out Change undo)
     {
         KvEntry? before = _keys.GetValueOrDefault(operation.Key);
-        (KvAnswer answer, KvEntry? after) = Specified(operation, before);
+        (KvCallResult result, KvEntry? after) = Specified(operation, before);
         undo = new Change(operation.Key, before, Revision);
-        if (operation.Answer is { } seen && seen != answer)
+        if (operation.Result is { } seen && seen != result)
             return false;
 
         if (!ReferenceEquals(before, after))
         {
             Set(operation.Key, before, after);
-            Revision = answer.Revision;
+            Revision = result.Revision;
         }
 
         return true;
@@ -40,23 +40,23 @@ internal sealed class KvModel(long revision)
         Revision = undo.Revision;
     }
 
-    private (KvAnswer Answer, KvEntry? After) Specified(KvOperation operation, KvEntry? before)
+    private (KvCallResult Answer, KvEntry? After) Specified(KvOperation operation, KvEntry? before)
     {
         long next = Revision + 1;
         switch (operation.Kind)
         {
             case KvOperationKind.Get:
-                return (new KvAnswer(Revision, true, before), before);
+                return (new KvCallResult(Revision, true, before), before);
             case KvOperationKind.Put:
-                return (new KvAnswer(next, true, null), Written(operation, before, next));
+                return (new KvCallResult(next, true, null), Written(operation, before, next));
             case KvOperationKind.Delete:
                 return before is null
-                    ? (new KvAnswer(Revision, false, null), null)
-                    : (new KvAnswer(next, true, null), null);
+                    ? (new KvCallResult(Revision, false, null), null)
+                    : (new KvCallResult(next, true, null), null);
             default:
                 return (before?.ModRevision ?? 0) == operation.ExpectedModRevision
-                    ? (new KvAnswer(next, true, null), Written(operation, before, next))
-                    : (new KvAnswer(Revision, false, before), before);
+                    ? (new KvCallResult(next, true, null), Written(operation, before, next))
+                    : (new KvCallResult(Revision, false, before), before);
         }
     }
 

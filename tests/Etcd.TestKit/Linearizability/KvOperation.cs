@@ -26,7 +26,7 @@ internal sealed record KvEntry(string Value, long CreateRevision, long ModRevisi
 /// <param name="Revision">The header's revision.</param>
 /// <param name="Done">Whether a delete found its key, or a transaction's comparison succeeded; true for the others.</param>
 /// <param name="Found">The result of a get, or of a transaction whose comparison failed; null if the key is missing.</param>
-internal sealed record KvAnswer(long Revision, bool Done, KvEntry? Found);
+internal sealed record KvCallResult(long Revision, bool Done, KvEntry? Found);
 
 /// <summary>One call, as observed by the client.</summary>
 /// <param name="Kind">What was asked for.</param>
@@ -35,7 +35,7 @@ internal sealed record KvAnswer(long Revision, bool Done, KvEntry? Found);
 /// <param name="ExpectedModRevision">The revision that a transaction expects; 0 for a missing key.</param>
 /// <param name="Invoked">When the call began, on the history's common clock.</param>
 /// <param name="Returned">When the answer arrived; null if none did: the operation may be applied sooner, later or never.</param>
-/// <param name="Answer">The answer; null if none came.</param>
+/// <param name="Result">The answer; null if none came.</param>
 internal sealed record KvOperation(
     KvOperationKind Kind,
     string Key,
@@ -43,11 +43,11 @@ internal sealed record KvOperation(
     long ExpectedModRevision,
     long Invoked,
     long? Returned,
-    KvAnswer? Answer)
+    KvCallResult? Result)
 {
     /// <inheritdoc/>
     public override string ToString() =>
-        $"{Kind} {Key} {Value} expected={ExpectedModRevision} [{Invoked}, {Returned?.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "unknown"}] -> {Answer}";
+        $"{Kind} {Key} {Value} expected={ExpectedModRevision} [{Invoked}, {Returned?.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "unknown"}] -> {Result}";
 }
 
 /// <summary>One write, as reported by a watch.</summary>

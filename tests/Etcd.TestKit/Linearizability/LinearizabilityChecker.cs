@@ -37,20 +37,20 @@ internal sealed class LinearizabilityChecker
         _lastSeen = _seen.Keys.DefaultIfEmpty().Max();
         _operations = operations;
         _model = new KvModel(firstRevision);
-        _answered = [.. operations.Where(IsAnsweredWrite).Select(o => o.Answer!.Revision)];
-        foreach (KvEntry entry in operations.Select(o => o.Answer?.Found).OfType<KvEntry>())
+        _answered = [.. operations.Where(IsAnsweredWrite).Select(o => o.Result!.Revision)];
+        foreach (KvEntry entry in operations.Select(o => o.Result?.Found).OfType<KvEntry>())
             _lastSeen = Math.Max(_lastSeen, entry.ModRevision);
 
-        foreach (KvOperation read in operations.Where(o => o.Answer?.Found is not null))
+        foreach (KvOperation read in operations.Where(o => o.Result?.Found is not null))
         {
-            KvEntry found = read.Answer!.Found!;
+            KvEntry found = read.Result!.Found!;
             _seen.TryAdd(found.ModRevision, new KvEvent(found.ModRevision, read.Key, found.Value));
         }
 
-        foreach (KvOperation operation in operations.Where(o => o.Answer is not null))
-            _lastSeen = Math.Max(_lastSeen, operation.Answer!.Revision);
+        foreach (KvOperation operation in operations.Where(o => o.Result is not null))
+            _lastSeen = Math.Max(_lastSeen, operation.Result!.Revision);
 
-        _toPlace = operations.Count(o => o.Answer is not null);
+        _toPlace = operations.Count(o => o.Result is not null);
         LinkUp();
     }
 
@@ -72,15 +72,15 @@ internal sealed class LinearizabilityChecker
         var owners = new Dictionary<long, KvOperation>();
         foreach (KvOperation write in operations.Where(IsAnsweredWrite))
         {
-            if (!owners.TryAdd(write.Answer!.Revision, write))
-                return $"two writes have revision {write.Answer.Revision}:\n{owners[write.Answer.Revision]}\n{write}";
+            if (!owners.TryAdd(write.Result!.Revision, write))
+                return $"two writes have revision {write.Result.Revision}:\n{owners[write.Result.Revision]}\n{write}";
         }
 
         return null;
     }
 
     private static bool IsAnsweredWrite(KvOperation operation) =>
-        operation is { Answer.Done: true, Kind: not KvOperationKind.Get };
+        operation is { Result.Done: true, Kind: not KvOperationKind.Get };
 
     private string? Search()
     {
@@ -108,11 +108,11 @@ internal sealed class LinearizabilityChecker
     private bool TryPlace(Link call)
     {
         KvOperation operation = _operations[call.Operation];
-        if (operation.Answer is null && !MayHaveHappenedNow(operation))
+        if (operation.Result is null && !MayHaveHappenedNow(operation))
             return false;
 
         if (_seenAll && IsAnsweredWrite(operation)
-            && !(_seen.TryGetValue(operation.Answer!.Revision, out KvEvent? wrote) && IsWriteOf(operation, wrote)))
+            && !(_seen.TryGetValue(operation.Result!.Revision, out KvEvent? wrote) && IsWriteOf(operation, wrote)))
         {
             return false;
         }
@@ -129,7 +129,7 @@ internal sealed class LinearizabilityChecker
         }
 
         _path.Push((call, undo));
-        _toPlace -= operation.Answer is null ? 0 : 1;
+        _toPlace -= operation.Result is null ? 0 : 1;
         call.Unlink();
         call.Partner?.Unlink();
         return true;
@@ -139,7 +139,7 @@ internal sealed class LinearizabilityChecker
     {
         call.Partner?.Relink();
         call.Relink();
-        _toPlace += _operations[call.Operation].Answer is null ? 0 : 1;
+        _toPlace += _operations[call.Operation].Result is null ? 0 : 1;
         _placed ^= Fingerprints.OfOperation(call.Operation);
         _model.Undo(undo);
     }

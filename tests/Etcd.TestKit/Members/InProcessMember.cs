@@ -19,7 +19,7 @@ internal sealed class InProcessMember : IAsyncDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-inproc-");
     private readonly Func<ServerOptions, ServerOptions> _configure;
-    private EtcdMember? _member;
+    private ServerMember? _member;
     private WebApplication? _server;
 
     private readonly TimeProvider? _clock;
@@ -35,7 +35,7 @@ internal sealed class InProcessMember : IAsyncDisposable
     /// <summary>The URL for clients.</summary>
     public string Url { get; private set; }
 
-    public EtcdMember Member => _member!;
+    public ServerMember Member => _member!;
 
     /// <summary>Starts a member and waits until it serves requests.</summary>
     /// <param name="url">The listen URL; with port 0, it picks a port and keeps it across restarts.</param>

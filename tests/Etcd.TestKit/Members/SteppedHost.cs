@@ -9,18 +9,18 @@ using Microsoft.Extensions.Logging.Testing;
 namespace Etcd.TestKit.Members;
 
 /// <summary>Runs a member on one thread. Nothing happens except the steps that the test runs, in its order.</summary>
-internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTransport peers) : IMemberHost, ICompletions
+internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTransport peers) : IMemberHost, ICompletionScheduler
 {
     private readonly Queue<IThreadPoolWorkItem> _answers = new();
     private readonly Lock _gate = new();
     private readonly HashSet<MemberStep> _asleep = [];
 
     /// <summary>Wraps parts of the node.</summary>
-    public Func<MemberParts, MemberParts> Wrap { get; init; } = static parts => parts;
+    public Func<NodeDependencies, NodeDependencies> Wrap { get; init; } = static dependencies => dependencies;
 
     public IPeerCalls Calls { get; init; } = new UnreachablePeers();
 
-    public MemberParts Parts { get; private set; } = null!;
+    public NodeDependencies Dependencies { get; private set; } = null!;
 
     /// <summary>The answer to a call.</summary>
     public FakeLogCollector Logged { get; } = new();
@@ -31,13 +31,13 @@ internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTr
 
     public ILogger Log => new FakeLogger(Logged);
 
-    public ICompletions Completions => this;
+    public ICompletionScheduler CompletionScheduler => this;
 
     public IPeerConnections Connect(PeerIdentity self, Action removed) => new MemoryConnections(peers) { Calls = Calls };
 
-    public MemberParts Observe(MemberParts parts, RecoveredMember recovered) => Parts = Wrap(parts);
+    public NodeDependencies Observe(NodeDependencies dependencies, RecoveredMember recovered) => Dependencies = Wrap(dependencies);
 
-    public void Start(EtcdMember member)
+    public void Start(ServerMember member)
     {
     }
 

@@ -25,15 +25,15 @@ internal class UnreachablePeers : IPeerCalls
 
     public virtual Task<PeerState> StateAsync(IReadOnlyList<string> urls, CancellationToken cancellation) => NobodyAsync<PeerState>();
 
-    public virtual Task<FirstStartAnswer> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartQuestion question, CancellationToken cancellation) =>
-        NobodyAsync<FirstStartAnswer>();
+    public virtual Task<FirstStartResponse> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation) =>
+        NobodyAsync<FirstStartResponse>();
 
-    public virtual Task<Replacement> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) =>
-        NobodyAsync<Replacement>();
+    public virtual Task<ReplacementResponse> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) =>
+        NobodyAsync<ReplacementResponse>();
 
     public virtual Task PromoteReplacementAsync(IReadOnlyList<string> leaderUrls, MemberId learner, CancellationToken cancellation) => NobodyAsync<bool>();
 
-    public virtual Task HoldStateAsync(IReadOnlyList<string> urls, PreparedName name, long bytes, Func<Stream> open, CancellationToken cancellation) =>
+    public virtual Task HoldStateAsync(IReadOnlyList<string> urls, PreparedStateName name, long bytes, Func<Stream> open, CancellationToken cancellation) =>
         NobodyAsync<bool>();
 
     private static Task<T> NobodyAsync<T>() => Task.FromException<T>(new PeerCallException("nobody answers"));

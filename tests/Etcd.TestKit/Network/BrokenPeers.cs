@@ -15,7 +15,7 @@ internal sealed class BrokenPeers : IAsyncDisposable
 {
     private const string Unverified = "tls: failed to verify certificate: x509: ";
 
-    private readonly TestAuthority _other = new();
+    private readonly TestCa _other = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _listening = [];
     private readonly ConcurrentBag<Task> _serving = [];
@@ -23,7 +23,7 @@ internal sealed class BrokenPeers : IAsyncDisposable
 
     /// <summary>Creates their certificates.</summary>
     /// <param name="authority">The authority that the member trusts.</param>
-    public BrokenPeers(TestAuthority authority)
+    public BrokenPeers(TestCa authority)
     {
         string[] here = ["127.0.0.1"];
         TestCertificate good = authority.Issue("member", here);
@@ -33,7 +33,7 @@ internal sealed class BrokenPeers : IAsyncDisposable
             ["another authority"] = ("https", Unverified + "certificate signed by unknown authority", Tls(_other.Issue("member", here))),
             ["expired"] = ("https", Unverified + "certificate has expired or is not yet valid: current time T is after T", Tls(authority.Issue("member", here, toHours: -1))),
             ["not yet valid"] = ("https", Unverified + "certificate has expired or is not yet valid: current time T is before T", Tls(authority.Issue("member", here, fromHours: 1))),
-            ["for clients only"] = ("https", Unverified + "certificate specifies an incompatible key usage", Tls(authority.Issue("member", here, usages: [TestAuthority.ClientUsage]))),
+            ["for clients only"] = ("https", Unverified + "certificate specifies an incompatible key usage", Tls(authority.Issue("member", here, usages: [TestCa.ClientUsage]))),
             ["another address"] = ("https", Unverified + "certificate is valid for 10.9.8.7, not 127.0.0.1", Tls(authority.Issue("member", ["10.9.8.7"]))),
             ["a name only"] = ("https", Unverified + "cannot validate certificate for 127.0.0.1 because it doesn't contain any IP SANs", Tls(authority.Issue("member", null, ["member.test"]))),
             ["no common cipher"] = ("https", "remote error: tls: handshake failure", Tls(good, ForRsa)),

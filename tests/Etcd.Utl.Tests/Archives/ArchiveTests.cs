@@ -53,7 +53,7 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
-    public async Task A_member_is_restored_to_a_revision_and_goes_on_in_the_same_archive()
+    public async Task Member_restored_to_a_revision_continues_the_same_archive()
     {
         (long old, long last) = await WriteAsync("data", 20);
         string[] listed = (await Utl.SucceedAsync("archive", "list", Archive)).TrimEnd('\n').Split(", ");
@@ -93,7 +93,7 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
-    public async Task What_cannot_be_restored_is_refused_and_leaves_nothing()
+    public async Task Invalid_restore_is_rejected_and_leaves_no_files()
     {
         await Utl.FailAsync(1, $"open {Archive}: no such file or directory", "archive", "list", Archive);
         Directory.CreateDirectory(Archive);
@@ -127,8 +127,8 @@ public sealed class ArchiveTests : IDisposable
     [Fact]
     public async Task An_archive_of_release_f1cf85a0_opens_whole_and_its_member_continues_it()
     {
-        using var archive = new LeftFolder("f1cf85a0-archive");
-        using var folder = new LeftFolder("f1cf85a0");
+        using var archive = new DataDirectoryFixture("f1cf85a0-archive");
+        using var folder = new DataDirectoryFixture("f1cf85a0");
         Directory.Move(archive.DataDir, Archive);
         Directory.Move(folder.DataDir, _temp.File("data"));
         await Utl.SucceedAsync("archive", "verify", Archive);
@@ -148,7 +148,7 @@ public sealed class ArchiveTests : IDisposable
     [Trait("Category", "CI")]
     public async Task A_released_archive_with_sign_ins_verifies_and_restores(string release, string end, string revision, string hash)
     {
-        using var archive = new LeftFolder($"{release}-archive");
+        using var archive = new DataDirectoryFixture($"{release}-archive");
         Directory.Move(archive.DataDir, Archive);
         await Utl.SucceedAsync("archive", "verify", Archive);
         Assert.StartsWith(end, await HashAsync(), StringComparison.Ordinal);
@@ -169,10 +169,10 @@ public sealed class ArchiveTests : IDisposable
         var options = new ServerOptions
         {
             DataDir = _temp.File(folder),
-            Archive = new ArchivePlace(Archive, ""),
+            Archive = new ArchiveLocation(Archive, ""),
             ArchivePace = new ArchiveOptions { Interval = TimeSpan.FromMilliseconds(20) },
         };
-        await using EtcdMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance);
+        await using ServerMember member = MemberThreads.Open(options, OsFileSystem.Instance, TimeProvider.System, NullLogger.Instance);
         member.Start();
         await member.Started.WaitAsync(Patience, Cancel);
         await UntilArchivedAsync(member);
@@ -187,9 +187,9 @@ public sealed class ArchiveTests : IDisposable
         return (middle, member.Revision);
     }
 
-    private async Task UntilArchivedAsync(EtcdMember member)
+    private async Task UntilArchivedAsync(ServerMember member)
     {
-        var reader = new ArchiveReader(new FolderTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
+        var reader = new ArchiveReader(new DirectoryArchiveTarget(OsFileSystem.Instance, Archive, "test"), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
         await UntilAsync(() => reader.List() is [var newest, ..] && newest.End?.Last >= member.Applied && newest.LastRevision == member.Revision);
     }
 }

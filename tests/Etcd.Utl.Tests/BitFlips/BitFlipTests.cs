@@ -59,26 +59,26 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     [InlineData(Origin.Lone, ".jwks", "}]}", 3)]
     [InlineData(Origin.Lone, "MANIFEST", "etcdnMAN", 8)]
     [InlineData(Origin.Lone, "db", "This is", 0)]
-    [InlineData(Origin.Restored, "db", Scene.Marker, 0)]
-    [InlineData(Origin.ReceivedSnapshot, ".snap.db", Scene.Marker, 0)]
-    [InlineData(Origin.Recovered, ".snap.db", Scene.Marker, 0)]
+    [InlineData(Origin.Restored, "db", StoppedSiteImage.Marker, 0)]
+    [InlineData(Origin.ReceivedSnapshot, ".snap.db", StoppedSiteImage.Marker, 0)]
+    [InlineData(Origin.Recovered, ".snap.db", StoppedSiteImage.Marker, 0)]
     [Trait("Category", "CI")]
     public async Task A_flipped_bit_that_leaves_a_file_well_formed_is_noticed(Origin origin, string suffix, string text, int distance)
     {
-        await using Scene scene = await Scene.BuildAsync(origin);
-        (string path, byte[] content, _) = scene.Image.Files.Single(f => f.Path.EndsWith(suffix, StringComparison.Ordinal));
+        await using StoppedSiteImage stoppedSiteImage = await StoppedSiteImage.BuildAsync(origin);
+        (string path, byte[] content, _) = stoppedSiteImage.Image.Files.Single(f => f.Path.EndsWith(suffix, StringComparison.Ordinal));
         int found = content.AsSpan().IndexOf(Encoding.ASCII.GetBytes(text));
         Assert.True(found >= 0);
-        await TryAsync(scene, await ExpectAsync(scene), path, found + distance, bit: 0);
+        await TryAsync(stoppedSiteImage, await ExpectAsync(stoppedSiteImage), path, found + distance, bit: 0);
     }
 
     private Task SweepAsync(Origin origin, int samples, int smallBytes) => Seeded.EachAsync(1, async seed =>
     {
         var random = new Random(seed);
-        await using Scene scene = await Scene.BuildAsync(origin);
-        string[] expected = await ExpectAsync(scene);
+        await using StoppedSiteImage stoppedSiteImage = await StoppedSiteImage.BuildAsync(origin);
+        string[] expected = await ExpectAsync(stoppedSiteImage);
         List<string> failures = [];
-        foreach ((string path, byte[] content, long length) in scene.Image.Files.Where(static f => f.Length > 0))
+        foreach ((string path, byte[] content, long length) in stoppedSiteImage.Image.Files.Where(static f => f.Length > 0))
         {
             // Most of a large file is padding. One sample stands for all of it.
             long[] used =
@@ -88,33 +88,33 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
             foreach (long offset in offsets.Distinct())
             {
                 int bit = random.Next(8);
-                if (await Record.ExceptionAsync(async () => outcomes.Add(await TryAsync(scene, expected, path, offset, bit))) is not { } failure)
+                if (await Record.ExceptionAsync(async () => outcomes.Add(await TryAsync(stoppedSiteImage, expected, path, offset, bit))) is not { } failure)
                     continue;
 
                 failures.Add($"{path}, byte {offset}, bit {bit}: {failure.Message}");
                 break;
             }
 
-            output.WriteLine($"{origin} {Path.GetRelativePath(scene.Subject.DataDir, path)}: {string.Join(", ", outcomes.CountBy(static o => o))}");
+            output.WriteLine($"{origin} {Path.GetRelativePath(stoppedSiteImage.Subject.DataDir, path)}: {string.Join(", ", outcomes.CountBy(static o => o))}");
         }
 
         Assert.True(failures.Count == 0, string.Join("\n\n", failures));
     });
 
-    private static async Task<string[]> ExpectAsync(Scene scene)
+    private static async Task<string[]> ExpectAsync(StoppedSiteImage stoppedSiteImage)
     {
-        scene.Reset();
-        Assert.Null(await StartAsync(scene));
-        string[] seen = await ObserveAsync(scene);
+        stoppedSiteImage.Reset();
+        Assert.Null(await StartAsync(stoppedSiteImage));
+        string[] seen = await ObserveAsync(stoppedSiteImage);
         Assert.DoesNotContain(seen, IsFailure);
-        string[] expected = [.. seen, await WriteAsync(scene)];
-        await scene.Site.StopAsync();
+        string[] expected = [.. seen, await WriteAsync(stoppedSiteImage)];
+        await stoppedSiteImage.Site.StopAsync();
         return expected;
     }
 
-    private static async Task<Outcome> TryAsync(Scene scene, string[] expected, string path, long offset, int bit)
+    private static async Task<Outcome> TryAsync(StoppedSiteImage stoppedSiteImage, string[] expected, string path, long offset, int bit)
     {
-        scene.Reset();
+        stoppedSiteImage.Reset();
         using (Microsoft.Win32.SafeHandles.SafeFileHandle file = File.OpenHandle(path, FileMode.Open, FileAccess.ReadWrite))
         {
             byte[] one = new byte[1];
@@ -126,84 +126,84 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
         string? refusal;
         try
         {
-            refusal = await StartAsync(scene);
-            outcome = refusal is null ? await JudgeAsync(scene, expected) : Outcome.Refused;
+            refusal = await StartAsync(stoppedSiteImage);
+            outcome = refusal is null ? await JudgeAsync(stoppedSiteImage, expected) : Outcome.Refused;
         }
         finally
         {
-            await scene.Site.StopAsync();
+            await stoppedSiteImage.Site.StopAsync();
         }
 
         if (outcome != Outcome.Served)
         {
             // A start first renames a recovered directory.
-            string name = Path.GetRelativePath(scene.Site.Root, path).Replace("member.recovered", "member", StringComparison.Ordinal);
-            RequireNamed(name, refusal ?? string.Join('\n', scene.Subject.Lines));
-            RequireNamed(name, (await Utl.RunAsync("verify", "--data-dir", scene.Subject.DataDir)).Output);
+            string name = Path.GetRelativePath(stoppedSiteImage.Site.Root, path).Replace("member.recovered", "member", StringComparison.Ordinal);
+            RequireNamed(name, refusal ?? string.Join('\n', stoppedSiteImage.Subject.Lines));
+            RequireNamed(name, (await Utl.RunAsync("verify", "--data-dir", stoppedSiteImage.Subject.DataDir)).Output);
         }
 
         return outcome;
     }
 
     /// <returns>The error; null once all members serve.</returns>
-    private static async Task<string?> StartAsync(Scene scene)
+    private static async Task<string?> StartAsync(StoppedSiteImage stoppedSiteImage)
     {
-        SiteMember subject = scene.Subject;
-        foreach (SiteMember member in scene.Members)
+        SiteMember subject = stoppedSiteImage.Subject;
+        foreach (SiteMember member in stoppedSiteImage.Members)
             member.Launch();
 
-        if (scene.Origin == Origin.Survivor)
+        if (stoppedSiteImage.Origin == Origin.Survivor)
         {
             await UntilAsync(() => subject.Process.IsCompleted || subject.Member is not null);
-            if (!subject.Process.IsCompleted && await Record.ExceptionAsync(scene.Site.RecoverAsync) is { } refusal)
+            if (!subject.Process.IsCompleted && await Record.ExceptionAsync(stoppedSiteImage.Site.RecoverAsync) is { } refusal)
                 return Assert.IsType<RecoveryException>(refusal).Message;
         }
 
         await UntilAsync(
             () =>
             {
-                RequireNoVerdict(scene);
-                return HasGivenUp() || scene.Members.All(static m => m.IsServing);
+                RequireNoVerdict(stoppedSiteImage);
+                return HasGivenUp() || stoppedSiteImage.Members.All(static m => m.IsServing);
             },
             "a start",
             () => string.Join('\n', subject.Lines));
         return HasGivenUp() ? string.Join('\n', subject.Lines) : null;
 
         // A member that cannot replay its log stays unready, in case a peer appears.
-        bool HasGivenUp() => subject.Process.IsCompleted || (scene.Members.Count == 1 && subject is { IsServing: false, Member.Node.IsDamaged: true }
+        bool HasGivenUp() => subject.Process.IsCompleted || (stoppedSiteImage.Members.Count == 1 && subject is { IsServing: false, Member.Node.IsCorrupt: true }
             && subject.Lines.Any(static line => line.StartsWith("cannot repair the store", StringComparison.Ordinal)));
     }
 
-    private static async Task<Outcome> JudgeAsync(Scene scene, string[] expected)
+    private static async Task<Outcome> JudgeAsync(StoppedSiteImage stoppedSiteImage, string[] expected)
     {
         bool hasFailed = false;
         // A member with peers must repair itself.
         await UntilAsync(
             async () =>
             {
-                string[] seen = await ObserveAsync(scene);
+                string[] seen = await ObserveAsync(stoppedSiteImage);
                 Assert.Equal(expected[..^1].Where((_, i) => !IsFailure(seen[i])), seen.Where(static s => !IsFailure(s)));
                 hasFailed = seen.Any(IsFailure);
-                return !hasFailed || scene.Members.Count == 1;
+                return !hasFailed || stoppedSiteImage.Members.Count == 1;
             },
             "a repair",
-            () => string.Join('\n', scene.Subject.Lines));
+            () => string.Join('\n', stoppedSiteImage.Subject.Lines));
         if (!hasFailed)
-            Assert.Equal(expected[^1], await WriteAsync(scene));
+            Assert.Equal(expected[^1], await WriteAsync(stoppedSiteImage));
 
-        RequireNoVerdict(scene);
+        RequireNoVerdict(stoppedSiteImage);
         return hasFailed ? Outcome.CallsFailed : Outcome.Served;
     }
 
     /// <summary>Every member's keys, history, leases and membership.</summary>
-    private static async Task<string[]> ObserveAsync(Scene scene)
+    private static async Task<string[]> ObserveAsync(StoppedSiteImage stoppedSiteImage)
     {
-        var call = new CallOptions(scene.Headers, cancellationToken: Cancel);
+        var call = new CallOptions(stoppedSiteImage.Headers, cancellationToken: Cancel);
         var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         // A recovery draws a new member ID.
-        string Describe(Member member) => scene.Origin == Origin.Survivor ? member.Name : $"{member.Name} {member.ID} {member.IsLearner}";
+        string Describe(Member member) => stoppedSiteImage.Origin == Origin.Survivor ? member.Name : $"{member.Name} {member.ID} {member.IsLearner}";
         List<string> seen = [];
-        foreach (SiteMember member in scene.Members)
+        foreach (SiteMember member in stoppedSiteImage.Members)
         {
             await SeeAsync(async () => (await member.Kv.RangeAsync(all, call)).Kvs);
             await SeeAsync(async () => (await new Maintenance.MaintenanceClient(member.Channel).HashKVAsync(new(), call)).Hash);
@@ -228,23 +228,23 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     }
 
     /// <summary>Writes a key, and describes the lineages that the archive has once the key is there.</summary>
-    private static async Task<string> WriteAsync(Scene scene)
+    private static async Task<string> WriteAsync(StoppedSiteImage stoppedSiteImage)
     {
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("after") };
-        long revision = (await scene.Subject.Kv.PutAsync(put, scene.Headers, cancellationToken: Cancel)).Header.Revision;
-        await scene.UntilArchivedAsync(revision);
+        long revision = (await stoppedSiteImage.Subject.Kv.PutAsync(put, stoppedSiteImage.Headers, cancellationToken: Cancel)).Header.Revision;
+        await stoppedSiteImage.UntilArchivedAsync(revision);
         string[] tags =
-            [.. Directory.GetDirectories(scene.Site.Archive).SelectMany(Directory.GetFiles).Select(static path => Path.GetFileName(path)).Distinct()];
+            [.. Directory.GetDirectories(stoppedSiteImage.Site.Archive).SelectMany(Directory.GetFiles).Select(static path => Path.GetFileName(path)).Distinct()];
         int Count(string prefix) => tags.Count(tag => tag.StartsWith(prefix, StringComparison.Ordinal));
         return $"revision {revision}, {Count("lineage-")} lineages, {Count("fork")} forks, {Count("conflict-")} conflicts";
     }
 
     private static bool IsFailure(string seen) => seen.StartsWith(Failed, StringComparison.Ordinal);
 
-    private static void RequireNoVerdict(Scene scene) => Assert.All(scene.Members, member => Assert.True(
+    private static void RequireNoVerdict(StoppedSiteImage stoppedSiteImage) => Assert.All(stoppedSiteImage.Members, member => Assert.True(
         member.State is not (MemberState.RolledBack or MemberState.Diverged or MemberState.Removed or MemberState.Waiting)
             && member.Member?.Rivals is null or []
-            && (member == scene.Subject || !member.Process.IsCompleted),
+            && (member == stoppedSiteImage.Subject || !member.Process.IsCompleted),
         $"{member.Options.Name} is {member.State}:\n{string.Join('\n', member.Lines)}"));
 
     private static void RequireNamed(string file, string text) => Assert.True(

@@ -8,7 +8,7 @@ public sealed class RestoredDatabaseTests
     [Fact]
     public async Task A_corrupt_database_is_not_rewritten_and_its_export_warns()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         (string snapshot, string restored) = (folder.Beside("saved.db"), folder.Beside("restored"));
         await Utl.SucceedAsync("snapshot", "save", snapshot, "--data-dir", folder.DataDir, "--uncommitted=include");
         await Utl.SucceedAsync("snapshot", "restore", snapshot, "--data-dir", restored);
@@ -29,7 +29,7 @@ public sealed class RestoredDatabaseTests
     [Fact]
     public async Task The_hash_is_ignored_once_etcd_has_written_to_the_database()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         (string snapshot, string restored) = (folder.Beside("saved.db"), folder.Beside("restored"));
         await Utl.SucceedAsync("snapshot", "save", snapshot, "--data-dir", folder.DataDir, "--uncommitted=include");
         await Utl.SucceedAsync("snapshot", "restore", snapshot, "--data-dir", restored);

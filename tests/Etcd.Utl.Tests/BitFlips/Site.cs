@@ -54,7 +54,7 @@ internal sealed class Site : IAsyncDisposable
     {
         var own = new RecoverOptions { IsConfirmed = true, Gone = [.. Members.Skip(1).Select(static m => m.Options.Name)] };
         using var calls = new ReportCalls(Members[0].Options);
-        await new RecoverCommand(own, calls.PartsWith(NullLogger.Instance), TextWriter.Null).RunAsync();
+        await new RecoverCommand(own, calls.DependenciesWith(NullLogger.Instance), TextWriter.Null).RunAsync();
     }
 
     public async ValueTask DisposeAsync()
@@ -91,7 +91,7 @@ internal sealed class SiteMember : ILogger
 
     public MemberState? State => _ports?.Status?.State;
 
-    public EtcdMember? Member => _ports?.Status?.Member;
+    public ServerMember? Member => _ports?.Status?.Member;
 
     public bool IsServing => !Process.IsCompleted && Member is { Serving.IsCompletedSuccessfully: true };
 
@@ -118,7 +118,7 @@ internal sealed class SiteMember : ILogger
         {
             try
             {
-                ServerOptions options = SelfSigned.Provide(Options, TimeProvider.System, this) with { TlsFiles = new TlsFiles(this) };
+                ServerOptions options = SelfSignedCertificates.Provide(Options, TimeProvider.System, this) with { TlsFiles = new TlsFiles(this) };
                 return await (_ports = new MemberPorts(options, NullLoggerFactory.Instance, this) { IsEmbedded = true }).RunAsync(stop);
             }
             catch (Exception e)

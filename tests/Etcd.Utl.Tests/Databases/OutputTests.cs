@@ -3,7 +3,7 @@ namespace Etcd.Utl.Tests.Databases;
 /// <summary>Goal: scripts that read etcdutl's output read this one's. The texts are those of etcdutl 3.7.1 (etcdutl/printer*.go).</summary>
 public sealed class OutputTests : IDisposable
 {
-    private readonly LeftFolder _folder = new("etcd-cut-3.7.1");
+    private readonly DataDirectoryFixture _folder = new("etcd-cut-3.7.1");
 
     public void Dispose() => _folder.Dispose();
 
@@ -32,7 +32,7 @@ public sealed class OutputTests : IDisposable
         Assert.Equal(expected, await Utl.SucceedAsync("hashkv", _folder.Database, "-w", format));
 
     [Fact]
-    public async Task What_cannot_be_done_is_refused_with_etcdutls_words()
+    public async Task Invalid_commands_fail_with_etcdutls_messages()
     {
         string file = _folder.Beside("file");
         await File.WriteAllTextAsync(file, "text", TestContext.Current.CancellationToken);
@@ -50,7 +50,7 @@ public sealed class OutputTests : IDisposable
     }
 
     [Fact]
-    public async Task A_damaged_database_is_no_snapshot()
+    public async Task Corrupt_database_is_rejected_as_a_snapshot()
     {
         _folder.Damage("member/snap/db", (2 * 4096) + 10);
         await Utl.FailAsync(1, "snapshot file integrity check failed", "snapshot", "status", _folder.Database);

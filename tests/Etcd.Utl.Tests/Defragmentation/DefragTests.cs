@@ -19,7 +19,7 @@ public sealed class DefragTests
     private const int Puts = 500;
 
     [Fact]
-    public async Task The_dead_data_of_a_stopped_member_goes()
+    public async Task Defragmentation_reclaims_the_free_space_of_a_stopped_member()
     {
         using var temp = new TempFolder();
         string store = Path.Combine(temp.Path, "member", "store");
@@ -34,9 +34,9 @@ public sealed class DefragTests
     [Theory]
     [InlineData("89f29ba")]
     [InlineData("etcd-cut-3.7.1")]
-    public async Task What_members_left_stays_whole(string name)
+    public async Task Defragmentation_preserves_existing_data_directories(string name)
     {
-        using var folder = new LeftFolder(name);
+        using var folder = new DataDirectoryFixture(name);
         string hash = await Utl.SucceedAsync("hashkv", folder.DataDir);
         await Utl.SucceedAsync("defrag", "--data-dir", folder.DataDir);
         Assert.Equal(hash, await Utl.SucceedAsync("hashkv", folder.DataDir));

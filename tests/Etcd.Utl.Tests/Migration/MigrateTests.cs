@@ -8,7 +8,7 @@ public sealed class MigrateTests
     [Fact]
     public async Task A_folder_of_etcd_changes_its_version_and_nothing_else()
     {
-        using var folder = new LeftFolder("etcd-cut-3.7.1");
+        using var folder = new DataDirectoryFixture("etcd-cut-3.7.1");
         string hash = await Utl.SucceedAsync("hashkv", folder.Database);
         foreach ((string target, string recorded) in ((string, string)[])[("3.6", "3.6.0"), ("3.5", ""), ("3.7", "3.7.0"), ("3.7", "3.7.0")])
         {
@@ -33,7 +33,7 @@ public sealed class MigrateTests
     [Trait("Category", "CI")]
     public async Task A_wrong_version_is_refused(int exitCode, string reason, string target)
     {
-        using var folder = new LeftFolder("etcd-cut-3.7.1");
+        using var folder = new DataDirectoryFixture("etcd-cut-3.7.1");
         IReadOnlyList<string> before = folder.Content();
         await Utl.FailAsync(exitCode, $"Error: {reason}\n", "migrate", "--data-dir", folder.DataDir, "--target-version", target);
         Assert.Equal(before, folder.Content());
@@ -42,7 +42,7 @@ public sealed class MigrateTests
     [Fact]
     public async Task Force_records_any_version()
     {
-        using var folder = new LeftFolder("etcd-cut-3.7.1");
+        using var folder = new DataDirectoryFixture("etcd-cut-3.7.1");
         await Utl.SucceedAsync("migrate", "--data-dir", folder.DataDir, "--target-version", "3.8", "--force");
         Assert.EndsWith(", 3.8.0\n", await Utl.SucceedAsync("snapshot", "status", folder.Database), StringComparison.Ordinal);
     }
@@ -53,7 +53,7 @@ public sealed class MigrateTests
     [InlineData("3.7", "3.7.0")]
     public async Task From_a_folder_of_this_server_a_new_one_is_made(string target, string recorded)
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         IReadOnlyList<string> before = folder.Content();
         string output = folder.Beside("etcd");
         string said = await Utl.SucceedAsync("migrate", "--data-dir", folder.DataDir, "--target-version", target, "--output-dir", output);
@@ -67,9 +67,9 @@ public sealed class MigrateTests
     }
 
     [Fact]
-    public async Task What_an_interrupted_run_has_left_is_replaced()
+    public async Task Leftovers_of_an_interrupted_migration_are_replaced()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         string output = folder.Beside("etcd");
         string left = Path.Combine(output, "member.part", "snap");
         Directory.CreateDirectory(left);
@@ -81,9 +81,9 @@ public sealed class MigrateTests
     [Theory]
     [InlineData("member/store/0000000000000001.seg", 100_000)]
     [InlineData("member/wal/0000000000000000-0000000000000000.wal", 300_000)]
-    public async Task Damaged_data_is_not_migrated_and_nothing_remains(string file, long offset)
+    public async Task Corrupt_data_is_not_migrated_and_leaves_no_output(string file, long offset)
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         folder.Damage(file, offset);
         IReadOnlyList<string> before = folder.Content();
         await Utl.FailAsync(
@@ -95,8 +95,8 @@ public sealed class MigrateTests
     [Fact]
     public async Task Each_kind_of_folder_has_its_own_flags()
     {
-        using var ours = new LeftFolder(LeftFolder.OfThisServer);
-        using var etcds = new LeftFolder("etcd-restored");
+        using var ours = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
+        using var etcds = new DataDirectoryFixture("etcd-restored");
         await Utl.FailAsync(128, "name a new directory for etcd with --output-dir", "migrate", "--data-dir", ours.DataDir, "--target-version", "3.5");
         await Utl.FailAsync(
             128, "--force is only for etcd data directories", "migrate", "--data-dir", ours.DataDir, "--target-version", "3.5", "--output-dir", ours.Beside("x"), "--force");

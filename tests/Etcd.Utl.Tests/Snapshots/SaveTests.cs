@@ -10,11 +10,11 @@ public sealed class SaveTests
     private const string Records = "member/store/0000000000000001.seg";
 
     [Theory]
-    [InlineData(LeftFolder.OfThisServer, "4145871619, 12433, 9000\n")]
+    [InlineData(DataDirectoryFixture.OfThisServer, "4145871619, 12433, 9000\n")]
     [InlineData("etcd-restored-then-used", "3321364420, 46, 20\n")]
     public async Task A_snapshot_has_all_that_the_member_has(string name, string hash)
     {
-        using var folder = new LeftFolder(name);
+        using var folder = new DataDirectoryFixture(name);
         IReadOnlyList<string> before = folder.Content();
         string file = folder.Beside("backup.db");
         Assert.Equal($"Snapshot saved at {file}\n", await Utl.SucceedAsync("snapshot", "save", file, "--data-dir", folder.DataDir));
@@ -30,9 +30,9 @@ public sealed class SaveTests
     }
 
     [Fact]
-    public async Task Damaged_data_is_left_out_only_on_request()
+    public async Task Corrupt_data_is_skipped_only_on_request()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         folder.Damage(Records, 100_000);
         string file = folder.Beside("backup.db");
         await Utl.FailAsync(1, "0000000000000001.seg", "snapshot", "save", file, "--data-dir", folder.DataDir);
@@ -43,9 +43,9 @@ public sealed class SaveTests
     }
 
     [Fact]
-    public async Task What_is_sound_may_be_saved_into_a_new_folder()
+    public async Task Save_with_skip_damaged_creates_the_output_directory()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         string file = folder.Beside("new/folder/backup.db");
         await Utl.SucceedAsync("snapshot", "save", file, "--data-dir", folder.DataDir, "--skip-damaged");
         Assert.Equal([file], Directory.EnumerateFileSystemEntries(folder.Beside("new/folder")));
@@ -54,7 +54,7 @@ public sealed class SaveTests
     [Fact]
     public async Task A_restore_that_fails_leaves_nothing_and_can_be_repeated()
     {
-        using var folder = new LeftFolder("etcd-restored");
+        using var folder = new DataDirectoryFixture("etcd-restored");
         string target = folder.Beside("restored");
         string[] restore = ["snapshot", "restore", folder.Database, "--skip-hash-check", "--data-dir", target];
         folder.Damage("member/snap/db", (3 * 4096) + 10);
@@ -68,10 +68,10 @@ public sealed class SaveTests
     [InlineData(false)]
     [InlineData(true)]
     [Trait("Category", "CI")]
-    public async Task Of_two_that_save_to_one_file_one_saves_it_whole(bool isDamaged)
+    public async Task One_of_two_concurrent_saves_to_a_file_completes_intact(bool isDamaged)
     {
-        using var one = new LeftFolder(LeftFolder.OfThisServer);
-        using var other = new LeftFolder(LeftFolder.OfThisServer);
+        using var one = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
+        using var other = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         string file = one.Beside("backup.db");
         string[] flags = isDamaged ? ["--skip-damaged"] : [];
         CommandResult[] results = await RunTogetherAsync(
@@ -83,9 +83,9 @@ public sealed class SaveTests
     }
 
     [Fact]
-    public async Task Of_two_that_restore_to_one_folder_one_restores_it_whole()
+    public async Task One_of_two_concurrent_restores_to_a_directory_completes_intact()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         string file = folder.Beside("backup.db");
         string target = folder.Beside("restored");
         string log = folder.Beside("log");
@@ -100,9 +100,9 @@ public sealed class SaveTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_snapshot_with_a_damaged_key_does_not_pass_as_sound()
+    public async Task Snapshot_with_a_corrupt_key_is_reported_as_corrupt()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         string file = folder.Beside("backup.db");
         await Utl.SucceedAsync("snapshot", "save", file, "--data-dir", folder.DataDir);
         folder.Damage(file, (await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken)).AsSpan().IndexOf("k/0"u8));
@@ -113,7 +113,7 @@ public sealed class SaveTests
     [Fact]
     public async Task A_log_without_the_state_that_it_continues_is_not_saved()
     {
-        using var folder = new LeftFolder("etcd-restored-then-used");
+        using var folder = new DataDirectoryFixture("etcd-restored-then-used");
         Directory.Delete(Path.GetDirectoryName(folder.Database)!, recursive: true);
         await Utl.FailAsync(1, "continues from a state", "snapshot", "save", folder.Beside("backup.db"), "--data-dir", folder.DataDir);
     }
@@ -121,7 +121,7 @@ public sealed class SaveTests
     [Fact]
     public async Task The_log_of_another_member_is_not_applied()
     {
-        using var folder = new LeftFolder("f1cf85a0");
+        using var folder = new DataDirectoryFixture("f1cf85a0");
         WalContent own = WriteAheadLog.Read(OsFileSystem.Instance, Path.Combine(folder.DataDir, "member", "wal"), WalSnapshotMark.Beginning);
         string other = folder.Beside("other");
         using (var log = WriteAheadLog.Create(OsFileSystem.Instance, other, new MemberMetadata(new(1), 1).Encode(), WalOptions.Default))
@@ -140,7 +140,7 @@ public sealed class SaveTests
     [InlineData(1)]
     public async Task A_snapshot_with_a_cut_or_padded_tail_does_not_pass_as_sound(int bytes)
     {
-        using var folder = new LeftFolder("etcd-restored-then-used");
+        using var folder = new DataDirectoryFixture("etcd-restored-then-used");
         string file = folder.Beside("backup.db");
         CommandResult saved = await Utl.RunAsync(["snapshot", "save", file, "--data-dir", folder.DataDir]);
         Assert.Equal("Saved revision 46\n", saved.Stderr);

@@ -8,18 +8,18 @@ public sealed class VerifyTests
     private const string Log = "member/wal/0000000000000000-0000000000000000.wal";
 
     [Theory]
-    [InlineData(LeftFolder.OfThisServer, Log, 300_000)]
-    [InlineData(LeftFolder.OfThisServer, "member/store/MANIFEST", 100)]
-    [InlineData(LeftFolder.OfThisServer, "member/store/MANIFEST.copy", -1)]
-    [InlineData(LeftFolder.OfThisServer, "member/store/0000000000000001.seg", 3)]
-    [InlineData(LeftFolder.OfThisServer, "member/store/0000000000000001.seg", 100_000)]
-    [InlineData(LeftFolder.OfThisServer, "member/store/0000000000000001.seg", -20)]
+    [InlineData(DataDirectoryFixture.OfThisServer, Log, 300_000)]
+    [InlineData(DataDirectoryFixture.OfThisServer, "member/store/MANIFEST", 100)]
+    [InlineData(DataDirectoryFixture.OfThisServer, "member/store/MANIFEST.copy", -1)]
+    [InlineData(DataDirectoryFixture.OfThisServer, "member/store/0000000000000001.seg", 3)]
+    [InlineData(DataDirectoryFixture.OfThisServer, "member/store/0000000000000001.seg", 100_000)]
+    [InlineData(DataDirectoryFixture.OfThisServer, "member/store/0000000000000001.seg", -20)]
     [InlineData("etcd-restored-then-used", Log, 400)]
     [InlineData("etcd-restored", "member/snap/0000000000000001-0000000000000001.snap", 30)]
     [InlineData("etcd-restored", "member/snap/db", (3 * 4096) + 10)]
     public async Task A_changed_byte_is_found_and_its_file_named(string name, string file, long offset)
     {
-        using var folder = new LeftFolder(name);
+        using var folder = new DataDirectoryFixture(name);
         Assert.Contains("no corruption found", await Utl.SucceedAsync("verify", "--data-dir", folder.DataDir), StringComparison.Ordinal);
         folder.Damage(file, offset);
         IReadOnlyList<string> before = folder.Content();
@@ -34,15 +34,15 @@ public sealed class VerifyTests
     [InlineData(Log, "no segment in")]
     public async Task A_missing_file_is_found(string file, string reason)
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         File.Delete(Path.Combine(folder.DataDir, file));
         await Utl.FailAsync(1, reason, "verify", "--data-dir", folder.DataDir);
     }
 
     [Fact]
-    public async Task A_write_that_was_cut_off_is_no_damage()
+    public async Task Torn_write_is_not_reported_as_corruption()
     {
-        using var folder = new LeftFolder(LeftFolder.OfThisServer);
+        using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);
         string log = Path.Combine(folder.DataDir, Log);
         byte[] content = await File.ReadAllBytesAsync(log, TestContext.Current.CancellationToken);
         int end = content.AsSpan().LastIndexOfAnyExcept((byte)0);

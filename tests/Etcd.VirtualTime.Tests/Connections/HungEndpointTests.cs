@@ -17,7 +17,7 @@ public sealed class HungEndpointTests : ClientSuite
     protected override string Url => Member.Url;
 
     [Fact]
-    public async Task It_gets_no_calls_until_it_responds_again()
+    public async Task A_hung_endpoint_gets_no_calls_until_it_responds_again()
     {
         (EtcdClient client, VirtualPort hung) = await ConnectToBothAsync();
         hung.Hold();

@@ -22,7 +22,7 @@ internal static class SerialPool
         if (!ThreadPool.SetMinThreads(2, 1) || !ThreadPool.SetMaxThreads(2, 1))
             throw new InvalidOperationException("The thread pool cannot be limited. Is its size set in the environment?");
         ThreadPool.UnsafeQueueUserWorkItem(static _ => Spare.Wait(), null);
-        LongWork.Options = TaskCreationOptions.DenyChildAttach;
+        LongRunningWork.Options = TaskCreationOptions.DenyChildAttach;
     }
 
     /// <summary>Blocks this thread until the task has completed. Any other way of blocking stops the world.</summary>

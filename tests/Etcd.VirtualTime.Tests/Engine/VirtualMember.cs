@@ -37,7 +37,7 @@ internal sealed class VirtualMember : IMemberHost
 
     public string Url => Port.Url;
 
-    public EtcdMember? Running { get; private set; }
+    public ServerMember? Running { get; private set; }
 
     public bool IsLeader => Running is { } member && member.Leader == member.MemberId;
 
@@ -49,7 +49,7 @@ internal sealed class VirtualMember : IMemberHost
 
     public ILogger Log => NullLogger.Instance;
 
-    public ICompletions Completions { get; } = new ThreadPoolCompletions();
+    public ICompletionScheduler CompletionScheduler { get; } = new ThreadPoolCompletions();
 
     /// <summary>Starts or restarts it, and waits until it serves.</summary>
     public Task StartAsync()
@@ -70,7 +70,7 @@ internal sealed class VirtualMember : IMemberHost
             Wal = usual.Wal with { SegmentBytes = 64 * 1024, BufferBytes = 64 * 1024 },
             Raft = id => usual.Raft(id) with { Random = _world.Random.Next },
         };
-        Running = new EtcdMember(settings, this, ClusterBootstrap.New(options));
+        Running = new ServerMember(settings, this, ClusterBootstrap.New(options));
         _services = new Services(Running.Api);
         Running.Start();
         return Running.Serving;
@@ -97,7 +97,7 @@ internal sealed class VirtualMember : IMemberHost
 
     IPeerConnections IMemberHost.Connect(PeerIdentity self, Action removed) => new VirtualPeers(_world, self.Self, _cluster);
 
-    void IMemberHost.Start(EtcdMember member) => _threads =
+    void IMemberHost.Start(ServerMember member) => _threads =
     [
         .. Enum.GetValues<MemberStep>().Select(step => _world.After(TimeSpan.Zero, () => Run(member, step))),
         _world.Timers.Add(member.Tick, member.TickInterval * _world.Random.NextDouble(), member.TickInterval),
@@ -111,7 +111,7 @@ internal sealed class VirtualMember : IMemberHost
         return ValueTask.CompletedTask;
     }
 
-    private void Run(EtcdMember member, MemberStep step)
+    private void Run(ServerMember member, MemberStep step)
     {
         var thread = (Testing.Time.TimerQueue.Entry)_threads[(int)step];
         TimeSpan pause = member.Run(step);

@@ -12,7 +12,7 @@ namespace Etcd.VirtualTime.Tests.Engine;
 /// <summary>A member's connections to its peers, from a start to the next kill. They have latency, and fail only when a member dies.</summary>
 internal sealed class VirtualPeers(World world, MemberId self, VirtualMember[] cluster) : UnreachablePeers, IPeerConnections
 {
-    private readonly Queue<(EtcdMember To, byte[] Message)> _sent = new();
+    private readonly Queue<(ServerMember To, byte[] Message)> _sent = new();
     private readonly long _started = world.Clock.GetTimestamp();
 
     public IPeerCalls Calls => this;
@@ -21,7 +21,7 @@ internal sealed class VirtualPeers(World world, MemberId self, VirtualMember[] c
 
     public int ActivePeers => Running.Count(member => member.MemberId != self);
 
-    private IEnumerable<EtcdMember> Running => cluster.Select(static member => member.Running).OfType<EtcdMember>();
+    private IEnumerable<ServerMember> Running => cluster.Select(static member => member.Running).OfType<ServerMember>();
 
     public void Start(IPeerInbox inbox)
     {
@@ -66,7 +66,7 @@ internal sealed class VirtualPeers(World world, MemberId self, VirtualMember[] c
     public ValueTask DisposeAsync()
     {
         _sent.Clear();
-        foreach (EtcdMember other in Running)
+        foreach (ServerMember other in Running)
         {
             other.Node.ReportInterrupted(self);
             world.Send(0, () => other.Node.ReportRefused(self));
@@ -75,15 +75,15 @@ internal sealed class VirtualPeers(World world, MemberId self, VirtualMember[] c
         return ValueTask.CompletedTask;
     }
 
-    private EtcdMember? Find(MemberId id) => Array.Find(cluster, member => member.Running?.MemberId == id)?.Running;
+    private ServerMember? Find(MemberId id) => Array.Find(cluster, member => member.Running?.MemberId == id)?.Running;
 
     private void DeliverNext()
     {
-        if (_sent.TryDequeue(out (EtcdMember To, byte[] Message) next) && Find(next.To.MemberId) == next.To)
+        if (_sent.TryDequeue(out (ServerMember To, byte[] Message) next) && Find(next.To.MemberId) == next.To)
             next.To.Node.Deliver(MessageCodec.Read(next.Message));
     }
 
-    private async Task<T> AskAsync<T>(IReadOnlyList<string> urls, Func<EtcdMember, Task<T>> serve)
+    private async Task<T> AskAsync<T>(IReadOnlyList<string> urls, Func<ServerMember, Task<T>> serve)
     {
         await Task.Delay(TimeSpan.FromMilliseconds(1), world.Clock);
         try

@@ -121,7 +121,7 @@ public sealed class SharedLeaseTests : HostSuite
         var finished = new TaskCompletionSource();
         await StartAsync("Orders", services => services.AddEtcdLeaderElection($"elections/{Name}"));
         await PassAsync(1);
-        IEtcdClient client = BetweenKv.Create(NewClient(), (_, _, go) => fails ? throw new EtcdException("Refused.") : go());
+        IEtcdClient client = KvInterceptor.Create(NewClient(), (_, _, go) => fails ? throw new EtcdException("Refused.") : go());
         App app = await StartAsync("Orders", services => AddAll(services, Name), client);
         app.Job = _ => finished.Task;
         await UntilAsync(() => app.Runs.Count == 1);

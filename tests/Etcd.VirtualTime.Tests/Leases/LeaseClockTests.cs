@@ -29,7 +29,7 @@ public sealed class LeaseClockTests : ClientSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_session_that_is_not_renewed_is_lost_before_its_lease_ends(bool isOrphan)
+    public async Task A_session_that_is_not_renewed_is_lost_before_its_lease_expires(bool isOrphan)
     {
         VirtualPort port = NewPort();
         EtcdSession session = await NewSessionAsync(port.Url);
@@ -132,7 +132,7 @@ public sealed class LeaseClockTests : ClientSuite
     }
 
     [Fact]
-    public async Task Two_keepers_of_one_lease_end_one_by_one()
+    public async Task Two_sessions_on_one_lease_end_independently()
     {
         EtcdClient client = NewClient();
         EtcdLeaseGrant grant = await client.Leases.GrantAsync(TimeToLive, cancellationToken: Token);

@@ -124,7 +124,7 @@ public sealed partial class RolloutTests
     }
 
     [Fact]
-    public async Task Traffic_that_vanishes_takes_a_change_back()
+    public async Task Traffic_that_vanishes_rolls_a_change_back()
     {
         WebApplication[] apps = await StartFleetAsync(2);
 

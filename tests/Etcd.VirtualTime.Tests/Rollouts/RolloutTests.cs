@@ -38,7 +38,7 @@ public sealed partial class RolloutTests : RolloutSuite
     [InlineData("signal", "payments of orders a: ")]
     [InlineData("check", "The health check 'paint' became worse on orders a.")]
     [InlineData("listener", "orders a dropped the candidate: A change listener failed")]
-    public async Task A_change_that_harms_its_canary_is_taken_back_and_never_saved(string harm, string reason)
+    public async Task A_change_that_harms_its_canary_is_rolled_back_and_never_saved(string harm, string reason)
     {
         using var folder = new TempFolder();
         await PutAsync("Color", "red");
@@ -181,7 +181,7 @@ public sealed partial class RolloutTests : RolloutSuite
     }
 
     [Fact]
-    public async Task A_change_that_hangs_requests_is_taken_back()
+    public async Task A_change_that_hangs_requests_is_rolled_back()
     {
         var released = new TaskCompletionSource();
         await PutAsync("Color", "red");
@@ -277,7 +277,7 @@ public sealed partial class RolloutTests : RolloutSuite
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Whoever_is_cut_off_the_canary_goes_back(bool isDriver)
+    public async Task The_canary_rolls_back_if_it_or_the_driver_is_cut_off(bool isDriver)
     {
         VirtualPort port = NewPort();
         await PutAsync("Color", "red");

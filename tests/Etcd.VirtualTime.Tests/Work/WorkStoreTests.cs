@@ -77,9 +77,9 @@ public sealed class WorkStoreTests : WorkSuite
     public async Task A_watch_that_stays_silent_is_reported_and_replaced_by_reads()
     {
         const int WatchStalled = 136;
-        IEtcdWatch silent = Between.Create<IEtcdWatch>(Client.Watch, static (_, arguments, go) =>
+        IEtcdWatch silent = InterceptingProxy.Create<IEtcdWatch>(Client.Watch, static (_, arguments, go) =>
             OnlySnapshotAsync((IAsyncEnumerable<EtcdWatchBatch>)go()!, arguments.OfType<CancellationToken>().Single()));
-        IEtcdClient lagging = Between.Create<IEtcdClient>(Client, (name, _, go) => name == "get_Watch" ? silent : go());
+        IEtcdClient lagging = InterceptingProxy.Create<IEtcdClient>(Client, (name, _, go) => name == "get_Watch" ? silent : go());
         WorkInstance instance = await StartAsync(NewClient(), services => AddPartitions(services.AddSingleton(lagging)));
 
         await UntilAsync(() => instance.Owned.Count == 2);
@@ -99,7 +99,7 @@ public sealed class WorkStoreTests : WorkSuite
     [Fact]
     public async Task Claims_whose_responses_are_lost_start_their_work_once()
     {
-        IEtcdClient lossy = BetweenKv.Create(Client, static (name, _, go) => name == "CommitAsync" ? Between.Answer(LoseAsync((ValueTask<EtcdTxnResult>)go()!)) : go());
+        IEtcdClient lossy = KvInterceptor.Create(Client, static (name, _, go) => name == "CommitAsync" ? InterceptingProxy.Answer(LoseAsync((ValueTask<EtcdTxnResult>)go()!)) : go());
         WorkInstance partitions = await StartAsync(NewClient(), services => AddPartitions(services.AddSingleton(lossy)));
         WorkInstance schedule = await StartAsync(NewClient(), services => AddSchedule(services.AddSingleton(lossy)));
 

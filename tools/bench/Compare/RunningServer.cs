@@ -20,7 +20,7 @@ internal sealed class RunningServer : IDisposable
     private static readonly TimeSpan HealthyDeadline = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
-    private readonly ServerMember[] _members;
+    private readonly BenchMember[] _members;
     private readonly DelayProxy[] _distances;
 
     private RunningServer(
@@ -34,13 +34,13 @@ internal sealed class RunningServer : IDisposable
         string[] names = [.. Enumerable.Range(0, members).Select(i => $"bench{i}")];
         string initial = string.Join(',', names.Select((name, i) => $"{name}=http://127.0.0.1:{advertised[i]}"));
         string[] folders = [.. names.Select((_, i) => Path.Combine(workFolder, members == 1 ? label : $"{label}-{i}"))];
-        _members = [.. names.Select((name, i) => new ServerMember(
+        _members = [.. names.Select((name, i) => new BenchMember(
             side.Executable, folders[i], name, ports[i], peers[i], advertised[i], initial, flags, hostOf?.Invoke(folders[i])))];
     }
 
     public Side Side { get; }
 
-    public IReadOnlyList<ServerMember> Members => _members;
+    public IReadOnlyList<BenchMember> Members => _members;
 
     public IReadOnlyList<int> ProcessIds => [.. _members.Select(member => member.ProcessId)];
 
@@ -86,12 +86,12 @@ internal sealed class RunningServer : IDisposable
     }
 
     /// <summary>Waits until all members agree on the leader and on the latest revision.</summary>
-    public ServerMember WaitForLeader(CancellationToken cancellationToken)
+    public BenchMember WaitForLeader(CancellationToken cancellationToken)
     {
         var waited = Stopwatch.StartNew();
         while (true)
         {
-            if (Leader(cancellationToken) is ServerMember leader)
+            if (Leader(cancellationToken) is BenchMember leader)
                 return leader;
             if (_members.Any(member => member.HasExited) || waited.Elapsed > HealthyDeadline)
                 throw Explain("the server did not become healthy");
@@ -115,7 +115,7 @@ internal sealed class RunningServer : IDisposable
     /// <summary>Asks all members to stop, without waiting.</summary>
     public void RequestStop()
     {
-        foreach (ServerMember member in _members)
+        foreach (BenchMember member in _members)
             member.RequestStop();
     }
 
@@ -123,13 +123,13 @@ internal sealed class RunningServer : IDisposable
     {
         // All at once: a member that waits for the others would otherwise time out.
         RequestStop();
-        foreach (ServerMember member in _members)
+        foreach (BenchMember member in _members)
             member.Dispose();
         foreach (DelayProxy distance in _distances)
             distance.Dispose();
     }
 
-    private ServerMember? Leader(CancellationToken cancellationToken)
+    private BenchMember? Leader(CancellationToken cancellationToken)
     {
         MemberStatus?[] all = [.. _members.Select(member => GrpcCall.Status(member.Port, cancellationToken))];
         bool agreed = all.All(status => status is not null && status.Leader != 0)

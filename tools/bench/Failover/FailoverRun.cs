@@ -19,7 +19,7 @@ internal sealed class FailoverRun(RunningServer server, int kills)
         var outages = new List<Outage>();
         while (outages.Count < kills)
         {
-            ServerMember leader = server.WaitForLeader(cancellationToken);
+            BenchMember leader = server.WaitForLeader(cancellationToken);
             ulong before = Term(cancellationToken);
             TimeSpan time = Kill(leader, cancellationToken);
             outages.Add(new Outage(time.TotalMilliseconds, (int)(Term(cancellationToken) - before)));
@@ -40,7 +40,7 @@ internal sealed class FailoverRun(RunningServer server, int kills)
         return term ?? throw server.Explain("no member told its term");
     }
 
-    private TimeSpan Kill(ServerMember leader, CancellationToken cancellationToken)
+    private TimeSpan Kill(BenchMember leader, CancellationToken cancellationToken)
     {
         int[] survivors = [.. server.Members.Where(member => member != leader).Select(member => member.Port)];
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -16,14 +16,14 @@ internal sealed class FaultCluster(FaultCase faultCase, string workFolder) : IDi
     private const string LogRequests = "--experimental-warning-apply-duration=1us";
 
     private readonly List<IsolatedHost> _hosts = [];
-    private readonly List<ServerMember> _members = [];
+    private readonly List<BenchMember> _members = [];
     private readonly List<MemberClient> _clients = [];
 
     public PeerNetwork Network { get; } = new();
 
     public IReadOnlyList<IsolatedHost> Hosts => _hosts;
 
-    public IReadOnlyList<ServerMember> Members => _members;
+    public IReadOnlyList<BenchMember> Members => _members;
 
     public IReadOnlyList<MemberClient> Clients => _clients;
 
@@ -43,7 +43,7 @@ internal sealed class FaultCluster(FaultCase faultCase, string workFolder) : IDi
         for (int i = 0; i < faultCase.Size; i++)
         {
             string[] flags = PipesStderr(i) ? [SnapshotCount, LogRequests] : [SnapshotCount];
-            _members.Add(new ServerMember(
+            _members.Add(new BenchMember(
                 faultCase.Side.Executable, DataDirectory(i), $"m{i}", MemberClient.Port, PeerPort, PeerPort, peers, flags, _hosts[i]));
         }
 

@@ -31,7 +31,7 @@ internal sealed class KeysLimit : Limit
         TimeSpan puts = run.Run(run.Load with { Workload = WorkloadKind.Put, KeySpace = run.Count, CallsMax = run.Count });
         yield return new LimitFigure("put", run.PerItem(puts), run.MemorySince(before));
 
-        ServerMember member = run.Server.Members[0];
+        BenchMember member = run.Server.Members[0];
         LoadOptions read = run.Load with { Workload = WorkloadKind.Range, KeySpace = run.Count, KeyOrder = KeyOrder.Random };
         for (int turn = 0; turn < Turns; turn++)
         {

@@ -16,7 +16,7 @@ internal static partial class SystemCache
     // Ours keeps its records in the first one, etcd in the second.
     private static readonly string[] Folders = ["store", "snap"];
 
-    public static void Fill(ServerMember member)
+    public static void Fill(BenchMember member)
     {
         byte[] buffer = new byte[1 << 20];
         foreach (string path in FilesOf(member))
@@ -30,7 +30,7 @@ internal static partial class SystemCache
     }
 
     /// <summary>What a process has mapped, as etcd has its database, stays.</summary>
-    public static void Drop(ServerMember member)
+    public static void Drop(BenchMember member)
     {
         foreach (string path in FilesOf(member))
         {
@@ -41,7 +41,7 @@ internal static partial class SystemCache
         }
     }
 
-    private static IEnumerable<string> FilesOf(ServerMember member) =>
+    private static IEnumerable<string> FilesOf(BenchMember member) =>
         Folders.Select(name => Path.Combine(member.Folder, "member", name)).Where(Directory.Exists).SelectMany(Directory.EnumerateFiles);
 
     private static SafeFileHandle Open(string path) => File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);

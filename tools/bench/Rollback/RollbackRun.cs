@@ -12,7 +12,7 @@ internal sealed class RollbackRun(RunningServer server, int keys)
 {
     private static readonly TimeSpan Baseline = TimeSpan.FromSeconds(5);
 
-    private readonly ServerMember _member = server.Members[0];
+    private readonly BenchMember _member = server.Members[0];
 
     private string Url => $"http://127.0.0.1:{_member.Port}";
 

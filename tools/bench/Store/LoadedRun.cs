@@ -22,7 +22,7 @@ internal sealed class LoadedRun(RunningServer server, int clients, long revision
     private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly ServerMember _member = server.Members[0];
+    private readonly BenchMember _member = server.Members[0];
 
     public LoadedFigures Run(CancellationToken cancellationToken)
     {

@@ -20,7 +20,7 @@ internal sealed class StoreRun(RunningServer server, int keys, int clients)
     private static readonly TimeSpan SettleMax = TimeSpan.FromSeconds(120);
     private static readonly TimeSpan Settled = TimeSpan.FromSeconds(4);
 
-    private readonly ServerMember _member = server.Members[0];
+    private readonly BenchMember _member = server.Members[0];
 
     public StoreFigures Run(CancellationToken cancellationToken)
     {

@@ -17,7 +17,7 @@ internal sealed class SecuredCluster : IDisposable
     private static readonly TimeSpan CallDeadline = TimeSpan.FromSeconds(15);
 
     private readonly string _password = Guid.NewGuid().ToString("N");
-    private readonly ServerMember[] _members;
+    private readonly BenchMember[] _members;
 
     public SecuredCluster(string executable, string folder, string issuers)
     {
@@ -26,7 +26,7 @@ internal sealed class SecuredCluster : IDisposable
         string initial = string.Join(',', peers.Select((peer, i) => $"m{i}=https://127.0.0.1:{peer}"));
         string[] flags =
             ["--auto-tls", "--peer-auto-tls", $"--initial-root-password={_password}", $"--auth-issuers={issuers}", RunningServer.LargeQuota];
-        _members = [.. peers.Select((peer, i) => new ServerMember(
+        _members = [.. peers.Select((peer, i) => new BenchMember(
             executable, $"{folder}/m{i}", $"m{i}", ports[i], peer, peer, initial, [.. flags, $"--audit-log={folder}/audit{i}.log"], scheme: "https"))];
         Anonymous = new LoadOptions { Host = "127.0.0.1", Ports = ports[..Size], Tls = (_, certificate, _, _) => IsOfMember(certificate) };
     }
@@ -38,7 +38,7 @@ internal sealed class SecuredCluster : IDisposable
     public async Task<string> AddUserAsync(string name, CancellationToken stop)
     {
         string root = "";
-        foreach (ServerMember member in _members)
+        foreach (BenchMember member in _members)
             root = await SignInAsync(member, "root", stop);
 
         using GrpcChannel channel = LoadConnections.CreateChannel(Anonymous, _members[0].Port);
@@ -83,7 +83,7 @@ internal sealed class SecuredCluster : IDisposable
         Array.ForEach(_members, member => member.Dispose());
     }
 
-    private async Task<string> SignInAsync(ServerMember member, string name, CancellationToken stop)
+    private async Task<string> SignInAsync(BenchMember member, string name, CancellationToken stop)
     {
         using GrpcChannel channel = LoadConnections.CreateChannel(Anonymous, member.Port);
         var request = new AuthenticateRequest { Name = name, Password = _password };

@@ -26,7 +26,7 @@ internal sealed class ZoneCalls(TimeSpan roundTrip, int rounds, EtcdLoadBalancin
     public static IEnumerable<string> Titles => Rows.Select(static row => row.Title);
 
     /// <returns>The mean for each of <see cref="Titles"/>, in round trips.</returns>
-    public async Task<double[]> MeasureAsync(RunningServer server, ServerMember near, CancellationToken stop)
+    public async Task<double[]> MeasureAsync(RunningServer server, BenchMember near, CancellationToken stop)
     {
         DelayProxy[] far = [.. server.Members.Where(member => member != near).Select(member => new DelayProxy(member.Port, roundTrip / 2))];
         try

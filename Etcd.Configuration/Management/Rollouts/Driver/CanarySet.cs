@@ -101,7 +101,7 @@ internal sealed class CanarySet
     {
         int untriedKeys = instance.RolloutReports.Sum(static report => report.Untried?.Count ?? 0);
         int? runningWork = instance.Health!.Work?.Count(static work => work.Value);
-        return (instance.WasUnhealthy, instance.IsLegacy, untriedKeys, instance.Calls.Total == 0, -runningWork);
+        return (instance.WasUnhealthy, instance.IsLegacy, untriedKeys, instance.CallCounts.Total == 0, -runningWork);
     }
 
     private bool TryCountScaleIn(string service) =>

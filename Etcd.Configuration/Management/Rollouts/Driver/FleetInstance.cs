@@ -44,7 +44,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public bool WasUnhealthy => Health?.WasUnhealthy == true || reports.Any(static r => (r.Reason ?? r.Problem) is not null);
 
-    public Calls Calls => Calls.Sum(
+    public CallCounts CallCounts => CallCounts.Sum(
         Health?.Signals.Where(static s => s.Key != SignalNames.SlowHttp)
             .Select(s => Role == EtcdRolloutRole.Canary ? s.Value.Candidate : s.Value.Current) ?? []);
 
@@ -63,7 +63,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         .Select(report => report.Rollout?.Untried is { } untried
             ? untried.GetValueOrDefault(key, untried.GetValueOrDefault("", EtcdSettingEffect.InEffect))
             : EtcdSettingEffect.Unknown)
-        .MaxBy(Finding.Precedence);
+        .MaxBy(EffectFinding.Precedence);
 
     public bool Reads(string key) => reports.Any(report => report.Reads(key));
 
@@ -85,8 +85,8 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
     public EtcdRolloutInstance Describe() => new(Service, Name, Role)
     {
         Problem = Refusal ?? Obstacle ?? (Health is { WorseChecks: [_, ..] worse } ? $"Failing health checks: {string.Join(", ", worse)}" : null),
-        Calls = Calls.Total,
-        Failures = Calls.Failed,
+        Calls = CallCounts.Total,
+        Failures = CallCounts.Failed,
     };
 
     public override string ToString() => $"{Service} {Name}";

@@ -73,8 +73,8 @@ internal sealed partial class RolloutDriver
             AddEvent($"{name}: {Chosen.Count()} of {affected} run the candidate. New: {ListNames(added)}.");
             Dictionary<string, StageJudge> judges = await BakeAsync(stage, cancellation).ConfigureAwait(false);
             WarnOfWeakEvidence(stage, judges);
-            var calls = Calls.Sum(judges.Values.Select(static judge => judge.Calls));
-            AddEvent($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {calls} calls failed in this stage.");
+            var callCounts = CallCounts.Sum(judges.Values.Select(static judge => judge.CallCounts));
+            AddEvent($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {callCounts} calls failed in this stage.");
         }
         else
         {
@@ -170,10 +170,10 @@ internal sealed partial class RolloutDriver
     {
         foreach ((string service, StageJudge judge) in judges)
         {
-            if (judge.Calls.Total == 0)
+            if (judge.CallCounts.Total == 0)
                 AddEvent($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
-            else if (judge.Calls.FailureRate >= 0.5)
-                AddEvent($"Warning: {judge.Calls} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
+            else if (judge.CallCounts.FailureRate >= 0.5)
+                AddEvent($"Warning: {judge.CallCounts} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
             if (judge.LacksReference)
                 AddEvent($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
         }

@@ -114,7 +114,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         AddEvent("No setting changes.");
         if (reports.Length == 0)
             AddEvent($"Warning: no instance{store.Reports.OfServices} reports that it reads '{_prefix}', so nothing was checked.");
-        if (store.Reports.Gap is { } gap)
+        if (store.Reports.CoverageWarning is { } gap)
             AddEvent(gap);
         foreach (IGrouping<long, EtcdInstanceReport> group in reports.Where(static r => r.RejectedRevision is not null).GroupBy(static r => r.RejectedRevision!.Value))
         {
@@ -153,7 +153,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             AddEvent($"Warning: no instance that takes part reads {ListNames(unread)}.");
         AddEvent($"Checking on {CountInstances(Participants.Count())} of {ListNames(Participants.Select(static i => i.Service).Distinct())}. "
             + "Instances that do not report are invisible, and get the change when it is committed.");
-        if (store.Reports.Gap is { } gap)
+        if (store.Reports.CoverageWarning is { } gap)
             AddEvent(gap);
         ReportProgress();
     }

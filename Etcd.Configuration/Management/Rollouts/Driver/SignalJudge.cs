@@ -25,14 +25,14 @@ internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
     private const int WindowSamplesMax = 20;
     private const int CleanWindowSamplesMax = 4;
 
-    private (Calls Canaries, Calls Controls) _stage;
-    private (Calls Canaries, Calls Controls, int Samples) _window;
-    private Calls _worstSample;
+    private (CallCounts Canaries, CallCounts Controls) _stage;
+    private (CallCounts Canaries, CallCounts Controls, int Samples) _window;
+    private CallCounts _worstSample;
     private int _strikes;
 
     /// <summary>Adds the calls since the previous sample.</summary>
     /// <returns>The evidence, if it suffices to abort now.</returns>
-    public string? Add(Calls canaries, Calls controls, Calls before)
+    public string? Add(CallCounts canaries, CallCounts controls, CallCounts before)
     {
         _stage = (_stage.Canaries + canaries, _stage.Controls + controls);
         _worstSample = canaries.Failed > _worstSample.Failed ? canaries : _worstSample;
@@ -53,21 +53,21 @@ internal sealed class SignalJudge(int failuresMin = SignalJudge.FailuresMin)
     /// <returns>
     /// The evidence, if the whole stage was worse. The worst sample is ignored, unless it has nearly all of the calls.
     /// </returns>
-    public string? Conclude(Calls before)
+    public string? Conclude(CallCounts before)
     {
-        Calls remaining = _stage.Canaries - _worstSample;
-        Calls judged = remaining.Total >= RemainingCallsMin ? remaining : _stage.Canaries;
+        CallCounts remaining = _stage.Canaries - _worstSample;
+        CallCounts judged = remaining.Total >= RemainingCallsMin ? remaining : _stage.Canaries;
         return IsWorse(judged, _stage.Controls, before) ? Evidence(before) : null;
     }
 
-    private static bool IsHigher(Calls canaries, Calls controls, Calls before) =>
+    private static bool IsHigher(CallCounts canaries, CallCounts controls, CallCounts before) =>
         canaries.Exceeds(Math.Max(before.FailureRate, controls.FailureRate), RatioMin, ExcessMin);
 
-    private bool IsWorse(Calls canaries, Calls controls, Calls before) =>
+    private bool IsWorse(CallCounts canaries, CallCounts controls, CallCounts before) =>
         canaries.Failed >= (canaries.FailureRate >= 0.5 ? FailuresMin : failuresMin)
         && IsHigher(canaries, controls, before) && canaries.DiffersFrom(before + controls);
 
-    private string Evidence(Calls before) =>
+    private string Evidence(CallCounts before) =>
         $"{_stage.Canaries} failed with the candidate, against {before} before"
         + (_stage.Controls.Total == 0 ? "" : $" and {_stage.Controls} on unchanged instances");
 }

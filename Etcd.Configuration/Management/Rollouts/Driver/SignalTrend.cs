@@ -19,17 +19,17 @@ internal sealed class SignalTrend(Signal signal)
 
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(5);
 
-    private readonly Queue<(TimeSpan At, Calls Canaries, Calls Controls)> _recent = new();
+    private readonly Queue<(TimeSpan At, CallCounts Canaries, CallCounts Controls)> _recent = new();
     private readonly CallTotals _canaries = new();
     private readonly CallTotals _controls = new();
 
-    public Calls Canaries => _canaries.All;
+    public CallCounts Canaries => _canaries.All;
 
     /// <summary>Whether the last <see cref="FindDoubt"/> saw calls with the candidate, but too few without it.</summary>
     public bool LacksReference { get; private set; }
 
     /// <summary>Adds the calls since the previous sample.</summary>
-    public void Add(TimeSpan now, Calls canaries, Calls controls)
+    public void Add(TimeSpan now, CallCounts canaries, CallCounts controls)
     {
         _canaries.Add(canaries);
         _controls.Add(controls);
@@ -43,17 +43,17 @@ internal sealed class SignalTrend(Signal signal)
     /// <param name="before">The calls of the canaries and of the controls before the rollout.</param>
     /// <param name="hasBaked">Whether the stage is about to end, so that a smaller jump counts.</param>
     /// <param name="fixedShare">The share of requests that no longer fail. There is no baseline for those.</param>
-    public Doubt? FindDoubt(string subject, (Calls Canaries, Calls Controls) before, bool hasBaked, double fixedShare)
+    public Doubt? FindDoubt(string subject, (CallCounts Canaries, CallCounts Controls) before, bool hasBaked, double fixedShare)
     {
         var baseline = new Baseline(before.Canaries, before.Controls);
         LacksReference = _canaries.All.Total > 0 && (baseline.All + _controls.All).Total < BaselineMin;
 
-        var recentCanaries = Calls.Sum(_recent.Select(static sample => sample.Canaries));
-        var recentControls = Calls.Sum(_recent.Select(static sample => sample.Controls));
+        var recentCanaries = CallCounts.Sum(_recent.Select(static sample => sample.Canaries));
+        var recentControls = CallCounts.Sum(_recent.Select(static sample => sample.Controls));
         return Compare(recentCanaries, recentControls, signal.IsError ? ErrorJump : Jump, isFinal: false)
             ?? Compare(_canaries.WithoutSpikes, _controls.WithoutSpikes, hasBaked ? Jump : LargeJump, hasBaked);
 
-        Doubt? Compare(Calls canaries, Calls controls, double jump, bool isFinal) =>
+        Doubt? Compare(CallCounts canaries, CallCounts controls, double jump, bool isFinal) =>
             IsWorse(canaries, controls, baseline, ThresholdFor(baseline, jump, fixedShare, isFinal))
                 ? CreateDoubt(subject, canaries, controls, baseline.All)
                 : null;
@@ -70,13 +70,13 @@ internal sealed class SignalTrend(Signal signal)
 
         // Without a baseline, the controls show what is normal, unless they seem to be affected too.
         bool areControlsAffected = !signal.NeedsBaseline && _controls.All.FailureRate >= 0.5;
-        Calls reference = baseline.IsKnown || areControlsAffected ? baseline.All : baseline.All + _controls.All;
+        CallCounts reference = baseline.IsKnown || areControlsAffected ? baseline.All : baseline.All + _controls.All;
         if (reference.Total < BaselineMin)
             jump = signal.NeedsBaseline ? double.PositiveInfinity : LargeJump;
         return new(reference, jump + fixedShare, isFinal);
     }
 
-    private bool IsWorse(Calls canaries, Calls controls, Baseline baseline, Threshold threshold)
+    private bool IsWorse(CallCounts canaries, CallCounts controls, Baseline baseline, Threshold threshold)
     {
         // The baseline spans a minute, so it understates a fault that began just before its fix. That fault must not
         // block the fix, which shows in canaries that do better than the controls.
@@ -93,7 +93,7 @@ internal sealed class SignalTrend(Signal signal)
         return baseline.IsKnown && HasJumped(controls, baseline.Controls, threshold) && !isFix;
     }
 
-    private bool HasJumped(Calls now, Calls before, Threshold threshold)
+    private bool HasJumped(CallCounts now, CallCounts before, Threshold threshold)
     {
         double usual = Math.Max(before.FailureRate, threshold.Reference.FailureRate);
         bool hasEnoughFailures = now.Failed >= (signal.IsTraffic ? 3 : 5);
@@ -107,7 +107,7 @@ internal sealed class SignalTrend(Signal signal)
             : now.Failed >= 3 && now.Exceeds(usual, 2, Math.Max(threshold.Jump, QuietSymptomJump));
     }
 
-    private Doubt CreateDoubt(string subject, Calls canaries, Calls controls, Calls before)
+    private Doubt CreateDoubt(string subject, CallCounts canaries, CallCounts controls, CallCounts before)
     {
         string unchanged = controls.Total == 0 ? "" : $" and {controls} on unchanged instances";
         string evidence = $"{canaries} {signal.Verb} with the candidate, against {before} before{unchanged}";
@@ -116,9 +116,9 @@ internal sealed class SignalTrend(Signal signal)
     }
 
     /// <summary>The calls before the rollout.</summary>
-    private readonly record struct Baseline(Calls Canaries, Calls Controls)
+    private readonly record struct Baseline(CallCounts Canaries, CallCounts Controls)
     {
-        public Calls All => Canaries + Controls;
+        public CallCounts All => Canaries + Controls;
 
         public bool IsKnown => All.Total >= BaselineMin;
     }
@@ -126,25 +126,25 @@ internal sealed class SignalTrend(Signal signal)
     /// <param name="Reference">The calls that show what is normal.</param>
     /// <param name="Jump">The margin by which the failure rate must exceed twice the normal one.</param>
     /// <param name="IsFinal">Whether a large jump counts even if it is not statistically significant.</param>
-    private readonly record struct Threshold(Calls Reference, double Jump, bool IsFinal);
+    private readonly record struct Threshold(CallCounts Reference, double Jump, bool IsFinal);
 
     private sealed class CallTotals
     {
         private const int SpikesMax = 30;
 
-        private readonly List<Calls> _worst = [];
+        private readonly List<CallCounts> _worst = [];
         private int _samples;
 
-        public Calls All { get; private set; }
+        public CallCounts All { get; private set; }
 
         /// <summary>Leaves out the worst eighth of the samples that had calls.</summary>
-        public Calls WithoutSpikes => All - Calls.Sum(_worst.Take(_samples / 8));
+        public CallCounts WithoutSpikes => All - CallCounts.Sum(_worst.Take(_samples / 8));
 
-        public void Add(Calls calls)
+        public void Add(CallCounts callCounts)
         {
-            (All, _samples) = (All + calls, _samples + (calls.Total > 0 ? 1 : 0));
-            if (calls.Failed > 0)
-                _worst.Insert(_worst.FindLastIndex(worse => worse.Failed >= calls.Failed) + 1, calls);
+            (All, _samples) = (All + callCounts, _samples + (callCounts.Total > 0 ? 1 : 0));
+            if (callCounts.Failed > 0)
+                _worst.Insert(_worst.FindLastIndex(worse => worse.Failed >= callCounts.Failed) + 1, callCounts);
             if (_worst.Count > SpikesMax)
                 _worst.RemoveAt(SpikesMax);
         }

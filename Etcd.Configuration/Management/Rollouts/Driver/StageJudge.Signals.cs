@@ -14,7 +14,7 @@ internal sealed partial class StageJudge
     private readonly Dictionary<(string Title, string Verb), TrackedSignal> _signals = [];
 
     /// <summary>The canaries' calls in this stage. Background work that is still running does not count as a call.</summary>
-    public Calls Calls => Calls.Sum(_signals.Values
+    public CallCounts CallCounts => CallCounts.Sum(_signals.Values
         .Where(tracked => tracked.Signal.IsTraffic && !IsRunningWork(tracked.Signal))
         .Select(static tracked => tracked.Trend.Canaries));
 
@@ -37,8 +37,8 @@ internal sealed partial class StageJudge
         TrackNewSignals([.. canaries.Concat(controls).Select(static sample => sample.Latest)]);
         foreach ((Signal signal, SignalJudge judge, SignalTrend trend) in _signals.Values)
         {
-            var canaryCalls = Calls.Sum(canaries.Select(sample => NewCanaryCalls(signal, sample)));
-            var controlCalls = Calls.Sum(controls.Select(sample => NewControlCalls(signal, sample)));
+            var canaryCalls = CallCounts.Sum(canaries.Select(sample => NewCanaryCalls(signal, sample)));
+            var controlCalls = CallCounts.Sum(controls.Select(sample => NewControlCalls(signal, sample)));
             trend.Add(now, canaryCalls, controlCalls);
             if (signal.IsError && !IsExpected(signal.Effect))
                 FailOnEvidence(signal, judge.Add(canaryCalls, controlCalls, CallsBeforeCandidate(signal)));
@@ -54,11 +54,11 @@ internal sealed partial class StageJudge
         }
     }
 
-    private static Calls NewCanaryCalls(Signal signal, Sample sample) =>
+    private static CallCounts NewCanaryCalls(Signal signal, Sample sample) =>
         signal.Read(sample.Latest).Candidate - (sample.Previous is null ? default : signal.Read(sample.Previous).Candidate);
 
     // A control's first sample adds nothing, because it includes calls from before the stage.
-    private static Calls NewControlCalls(Signal signal, Sample sample) =>
+    private static CallCounts NewControlCalls(Signal signal, Sample sample) =>
         signal.Read(sample.Latest).Current - signal.Read(sample.Previous ?? sample.Latest).Current;
 
     private List<Doubt?> JudgeTrends(FleetInstance[] controls)
@@ -67,7 +67,7 @@ internal sealed partial class StageJudge
         List<Doubt?> doubts = [];
         foreach ((Signal signal, _, SignalTrend trend) in JudgedSignals)
         {
-            (Calls, Calls) before = (CallsBeforeRollout(_canaries, signal), CallsBeforeRollout(controls, signal));
+            (CallCounts, CallCounts) before = (CallsBeforeRollout(_canaries, signal), CallsBeforeRollout(controls, signal));
             doubts.Add(trend.FindDoubt(Subject, before, HasBaked, fixedShare));
         }
 
@@ -117,11 +117,11 @@ internal sealed partial class StageJudge
     }
 
     /// <summary>Returns the canaries' calls up to the moment at which each switched to the candidate.</summary>
-    private Calls CallsBeforeCandidate(Signal signal) =>
-        Calls.Sum(_canaries.Select(canary => signal.Read(canary.Health!).Current));
+    private CallCounts CallsBeforeCandidate(Signal signal) =>
+        CallCounts.Sum(_canaries.Select(canary => signal.Read(canary.Health!).Current));
 
     /// <summary>Returns the calls from before the first stage, which the candidate cannot have influenced.</summary>
-    private Calls CallsBeforeRollout(FleetInstance[] instances, Signal signal) => Calls.Sum(instances
+    private CallCounts CallsBeforeRollout(FleetInstance[] instances, Signal signal) => CallCounts.Sum(instances
         .Select(instance => baselines.GetValueOrDefault(instance.Health!.Provider))
         .OfType<RolloutReport>()
         .Select(baseline => signal.ReadReference(baseline).Current));

@@ -89,8 +89,8 @@ internal sealed partial class StageJudge(
     // Trends and shared outages are not judged for canaries of release 0.2.0, which reports fewer signals.
     private bool HasOnlyLegacyCanaries => _canaries.All(static i => i.IsLegacy);
 
-    private Doubt? JudgeCallCount() => HasBaked && Calls.Total < options.CallsMin
-        ? new Doubt($"The canaries of {service} have had {Calls.Total} calls, and {options.CallsMin} are required.")
+    private Doubt? JudgeCallCount() => HasBaked && CallCounts.Total < options.CallsMin
+        ? new Doubt($"The canaries of {service} have had {CallCounts.Total} calls, and {options.CallsMin} are required.")
         : null;
 
     /// <summary>Notes since when each kind of doubt has lasted without interruption.</summary>

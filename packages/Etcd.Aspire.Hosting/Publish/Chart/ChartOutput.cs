@@ -124,9 +124,9 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
             "A redirected connection string would give all services the same credentials. Remove it: the chart gives each its own.",
         _ when builder.Resources.FirstOrDefault(r => !r.IsExcludedFromPublish() && (r.RefersTo(cluster) || cluster.Members.Any(r.RefersTo))) is { } service =>
             $"The chart gives no service root's password or a member's address. Connect '{service.Name}' with WithEtcdService or WithEtcdUser.",
-        _ when cluster.Users.Select(static user => user.UserName).Concat(cluster.PublishedPeople?.Users ?? [])
+        _ when cluster.Users.Select(static user => user.UserName).Concat(cluster.PublishedSignOn?.Users ?? [])
             .FirstOrDefault(static name => !ChartRelease.DnsLabel.IsMatch(name)) is { } name =>
             $"The chart's user names have at most 63 characters and no hyphen at either end, unlike '{name}'.",
-        _ => cluster.PublishedPeople?.FindProblem(cluster),
+        _ => cluster.PublishedSignOn?.FindProblem(cluster),
     };
 }

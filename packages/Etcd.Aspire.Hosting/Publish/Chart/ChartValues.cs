@@ -32,7 +32,7 @@ internal sealed class ChartValues(ChartOutput output)
                 limits[user.UserName] = Limits(user.UserName, user.Limits);
         }
 
-        foreach (IGrouping<string, EtcdUserGroup> team in _cluster.PublishedPeople?.Groups.AsEnumerable() ?? [])
+        foreach (IGrouping<string, EtcdUserGroup> team in _cluster.PublishedSignOn?.Groups.AsEnumerable() ?? [])
             users[team.Key] = Team(team);
 
         bool hasOwnAudit = variables.ContainsKey("ETCD_AUDIT_LOG") || flags.Exists(static flag => flag.Split('=')[0] == "--audit-log");
@@ -62,7 +62,7 @@ internal sealed class ChartValues(ChartOutput output)
     {
         Owns = OrNull(groups.SelectMany(static g => g.Owns)),
         Views = OrNull(groups.SelectMany(static g => g.Views)),
-        EditSettings = OrNull(groups.SelectMany(static g => g.EditSettings).Select(PublishedPeople.AsFolder)),
+        EditSettings = OrNull(groups.SelectMany(static g => g.EditSettings).Select(PublishedSignOn.AsFolder)),
         Read = OrNull(groups.SelectMany(static g => g.Read)),
         ReadWrite = OrNull(groups.SelectMany(static g => g.ReadWrite)),
         Password = false,
@@ -136,7 +136,7 @@ internal sealed class ChartValues(ChartOutput output)
     private object Auth(EtcdSingleSignOn? signOn)
     {
         string? configMap = null;
-        if (PublishedPeople.CaOf(signOn) is { } ca)
+        if (PublishedSignOn.CaOf(signOn) is { } ca)
         {
             configMap = $"{_release.Name}-issuer-ca";
             var data = new Dictionary<string, string> { ["ca.crt"] = Encoding.UTF8.GetString(Convert.FromBase64String(ca["base64:".Length..])) };

@@ -24,6 +24,6 @@ internal sealed class AlarmDisarmCommand() : ClientCommand("disarm", "Disarms al
             disarmed.Alarms.Add((await server.Maintenance.AlarmAsync(request, cancellationToken: cancellation)).Alarms);
         }
 
-        server.Answer(AlarmOutput.Answer(disarmed, server.Style));
+        server.Print(AlarmOutput.Answer(disarmed, server.Style));
     }
 }

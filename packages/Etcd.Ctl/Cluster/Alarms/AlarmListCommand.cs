@@ -15,6 +15,6 @@ internal sealed class AlarmListCommand() : ClientCommand("list", "Lists active a
 
         await using var server = ServerConnection.Open(call);
         var request = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get };
-        server.Answer(AlarmOutput.Answer(await server.Maintenance.AlarmAsync(request, cancellationToken: cancellation), server.Style));
+        server.Print(AlarmOutput.Answer(await server.Maintenance.AlarmAsync(request, cancellationToken: cancellation), server.Style));
     }
 }

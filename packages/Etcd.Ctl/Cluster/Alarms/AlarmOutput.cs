@@ -7,7 +7,7 @@ namespace Etcd.Ctl.Cluster.Alarms;
 /// <summary>Alarms, in each format.</summary>
 internal static class AlarmOutput
 {
-    public static Answer Answer(AlarmResponse response, AnswerStyle style) => new()
+    public static CommandOutput Answer(AlarmResponse response, OutputOptions style) => new()
     {
         Simple = o =>
         {

@@ -27,7 +27,7 @@ internal static class DowngradeRequests
         await using var server = ServerConnection.Open(call);
         var request = new DowngradeRequest { Action = action, Version = version };
         DowngradeResponse response = await server.Maintenance.DowngradeAsync(request, cancellationToken: cancellation);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o => o.WriteLine($"Downgrade {action.ToString().ToLowerInvariant()} success, cluster version {response.Version}"),
             Json = json => json.Object(null, () =>

@@ -38,11 +38,11 @@ internal sealed class EndpointHashKvCommand : ClientCommand
             catch (EtcdException e)
             {
                 failure = e;
-                call.Terminal.Error.WriteLine($"Failed to get the hash of endpoint {endpoint} ({Failures.TextOf(e)})");
+                call.Terminal.Error.WriteLine($"Failed to get the hash of endpoint {endpoint} ({ErrorMessages.TextOf(e)})");
             }
         }
 
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o =>
             {
@@ -58,7 +58,7 @@ internal sealed class EndpointHashKvCommand : ClientCommand
             Table = () => new TextTable(Columns, all.Select(one => CellsOf(one.Endpoint, one.Hash))),
         });
         if (failure is not null)
-            throw Failures.Of(failure);
+            throw ErrorMessages.Of(failure);
     }
 
     private static string[] CellsOf(string endpoint, HashKVResponse response) => [endpoint, GoText.Number(response.Hash), GoText.Number(response.HashRevision)];

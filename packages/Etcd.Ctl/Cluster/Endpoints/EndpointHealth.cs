@@ -35,7 +35,7 @@ internal sealed record EndpointHealth(string Endpoint, string Took, string Error
         }
         catch (EtcdException e)
         {
-            error = Failures.TextOf(e);
+            error = ErrorMessages.TextOf(e);
         }
 
         string took = GoText.Duration(Stopwatch.GetElapsedTime(started));

@@ -24,7 +24,7 @@ internal sealed class EndpointHealthCommand : ClientCommand
         await foreach (Task<EndpointHealth> health in Task.WhenEach(endpoints.Select(e => EndpointHealth.ReadAsync(server, e, cancellation))))
             all.Add(await health);
 
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o => Simple(o, call.Terminal.Error, all),
             Fields = o => Fields(o, all),

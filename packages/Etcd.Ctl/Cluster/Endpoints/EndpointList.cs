@@ -28,7 +28,7 @@ internal static class EndpointList
         }
         catch (EtcdException e)
         {
-            throw Failures.Of(e, wrap: text => $"failed to fetch endpoints from etcd cluster member list: {text}");
+            throw ErrorMessages.Of(e, wrap: text => $"failed to fetch endpoints from etcd cluster member list: {text}");
         }
     }
 

@@ -36,11 +36,11 @@ internal sealed class EndpointStatusCommand : ClientCommand
             catch (EtcdException e)
             {
                 hasFailed = true;
-                call.Terminal.Error.WriteLine($"Failed to get the status of endpoint {endpoint} ({Failures.TextOf(e)})");
+                call.Terminal.Error.WriteLine($"Failed to get the status of endpoint {endpoint} ({ErrorMessages.TextOf(e)})");
             }
         }
 
-        server.Answer(EndpointStatusOutput.Answer(all, server.Style));
+        server.Print(EndpointStatusOutput.Answer(all, server.Style));
         if (hasFailed)
             throw new CommandFailedException(ExitCodes.Error);
     }

@@ -13,7 +13,7 @@ internal static class EndpointStatusOutput
         "raft index", "raft applied index", "errors", "downgrade target version", "downgrade enabled",
     ];
 
-    public static Answer Answer(IReadOnlyList<(string Endpoint, StatusResponse Status)> all, AnswerStyle style) => new()
+    public static CommandOutput Answer(IReadOnlyList<(string Endpoint, StatusResponse Status)> all, OutputOptions style) => new()
     {
         Simple = o =>
         {

@@ -27,7 +27,7 @@ internal sealed class MemberAddCommand : ClientCommand
         var request = new MemberAddRequest { PeerURLs = { PeerUrls.Parse(urls) }, IsLearner = call.Get(_learner) };
         await using var server = ServerConnection.Open(call);
         MemberAddResponse response = await server.Members.MemberAddAsync(request, cancellationToken: cancellation);
-        server.Answer(MemberOutput.OfChange(
+        server.Print(MemberOutput.OfChange(
             response, response.Header, response.Members, server.Style, o => Simple(o, response, name, urls), response.Member));
     }
 

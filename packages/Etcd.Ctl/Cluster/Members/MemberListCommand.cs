@@ -25,6 +25,6 @@ internal sealed class MemberListCommand : ClientCommand
     {
         var request = new MemberListRequest { Linearizable = !GetCommand.IsSerializable(call.Get(_consistency)) };
         await using var server = ServerConnection.Open(call);
-        server.Answer(MemberOutput.OfList(await server.Members.MemberListAsync(request, cancellationToken: cancellation), server.Style));
+        server.Print(MemberOutput.OfList(await server.Members.MemberListAsync(request, cancellationToken: cancellation), server.Style));
     }
 }

@@ -11,7 +11,7 @@ internal static class MemberOutput
     private static readonly string[] Columns = ["ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"];
 
     /// <summary>The list of members.</summary>
-    public static Answer OfList(MemberListResponse response, AnswerStyle style) => new()
+    public static CommandOutput OfList(MemberListResponse response, OutputOptions style) => new()
     {
         Simple = o =>
         {
@@ -31,8 +31,8 @@ internal static class MemberOutput
     /// <param name="style">The output options.</param>
     /// <param name="simple">Writes the human-readable lines.</param>
     /// <param name="added">The new member.</param>
-    public static Answer OfChange(
-        IMessage response, ResponseHeader header, IReadOnlyCollection<Member> members, AnswerStyle style, Action<ByteOutput> simple, Member? added = null) => new()
+    public static CommandOutput OfChange(
+        IMessage response, ResponseHeader header, IReadOnlyCollection<Member> members, OutputOptions style, Action<ByteOutput> simple, Member? added = null) => new()
         {
             Simple = simple,
             Json = Json(header, members, style.IsHex, added),

@@ -12,7 +12,7 @@ internal sealed class MemberPromoteCommand() : ClientCommand("promote <memberID>
         ulong id = MemberIds.ParseOnly(call.Arguments);
         await using var server = ServerConnection.Open(call);
         MemberPromoteResponse response = await server.Members.MemberPromoteAsync(new MemberPromoteRequest { ID = id }, cancellationToken: cancellation);
-        server.Answer(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(
+        server.Print(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(
             $"Member {MemberOutput.Padded(id)} promoted in cluster {MemberOutput.Padded(response.Header.ClusterId)}")));
     }
 }

@@ -12,7 +12,7 @@ internal sealed class MemberRemoveCommand() : ClientCommand("remove <memberID>",
         ulong id = MemberIds.ParseOnly(call.Arguments);
         await using var server = ServerConnection.Open(call);
         MemberRemoveResponse response = await server.Members.MemberRemoveAsync(new MemberRemoveRequest { ID = id }, cancellationToken: cancellation);
-        server.Answer(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(
+        server.Print(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(
             $"Member {MemberOutput.Padded(id)} removed from cluster {MemberOutput.Padded(response.Header.ClusterId)}")));
     }
 }

@@ -48,7 +48,7 @@ internal sealed class MemberShrinkCommand : ClientCommand
                 Member[] surplus = [.. list.Members.Where(m => !keep.Contains(m.Name))];
                 if (surplus.Length == 0)
                 {
-                    server.Answer(MemberOutput.OfList(list, server.Style));
+                    server.Print(MemberOutput.OfList(list, server.Style));
                     return;
                 }
 

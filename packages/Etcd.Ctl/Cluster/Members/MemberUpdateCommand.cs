@@ -19,7 +19,7 @@ internal sealed class MemberUpdateCommand : ClientCommand
         var request = new MemberUpdateRequest { ID = id, PeerURLs = { PeerUrls.Parse(call.Get(_peerUrls)) } };
         await using var server = ServerConnection.Open(call);
         MemberUpdateResponse response = await server.Members.MemberUpdateAsync(request, cancellationToken: cancellation);
-        server.Answer(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(
+        server.Print(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(
             $"Member {MemberOutput.Padded(id)} updated in cluster {MemberOutput.Padded(response.Header.ClusterId)}")));
     }
 }

@@ -12,7 +12,7 @@ internal static class ClusterLineage
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(200);
 
     // A follower looks at the archive at least every 15 s.
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(20);
 
     /// <summary>Gets the lineage, waiting for a member that has only just started.</summary>
     /// <param name="history">The cluster.</param>
@@ -23,7 +23,7 @@ internal static class ClusterLineage
     {
         try
         {
-            for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < Patience; await Task.Delay(Poll, cancellation))
+            for (long began = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(began) < WaitMax; await Task.Delay(Poll, cancellation))
             {
                 ArchiveLineageResponse response = await history.ArchiveLineageAsync(new ArchiveLineageRequest(), cancellationToken: cancellation);
                 if (!response.HasArchive || response.Lineage.Length > 0)

@@ -63,14 +63,14 @@ internal sealed class RestoreCommand : ClientCommand
             ExactMode.Warn(call);
 
         await using var server = ServerConnection.Open(call);
-        var steps = new Steps(call, server.Style.Format == "simple");
+        var stepReporter = new StepReporter(call, server.Style.Format == "simple");
         // Handle Ctrl+C, so that the prepared snapshot is discarded and no scratch files are left.
-        using var interruption = new Interruption(cancellation);
+        using var interruptHandler = new InterruptHandler(cancellation);
         try
         {
-            await RunAsync(server, call, steps, interruption.Token);
+            await RunAsync(server, call, stepReporter, interruptHandler.Token);
         }
-        catch (OperationCanceledException e) when (interruption.Token.IsCancellationRequested)
+        catch (OperationCanceledException e) when (interruptHandler.Token.IsCancellationRequested)
         {
             throw new CommandFailedException(ExitCodes.Interrupted, "interrupted; nothing was changed", e);
         }
@@ -104,62 +104,62 @@ internal sealed class RestoreCommand : ClientCommand
             throw Refuse("`--backup` and `--no-backup` cannot be set at the same time, choose one");
     }
 
-    private async Task RunAsync(ServerConnection server, Invocation call, Steps steps, CancellationToken cancellation)
+    private async Task RunAsync(ServerConnection server, Invocation call, StepReporter stepReporter, CancellationToken cancellation)
     {
         // Make sure that the cluster responds before starting long work.
         ResponseHeader present = await PresentAsync(server.Keys, cancellation);
-        ClusterArchive? archive = call.Has(_place) ? await OpenAsync(server, call, present, steps, cancellation) : null;
-        IWayBack? back = call.Get(_noBackup) ? null
-            : archive is not null && !call.Has(_backup) ? new ArchiveWayBack(archive, GoBackTo(call))
-            : new FileWayBack(server, call.Get(_backup));
+        ClusterArchive? archive = call.Has(_place) ? await OpenAsync(server, call, present, stepReporter, cancellation) : null;
+        IPreRestoreBackup? back = call.Get(_noBackup) ? null
+            : archive is not null && !call.Has(_backup) ? new ArchivePreRestoreBackup(archive, GoBackTo(call))
+            : new FilePreRestoreBackup(server, call.Get(_backup));
         if (back is not null)
             await back.CheckAsync(present.Revision, cancellation);
 
         using RestoreTarget target = archive is null
             ? RestoreTarget.OfFile(call.Arguments[0])
-            : await ReadAsync(archive, call, steps, cancellation);
+            : await ReadAsync(archive, call, stepReporter, cancellation);
         if (call.Get(_dryRun))
         {
             DatabaseStatus status = await Task.Run(target.Describe, cancellation);
-            server.Answer(RestoreOutput.Plan(present.Revision, status, target.Archived, back, call.Get(_exact)));
-            steps.Tell("not checked: whether the members have room for it");
+            server.Print(RestoreOutput.Plan(present.Revision, status, target.Archived, back, call.Get(_exact)));
+            stepReporter.Report("not checked: whether the members have room for it");
             return;
         }
 
         EtcdCallOptions? options = call.Has(GlobalFlags.Of(call).CommandTimeout) ? new EtcdCallOptions { Timeout = server.Settings.Options.Timeout } : null;
         await using EtcdPreparedRestore prepared = await server.Client.Maintenance.PrepareRestoreAsync(target.Content, options, cancellation);
-        steps.Tell($"all members have revision {prepared.Revision} with {RestoreOutput.CountText(prepared.KeyCount)}");
+        stepReporter.Report($"all members have revision {prepared.Revision} with {RestoreOutput.CountText(prepared.KeyCount)}");
         if (back is not null)
-            steps.Tell(await back.KeepAsync(prepared.Header.Revision, cancellation));
+            stepReporter.Report(await back.CreateAsync(prepared.Header.Revision, cancellation));
 
         EtcdRestoreResult result = await SwitchAsync(call, prepared, options, back, cancellation);
-        if (back?.LostAfter(result.ReplacedRevision) is { } lost)
-            steps.Tell(lost);
+        if (back?.DescribeLostWrites(result.ReplacedRevision) is { } lost)
+            stepReporter.Report(lost);
         foreach (EtcdKey schedule in result.KeptSchedules)
-            steps.Tell($"kept, so that no job runs again: {KeyText.Of(schedule)}");
+            stepReporter.Report($"kept, so that no job runs again: {KeyText.Of(schedule)}");
         foreach (string warning in result.Warnings)
             call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(warning)}");
 
-        server.Answer(RestoreOutput.Done(prepared, target.Archived, result, back, GoBack(call, back, result.ReplacedRevision)));
+        server.Print(RestoreOutput.Done(prepared, target.Archived, result, back, UndoCommand(call, back, result.ReplacedRevision)));
     }
 
     private async Task<ClusterArchive> OpenAsync(
-        ServerConnection server, Invocation call, ResponseHeader present, Steps steps, CancellationToken cancellation)
+        ServerConnection server, Invocation call, ResponseHeader present, StepReporter stepReporter, CancellationToken cancellation)
     {
         string? lineage = await ClusterLineage.AskAsync(server.History, isRequired: _archive.TimelineOf(call) is null, cancellation);
-        return _archive.Open(call, call.Get(_place), new RunningCluster(present.ClusterId, present.Revision, lineage), steps.Tell, cancellation);
+        return _archive.Open(call, call.Get(_place), new RunningCluster(present.ClusterId, present.Revision, lineage), stepReporter.Report, cancellation);
     }
 
-    private async Task<RestoreTarget> ReadAsync(ClusterArchive archive, Invocation call, Steps steps, CancellationToken cancellation)
+    private async Task<RestoreTarget> ReadAsync(ClusterArchive archive, Invocation call, StepReporter stepReporter, CancellationToken cancellation)
     {
         RestoreTarget target = await RestoreTarget.OfArchiveAsync(archive, call.Get(_scratch), cancellation);
-        target.Archived!.WarnOfDamage(call);
-        steps.Tell($"read timeline {target.Archived.Timeline}; time reached: {target.Archived.TimeReached}");
+        target.Archived!.WarnOfCorruption(call);
+        stepReporter.Report($"read timeline {target.Archived.Timeline}; time reached: {target.Archived.TimeReached}");
         return target;
     }
 
     private async Task<EtcdRestoreResult> SwitchAsync(
-        Invocation call, EtcdPreparedRestore prepared, EtcdCallOptions? options, IWayBack? back, CancellationToken cancellation)
+        Invocation call, EtcdPreparedRestore prepared, EtcdCallOptions? options, IPreRestoreBackup? back, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
         bool isExact = call.Get(_exact);
@@ -181,8 +181,8 @@ internal sealed class RestoreCommand : ClientCommand
             await prepared.DisposeAsync();
             call.Terminal.Error.WriteLine("Warning: if you use schedules, check their pauses and last runs with \"schedule list\"");
             long known = prepared.Header.Revision;
-            string kept = back?.Kept is { } place
-                ? $"; the old ones are in {place}\nto go back: {GoBack(call, back, known)}\n{back.MayLackAfter(known)}"
+            string kept = back?.Location is { } place
+                ? $"; the old ones are in {place}\nto go back: {UndoCommand(call, back, known)}\n{back.DescribePossiblyLostWrites(known)}"
                 : "";
             throw new CommandFailedException(
                 ExitCodes.Error,
@@ -192,14 +192,14 @@ internal sealed class RestoreCommand : ClientCommand
     }
 
     /// <summary>The command that undoes the restore; null if there is no backup.</summary>
-    private string? GoBack(Invocation call, IWayBack? back, long replacedRevision) =>
-        back is null ? null : $"{ProgramLine.Of(call)} restore {back.ArgumentsAfter(replacedRevision)}{(call.Get(_exact) ? " --exact" : "")}";
+    private string? UndoCommand(Invocation call, IPreRestoreBackup? back, long replacedRevision) =>
+        back is null ? null : $"{SuggestedCommandLine.Of(call)} restore {back.UndoArguments(replacedRevision)}{(call.Get(_exact) ? " --exact" : "")}";
 
     private static async Task<ResponseHeader> PresentAsync(KV.KVClient keys, CancellationToken cancellation) =>
         (await keys.RangeAsync(new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, cancellationToken: cancellation)).Header;
 
     private string GoBackTo(Invocation call) =>
-        $"--archive {ShellWord.Of(call.Get(_place))}{(call.Has(_archive.Endpoint) ? $" --s3-endpoint {ShellWord.Of(call.Get(_archive.Endpoint))}" : "")} --to ";
+        $"--archive {ShellQuoting.Of(call.Get(_place))}{(call.Has(_archive.Endpoint) ? $" --s3-endpoint {ShellQuoting.Of(call.Get(_archive.Endpoint))}" : "")} --to ";
 
     /// <summary>
     /// Passes on errors of the member and the archive, which say what to do. Other failures are reported as for every command.

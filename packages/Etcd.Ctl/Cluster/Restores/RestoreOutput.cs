@@ -16,7 +16,7 @@ internal static class RestoreOutput
     /// <param name="source">Its point in an archive; null for a file.</param>
     /// <param name="back">The backup that would be made; null for no backup.</param>
     /// <param name="isExact">Whether leases and their keys would be replaced too.</param>
-    public static Answer Plan(long presentRevision, DatabaseStatus target, ArchivedSnapshot? source, IWayBack? back, bool isExact) => new()
+    public static CommandOutput Plan(long presentRevision, DatabaseStatus target, ArchivedSnapshot? source, IPreRestoreBackup? back, bool isExact) => new()
     {
         Simple = output =>
         {
@@ -52,7 +52,7 @@ internal static class RestoreOutput
     /// <param name="result">The result.</param>
     /// <param name="back">The backup of the previous state; null if there is no backup.</param>
     /// <param name="goBack">The command that undoes the restore; null if there is no backup.</param>
-    public static Answer Done(EtcdPreparedRestore target, ArchivedSnapshot? source, EtcdRestoreResult result, IWayBack? back, string? goBack) => new()
+    public static CommandOutput Done(EtcdPreparedRestore target, ArchivedSnapshot? source, EtcdRestoreResult result, IPreRestoreBackup? back, string? goBack) => new()
     {
         Simple = output =>
         {

@@ -23,7 +23,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     // Only older partial files are deleted, because a file is not locked yet at the moment of its creation.
-    private static readonly TimeSpan LeftAge = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LeftoverAgeMin = TimeSpan.FromMinutes(10);
 
     private static readonly TimeSpan CatchUpTimeout = TimeSpan.FromSeconds(5);
 
@@ -55,7 +55,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
         }
         catch (EtcdException e)
         {
-            throw Failures.Of(e, ExitCodes.Interrupted);
+            throw ErrorMessages.Of(e, ExitCodes.Interrupted);
         }
 
         if (unconfirmed is not null)
@@ -132,7 +132,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
             Rename(part, path, mayReplace);
             isSaved = true;
             DiskSync.SyncParentDirectory(path);
-            DeleteLeftParts(path);
+            DeleteLeftoverFiles(path);
             ToolLog.Write(log, "info", "saved", json => json.Text("path", path));
             return snapshot.Version;
         }
@@ -156,7 +156,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
         while ((count = await snapshot.ReadAsync(buffer, cancellation)) > 0)
         {
             await file.WriteAsync(buffer.AsMemory(0, count), cancellation);
-            progress.Tell(snapshot.Position, snapshot.Position + snapshot.RemainingBytes, "bytes");
+            progress.Report(snapshot.Position, snapshot.Position + snapshot.RemainingBytes, "bytes");
         }
     }
 
@@ -189,14 +189,14 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
     }
 
     /// <summary>Deletes the partial files of commands that were killed while saving to the same name.</summary>
-    private static void DeleteLeftParts(string path)
+    private static void DeleteLeftoverFiles(string path)
     {
         string name = Path.GetFileName(path);
         foreach (string part in Directory.EnumerateFiles(Path.GetDirectoryName(Path.GetFullPath(path))!, "*" + PartExtension))
         {
             string of = Path.GetFileName(part)[..^PartExtension.Length];
             bool isOfThis = of == name || (of.Length == name.Length + 1 + PartDigits && of.StartsWith(name + ".", StringComparison.Ordinal));
-            if (!isOfThis || DateTime.UtcNow - File.GetLastWriteTimeUtc(part) < LeftAge)
+            if (!isOfThis || DateTime.UtcNow - File.GetLastWriteTimeUtc(part) < LeftoverAgeMin)
                 continue;
 
             try

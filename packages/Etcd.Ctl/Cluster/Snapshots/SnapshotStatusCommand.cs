@@ -2,7 +2,7 @@ using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl.Connection;
 using Etcd.Utl.Databases;
-using Etcd.Utl.DataFolders;
+using Etcd.Utl.DataDirectories;
 
 namespace Etcd.Ctl.Cluster.Snapshots;
 

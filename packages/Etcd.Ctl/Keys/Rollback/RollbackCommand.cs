@@ -149,7 +149,7 @@ internal sealed class RollbackCommand : ClientCommand
             call.Terminal.Error.WriteLine("Schedules would be skipped, so that no job runs again. To roll them back too, use --prefix schedules/");
         if (server.Style.Format != "simple")
         {
-            server.Answer(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation), call.Get(_showSecrets)));
+            server.Print(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation), call.Get(_showSecrets)));
             return;
         }
 
@@ -177,7 +177,7 @@ internal sealed class RollbackCommand : ClientCommand
     private async Task RunAsync(ServerConnection server, Invocation call, EtcdRange range, EtcdPointInTime to, CancellationToken cancellation)
     {
         EtcdRollbackResult result = await RollBackAsync(server.Client, call, range, to, cancellation);
-        server.Answer(RollbackOutput.Answer(result, Undo(call, result)));
+        server.Print(RollbackOutput.Answer(result, Undo(call, result)));
         foreach (EtcdKey schedule in result.KeptSchedules)
             call.Terminal.Error.WriteLine($"Skipped a schedule, so that no job runs again. To roll it back too, use --prefix {KeyText.Of(schedule)}");
         if (result is { RestoredCount: 0, DeletedCount: 0, Kept: [], LeftOut: [] })
@@ -194,7 +194,7 @@ internal sealed class RollbackCommand : ClientCommand
     private async Task<EtcdRollbackResult> RollBackAsync(
         IEtcdClient client, Invocation call, EtcdRange range, EtcdPointInTime to, CancellationToken cancellation)
     {
-        using var interruption = new Interruption(cancellation);
+        using var interruptHandler = new InterruptHandler(cancellation);
         var progress = new RollbackProgress(call.Terminal.Error);
         EtcdRollbackResult? begun = null;
         EtcdRollbackOptions options = OptionsOf(call) with
@@ -204,12 +204,12 @@ internal sealed class RollbackCommand : ClientCommand
             {
                 begun = result;
                 // Print this up front, because a killed process cannot print it later.
-                progress.Tell($"rolling back; in case this is interrupted:\n{FinishOrUndo(call, result)}");
+                progress.Print($"rolling back; in case this is interrupted:\n{FinishOrUndo(call, result)}");
             },
         };
         try
         {
-            return await progress.FollowAsync(client.RollbackAsync(range, to, options, interruption.Token).AsTask());
+            return await progress.FollowAsync(client.RollbackAsync(range, to, options, interruptHandler.Token).AsTask());
         }
         catch (OperationCanceledException e)
         {
@@ -223,7 +223,7 @@ internal sealed class RollbackCommand : ClientCommand
             string remedy = cause is EtcdCompactedException
                 ? $"  only \"etcdctl restore\" can finish it now\n  to undo it, unless that revision was compacted too: {Undo(call, e.Result)}"
                 : FinishOrUndo(call, e.Result);
-            throw new CommandFailedException(ExitCodes.Error, $"{Incomplete(e.Result)}: {Failures.TextOf(cause)}\n{remedy}", e);
+            throw new CommandFailedException(ExitCodes.Error, $"{Incomplete(e.Result)}: {ErrorMessages.TextOf(cause)}\n{remedy}", e);
         }
     }
 
@@ -248,7 +248,7 @@ internal sealed class RollbackCommand : ClientCommand
             .. switches.Where(call.Get).Select(flag => flag.Name),
             .. call.HasSeparator ? call.Arguments.Prepend("--") : call.Arguments,
         ];
-        return $"{ProgramLine.Of(call)} {string.Join(' ', words.Select(ShellWord.Of))}";
+        return $"{SuggestedCommandLine.Of(call)} {string.Join(' ', words.Select(ShellQuoting.Of))}";
     }
 
     // The client's own errors say what to do. A member's errors are reported as for every command.

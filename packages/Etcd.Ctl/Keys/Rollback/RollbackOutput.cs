@@ -16,7 +16,7 @@ internal static class RollbackOutput
     public static IReadOnlyList<string> Formats { get; } = ["simple", "json", "table"];
 
     /// <summary>What a rollback has done, and the command that undoes it.</summary>
-    public static Answer Answer(EtcdRollbackResult result, string undo) => new()
+    public static CommandOutput Answer(EtcdRollbackResult result, string undo) => new()
     {
         Simple = output =>
         {
@@ -49,7 +49,7 @@ internal static class RollbackOutput
     };
 
     /// <summary>What a rollback would do, in the formats that need all of it at once.</summary>
-    public static Answer Answer(long revision, IReadOnlyCollection<EtcdRollbackChange> changes, bool showsSecrets) => new()
+    public static CommandOutput Answer(long revision, IReadOnlyCollection<EtcdRollbackChange> changes, bool showsSecrets) => new()
     {
         Json = json => json.Object(null, () =>
         {

@@ -13,7 +13,7 @@ internal sealed class RollbackProgress(ByteOutput error) : IProgress<EtcdRollbac
 
     public void Report(EtcdRollbackChange value) => Interlocked.Increment(ref _keys);
 
-    public void Tell(string text)
+    public void Print(string text)
     {
         lock (_gate)
         {
@@ -26,7 +26,7 @@ internal sealed class RollbackProgress(ByteOutput error) : IProgress<EtcdRollbac
     public async Task<EtcdRollbackResult> FollowAsync(Task<EtcdRollbackResult> rollback)
     {
         while (await Task.WhenAny(rollback, Task.Delay(Interval)) != rollback)
-            Tell(Volatile.Read(ref _keys) is > 0 and var keys ? $"{keys} keys done ..." : "comparing ...");
+            Print(Volatile.Read(ref _keys) is > 0 and var keys ? $"{keys} keys done ..." : "comparing ...");
 
         return await rollback;
     }

@@ -14,7 +14,7 @@ internal sealed class AuthStatusCommand() : ClientCommand("status", "Shows wheth
         call.RequireArguments(0, "auth status command does not accept any arguments");
         await using var server = ServerConnection.Open(call);
         AuthStatusResponse response = await server.Auth.AuthStatusAsync(new AuthStatusRequest(), cancellationToken: cancellation);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o =>
             {

@@ -12,6 +12,6 @@ internal sealed class RoleGetCommand() : ClientCommand("get <role name>", "Shows
         string role = call.RequireArguments(1, "role get command requires role name as its argument")[0];
         await using var server = ServerConnection.Open(call);
         AuthRoleGetResponse response = await server.Auth.RoleGetAsync(new AuthRoleGetRequest { Role = role }, cancellationToken: cancellation);
-        server.Answer(RoleOutput.Answer(role, response, server.Style));
+        server.Print(RoleOutput.Answer(role, response, server.Style));
     }
 }

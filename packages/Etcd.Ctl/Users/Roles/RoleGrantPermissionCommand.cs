@@ -34,7 +34,7 @@ internal sealed class RoleGrantPermissionCommand : ClientCommand
         };
         await using var server = ServerConnection.Open(call);
         AuthRoleGrantPermissionResponse response = await server.Auth.RoleGrantPermissionAsync(request, cancellationToken: cancellation);
-        server.Answer(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"Role {request.Name} updated")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"Role {request.Name} updated")));
     }
 
     private static PermissionType TypeOf(string name) => name.ToUpperInvariant() switch

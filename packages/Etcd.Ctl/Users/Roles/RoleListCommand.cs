@@ -14,7 +14,7 @@ internal sealed class RoleListCommand() : ClientCommand("list", "Lists the roles
         call.RequireArguments(0, "role list command requires no arguments");
         await using var server = ServerConnection.Open(call);
         AuthRoleListResponse response = await server.Auth.RoleListAsync(new AuthRoleListRequest(), cancellationToken: cancellation);
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o => o.Write(string.Concat(response.Roles.Select(r => r + "\n"))),
             Fields = o =>

@@ -12,7 +12,7 @@ internal static class RoleOutput
 {
     private const string Root = "root";
 
-    public static Answer Answer(string role, AuthRoleGetResponse response, AnswerStyle style) => new()
+    public static CommandOutput Answer(string role, AuthRoleGetResponse response, OutputOptions style) => new()
     {
         Simple = o => Simple(o, role, response),
         Fields = o =>

@@ -27,7 +27,7 @@ internal sealed class RoleRevokePermissionCommand : ClientCommand
         var request = new AuthRoleRevokePermissionRequest { Role = call.Arguments[0], Key = range.Key, RangeEnd = range.End };
         await using var server = ServerConnection.Open(call);
         AuthRoleRevokePermissionResponse response = await server.Auth.RoleRevokePermissionAsync(request, cancellationToken: cancellation);
-        server.Answer(HeaderOutput.Answer(response, response.Header, server.Style, o => Simple(o, request.Role, call.Arguments[1], range)));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => Simple(o, request.Role, call.Arguments[1], range)));
     }
 
     private static void Simple(ByteOutput output, string role, string key, KeyRange range)

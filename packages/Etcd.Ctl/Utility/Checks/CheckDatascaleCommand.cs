@@ -22,7 +22,7 @@ internal sealed class CheckDatascaleCommand : ClientCommand
         await using CheckRun run = await CheckRun.StartAsync(call, _flags, "", cancellation);
         var metric = new MemoryMetric(run.Settings);
         double before = await ReadMemoryAsync(run, metric, "before");
-        run.Tell(
+        run.Print(
             $"Start data scale check for work load [{run.Load.Keys} key-value pairs, {KeyBytes + ValueBytes} bytes per key-value, {run.Load.Clients} concurrent clients].");
         WriteStatistics statistics;
         using (var bar = new ProgressBar(run.Load.Keys))
@@ -35,13 +35,13 @@ internal sealed class CheckDatascaleCommand : ClientCommand
         }
         finally
         {
-            await run.TidyAsync(call, _flags, await run.CleanUpAsync());
+            await run.CompactAndDefragAsync(call, _flags, await run.CleanUpAsync());
         }
 
-        if (run.TellErrors(statistics))
+        if (run.PrintErrors(statistics))
             throw new CommandFailedException(ExitCodes.Error);
 
-        run.Tell($"PASS: Approximate system memory used : {((after - before) / (1024 * 1024)).ToString("0.00", CultureInfo.InvariantCulture)} MB.");
+        run.Print($"PASS: Approximate system memory used : {((after - before) / (1024 * 1024)).ToString("0.00", CultureInfo.InvariantCulture)} MB.");
     }
 
     private static async Task<double> ReadMemoryAsync(CheckRun run, MemoryMetric metric, string when)
@@ -50,8 +50,8 @@ internal sealed class CheckDatascaleCommand : ClientCommand
         if (bytes is { } read)
             return read;
 
-        run.Tell(reason);
-        run.Tell($"FAIL: Could not read process_resident_memory_bytes {when} the put operations.");
+        run.Print(reason);
+        run.Print($"FAIL: Could not read process_resident_memory_bytes {when} the put operations.");
         throw new CommandFailedException(ExitCodes.Error);
     }
 }

@@ -26,17 +26,17 @@ internal sealed class CheckPerfCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         // An interrupted check ends early, but cleans up.
-        using var interruption = new Interruption(cancellation);
-        await using CheckRun run = await CheckRun.StartAsync(call, _flags, "'", interruption.Token);
-        WriteStatistics statistics = await MeasureAsync(run, interruption.Token);
+        using var interruptHandler = new InterruptHandler(cancellation);
+        await using CheckRun run = await CheckRun.StartAsync(call, _flags, "'", interruptHandler.Token);
+        WriteStatistics statistics = await MeasureAsync(run, interruptHandler.Token);
         await CleanUpAsync(run, call);
         if (!Judge(run, statistics))
         {
-            run.Tell("FAIL");
+            run.Print("FAIL");
             throw new CommandFailedException(ExitCodes.Error);
         }
 
-        run.Tell("PASS");
+        run.Print("PASS");
     }
 
     private static async Task<WriteStatistics> MeasureAsync(CheckRun run, CancellationToken cancellation)
@@ -50,24 +50,24 @@ internal sealed class CheckPerfCommand : ClientCommand
     {
         try
         {
-            await run.TidyAsync(call, _flags, await run.CleanUpAsync());
+            await run.CompactAndDefragAsync(call, _flags, await run.CleanUpAsync());
         }
         catch (EtcdException e)
         {
-            run.Tell($"FAIL: Cleanup failed during key deletion: ERROR({Failures.MessageOf(e)})");
+            run.Print($"FAIL: Cleanup failed during key deletion: ERROR({ErrorMessages.MessageOf(e)})");
         }
     }
 
     private static bool Judge(CheckRun run, WriteStatistics statistics)
     {
-        bool isGood = !run.TellErrors(statistics);
+        bool isGood = !run.PrintErrors(statistics);
         int rate = (int)statistics.Rate + 1;
         bool isFast = statistics.Rate / run.Load.WritesPerSecond > RateMin;
-        run.Tell(isFast ? $"PASS: Throughput is {rate} writes/s" : $"FAIL: Throughput too low: {rate} writes/s");
+        run.Print(isFast ? $"PASS: Throughput is {rate} writes/s" : $"FAIL: Throughput too low: {rate} writes/s");
         bool isEven = statistics.Slowest <= SlowestMax;
-        run.Tell((isEven ? "PASS: Slowest request took " : "Slowest request took too long: ") + InSeconds(statistics.Slowest));
+        run.Print((isEven ? "PASS: Slowest request took " : "Slowest request took too long: ") + InSeconds(statistics.Slowest));
         bool isSteady = statistics.Deviation <= DeviationMax;
-        run.Tell((isSteady ? "PASS: Stddev is " : "Stddev too high: ") + InSeconds(statistics.Deviation));
+        run.Print((isSteady ? "PASS: Stddev is " : "Stddev too high: ") + InSeconds(statistics.Deviation));
         return isGood && isFast && isEven && isSteady;
     }
 

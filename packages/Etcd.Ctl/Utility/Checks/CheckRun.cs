@@ -67,25 +67,25 @@ internal sealed class CheckRun : IAsyncDisposable
     public async Task<long> CleanUpAsync() => (await Clients[0].Kv.DeleteAsync(EtcdRange.Prefix(Prefix))).Revision;
 
     /// <summary>Does what --auto-compact and --auto-defrag ask for.</summary>
-    public async Task TidyAsync(Invocation call, Flags flags, long revision)
+    public async Task CompactAndDefragAsync(Invocation call, Flags flags, long revision)
     {
         if (call.Get(flags.Compact))
         {
-            Tell($"Compacting with revision {revision}");
+            Print($"Compacting with revision {revision}");
             await Clients[0].Kv.CompactAsync(revision, new EtcdCompactOptions { Physical = true });
-            Tell($"Compacted with revision {revision}");
+            Print($"Compacted with revision {revision}");
         }
 
         foreach (string endpoint in call.Get(flags.Defragment) ? Settings.Endpoints : [])
         {
-            Tell($"Defragmenting {GoText.Quote(endpoint)}");
+            Print($"Defragmenting {GoText.Quote(endpoint)}");
             await Clients[0].Maintenance.DefragmentAsync(Settings.AddressOf(endpoint));
-            Tell($"Defragmented {GoText.Quote(endpoint)}");
+            Print($"Defragmented {GoText.Quote(endpoint)}");
         }
     }
 
     /// <summary>Writes a line at once.</summary>
-    public void Tell(string line)
+    public void Print(string line)
     {
         _output.WriteLine(line);
         _output.Flush();
@@ -93,14 +93,14 @@ internal sealed class CheckRun : IAsyncDisposable
 
     /// <summary>Prints the write errors.</summary>
     /// <returns>Whether there were any.</returns>
-    public bool TellErrors(WriteStatistics statistics)
+    public bool PrintErrors(WriteStatistics statistics)
     {
         if (statistics.Errors.Count == 0)
             return false;
 
-        Tell("FAIL: too many errors");
+        Print("FAIL: too many errors");
         foreach ((string error, int count) in statistics.Errors)
-            Tell($"FAIL: ERROR({error}) -> {count}");
+            Print($"FAIL: ERROR({error}) -> {count}");
         return true;
     }
 

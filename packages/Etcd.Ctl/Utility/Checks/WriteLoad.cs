@@ -75,7 +75,7 @@ internal sealed class WriteLoad(IReadOnlyList<IEtcdClient> clients, EtcdKey pref
             }
             catch (EtcdException e)
             {
-                statistics.Failed(Failures.MessageOf(e));
+                statistics.Failed(ErrorMessages.MessageOf(e));
             }
 
             onWritten();

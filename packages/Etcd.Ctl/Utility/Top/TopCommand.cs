@@ -89,7 +89,7 @@ internal sealed class TopCommand : ClientCommand
         StoreSurvey survey = await StoreSurvey.ReadAsync(server.Client.Kv, range, separator, Lines, cancellation);
         RecentWrites recent = await RecentWrites.OfHistoryAsync(server.Client, range, survey.Revision, history, cancellation);
         PrefixTree writes = recent.Sum(separator, Lines).Prefixes;
-        server.Answer(new Answer
+        server.Print(new CommandOutput
         {
             Simple = o => WriteLines(
                 o, [.. TopText.OfStore(survey), "", .. TopText.OfWrites(writes, $"in the last {history} revisions", null), .. TopText.OfCallers(callers)]),
@@ -101,8 +101,8 @@ internal sealed class TopCommand : ClientCommand
         EtcdClient client, Invocation call, EtcdRange range, byte separator, Func<CancellationToken, Task<CallerSurvey>> readCallers,
         CancellationToken cancellation)
     {
-        using var interruption = new Interruption(cancellation);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(interruption.Token);
+        using var interruptHandler = new InterruptHandler(cancellation);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(interruptHandler.Token);
         var writes = new RecentWrites(TimeProvider.System, Window);
         StoreSurvey? survey = null;
         CallerSurvey? callers = null;
@@ -124,7 +124,7 @@ internal sealed class TopCommand : ClientCommand
                 if (Array.Find(readers, r => r.IsCompleted) is { } ended)
                     await ended;
             }
-            while (await screen.WaitAsync(call.Get(_interval), interruption.Token));
+            while (await screen.WaitAsync(call.Get(_interval), interruptHandler.Token));
         }
         finally
         {

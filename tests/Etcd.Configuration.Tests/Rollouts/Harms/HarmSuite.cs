@@ -12,7 +12,7 @@ namespace Etcd.Configuration.Tests.Rollouts.Harms;
 /// Goal: a change that harms users goes back. Method: two instances on Kestrel under steady traffic. Their clients, or the work's output, say
 /// whether there is harm. The other rollout tests are in Etcd.VirtualTime.Tests.
 /// </summary>
-public abstract class HarmSuite(OurEtcd etcd) : ApplicationSuite(etcd)
+public abstract class HarmSuite(ConfigurationServerFixture etcd) : ApplicationSuite(etcd)
 {
     // Six seconds' worth, which makes the traffic steady.
     private const int CallsPerPhase = 240;

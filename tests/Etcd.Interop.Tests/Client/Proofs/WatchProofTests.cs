@@ -12,7 +12,7 @@ namespace Etcd.Interop.Tests.Client.Proofs;
 /// only this test writes to, so that its revisions are numbers without a gap; the reader is behind proxies, which make fault after fault as
 /// it goes on, and leaders are killed. ETCD_PROOF=full makes it 100,000 events.
 /// </summary>
-[Collection(ClustersInTurn.Name)]
+[Collection(SerialClusterCollection.Name)]
 [Trait("Category", "CI")]
 [Trait("Category", "Random")]
 public sealed class WatchProofTests : ClientSuite
@@ -32,14 +32,14 @@ public sealed class WatchProofTests : ClientSuite
     protected override string Url => throw new NotSupportedException();
 
     [Fact]
-    public async Task Every_revision_comes_once_and_in_order_over_faults_of_connections_and_members()
+    public async Task Watch_delivers_every_revision_once_and_in_order_under_faults()
     {
         await using var cluster = ServerCluster.Create(
-            ServerProgram.Tested, MemberPlace.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
+            ServerProgram.Tested, MemberAddresses.OnLoopback(3), "--unsafe-no-fsync", "--heartbeat-interval=50", "--election-timeout=500");
         await cluster.StartAsync(Token);
-        FaultProxy[] proxies = [.. cluster.Members.Select(member => Keep(FaultProxy.Start(member.Place.ClientUrl)))];
-        var trouble = new Troublemaker(proxies, Seeded.First);
-        EtcdClient writer = NewClient(string.Join(',', cluster.Members.Select(member => member.Place.ClientUrl)));
+        FaultProxy[] proxies = [.. cluster.Members.Select(member => Keep(FaultProxy.Start(member.Addresses.ClientUrl)))];
+        var trouble = new ConnectionFaultInjector(proxies, Seeded.First);
+        EtcdClient writer = NewClient(string.Join(',', cluster.Members.Select(member => member.Addresses.ClientUrl)));
         EtcdClient reader = NewClient(string.Join(',', proxies.Select(proxy => proxy.Url)), options =>
         {
             options.KeepAliveInterval = TimeSpan.FromSeconds(1);

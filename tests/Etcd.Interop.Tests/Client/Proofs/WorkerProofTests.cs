@@ -37,13 +37,13 @@ public sealed class WorkerProofTests : ClientSuite
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public Task Workers_exclude_each_other_and_go_on_after_any_trouble(bool ours) => ProveAsync(ours, rounds: 1);
+    public Task Workers_exclude_each_other_and_recover_from_every_fault(bool ours) => ProveAsync(ours, rounds: 1);
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     [Trait("Category", "Slow")]
-    public Task The_same_for_longer(bool ours) => ProveAsync(ours, rounds: 25);
+    public Task Workers_exclude_each_other_and_recover_in_a_long_run(bool ours) => ProveAsync(ours, rounds: 25);
 
     private async Task ProveAsync(bool ours, int rounds)
     {

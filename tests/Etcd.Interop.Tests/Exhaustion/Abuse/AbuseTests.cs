@@ -12,7 +12,7 @@ namespace Etcd.Interop.Tests.Exhaustion.Abuse;
 /// badly behaved client, on an extreme store. A seed chooses all of that. After each burst the members must serve and release its memory; after each
 /// seed they must have equal hashes and restart.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 public sealed class AbuseTests(ITestOutputHelper output)
 {
     private static readonly MethodDescriptor[] Methods =
@@ -37,7 +37,7 @@ public sealed class AbuseTests(ITestOutputHelper output)
     [Fact]
     [Trait("Category", "Slow")]
     [Trait("Category", "Random")]
-    public Task Many_seeds_are_survived() => Seeded.EachAsync(7, seed => RunAsync((seed - 1) / 7 % 2 == 0 ? 128 : 512, seed, burstsPerField: 1));
+    public Task Cluster_survives_extreme_requests_from_many_seeds() => Seeded.EachAsync(7, seed => RunAsync((seed - 1) / 7 % 2 == 0 ? 128 : 512, seed, burstsPerField: 1));
 
     /// <summary>Each response needs arrays that are larger than the margin below the heap's limit, on a heap that is full of garbage.</summary>
     [Fact]
@@ -49,7 +49,7 @@ public sealed class AbuseTests(ITestOutputHelper output)
         int served = 0;
         for (int i = 0; i < 12; i++)
         {
-            await using (var burst = new Burst(KV.Descriptor.FindMethodByName("Range"), Conduct.NeverReads, Wire.Json, token: null))
+            await using (var burst = new Burst(KV.Descriptor.FindMethodByName("Range"), ClientMisbehavior.NeverReads, Wire.Json, token: null))
             {
                 cluster.Doing = $"burst {i}";
                 await burst.StartAsync([cluster.Urls[0]], [new RangeRequest { Key = shape.Key(0), RangeEnd = i % 2 == 0 ? shape.Key(90) : StoreShape.End }]);
@@ -82,21 +82,21 @@ public sealed class AbuseTests(ITestOutputHelper output)
         foreach (MethodDescriptor method in methods)
         {
             Extreme extreme = random.GetItems<Extreme>([Extreme.Amplifying, Extreme.Amplifying, .. Enum.GetValues<Extreme>()], 1)[0];
-            Conduct conduct = random.GetItems<Conduct>([Conduct.Flood, .. Enum.GetValues<Conduct>()], 1)[0];
+            ClientMisbehavior clientMisbehavior = random.GetItems<ClientMisbehavior>([ClientMisbehavior.Flood, .. Enum.GetValues<ClientMisbehavior>()], 1)[0];
             Wire wire = random.GetItems<Wire>([Wire.Grpc, Wire.Grpc, Wire.Gzip, Burst.JsonPathOf(method) is null ? Wire.Grpc : Wire.Json], 1)[0];
-            string what = $"seed {seed}, {mebibytes} MiB, {shape.Name}: {method.FullName}, {extreme}, {conduct}, {wire}";
+            string what = $"seed {seed}, {mebibytes} MiB, {shape.Name}: {method.FullName}, {extreme}, {clientMisbehavior}, {wire}";
             (long revision, ulong index) = await cluster.PositionAsync();
             var maker = new Random(random.Next());
-            IMessage[] requests = [.. Enumerable.Range(0, 3).Select(_ => new RequestMaker(maker, extreme, shape, revision, index).Make(method.InputType))];
+            IMessage[] requests = [.. Enumerable.Range(0, 3).Select(_ => new ExtremeRequestGenerator(maker, extreme, shape, revision, index).Make(method.InputType))];
             var time = Stopwatch.StartNew();
-            await using (var burst = new Burst(method, conduct, wire, random.Next(5) == 0 ? null : cluster.Token))
+            await using (var burst = new Burst(method, clientMisbehavior, wire, random.Next(5) == 0 ? null : cluster.Token))
             {
                 cluster.Doing = what;
                 await burst.StartAsync(cluster.Urls, requests);
 
                 // Locks, watches and stalled calls never end by themselves.
-                await Task.WhenAny(burst.Done, Task.Delay(TimeSpan.FromSeconds(burstsPerField == 0 ? 0.3 : conduct <= Conduct.Flood ? 3 : 1), Token));
-                await cluster.RequireServingAsync(alsoLarge: conduct > Conduct.Flood && !method.IsServerStreaming);
+                await Task.WhenAny(burst.Done, Task.Delay(TimeSpan.FromSeconds(burstsPerField == 0 ? 0.3 : clientMisbehavior <= ClientMisbehavior.Flood ? 3 : 1), Token));
+                await cluster.RequireServingAsync(alsoLarge: clientMisbehavior > ClientMisbehavior.Flood && !method.IsServerStreaming);
                 served += burst.Served;
                 what += $": {burst.Served} served";
             }

@@ -26,7 +26,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
     /// <summary>The token of root; null without authentication.</summary>
     public string? Token { get; private set; }
 
-    public IReadOnlyList<string> Urls => [.. _cluster.Members.Select(static member => member.Place.ClientUrl)];
+    public IReadOnlyList<string> Urls => [.. _cluster.Members.Select(static member => member.Addresses.ClientUrl)];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -40,13 +40,13 @@ internal sealed class AbusedCluster : IAsyncDisposable
 
     private Lease.LeaseClient Leases => new(First);
 
-    private Maintenance.MaintenanceClient Upkeep => new(First);
+    private Maintenance.MaintenanceClient Admin => new(First);
 
     public static async Task<AbusedCluster> StartAsync(int mebibytes, StoreShape shape)
     {
         var cluster = new AbusedCluster(
             ServerCluster.Create(
-                ServerProgram.Ours, MemberPlace.OnLoopback(3), ["--unsafe-no-fsync", "--bcrypt-cost=4", $"--memory-limit-bytes={mebibytes << 20}"]),
+                ServerProgram.Ours, MemberAddresses.OnLoopback(3), ["--unsafe-no-fsync", "--bcrypt-cost=4", $"--memory-limit-bytes={mebibytes << 20}"]),
             shape);
         try
         {
@@ -64,7 +64,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
 
     public async Task<(long Revision, ulong Index)> PositionAsync()
     {
-        StatusResponse status = await RetryAsync("a status", () => Upkeep.StatusAsync(new(), Options).ResponseAsync);
+        StatusResponse status = await RetryAsync("a status", () => Admin.StatusAsync(new(), Options).ResponseAsync);
         return (status.Header.Revision, status.RaftAppliedIndex);
     }
 
@@ -162,7 +162,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
 
     private async Task<bool> DisarmAsync()
     {
-        AlarmResponse raised = await RetryAsync("the alarms", () => Upkeep.AlarmAsync(new(), Options).ResponseAsync);
+        AlarmResponse raised = await RetryAsync("the alarms", () => Admin.AlarmAsync(new(), Options).ResponseAsync);
         await SendAllAsync(raised.Alarms.Select(static a => new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate, Alarm = a.Alarm, MemberID = a.MemberID }));
         return raised.Alarms.Count > 0;
     }
@@ -238,7 +238,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
         CompactionRequest request => Kv.CompactAsync(request, Options).ResponseAsync,
         LeaseGrantRequest request => Leases.LeaseGrantAsync(request, Options).ResponseAsync,
         LeaseRevokeRequest request => Leases.LeaseRevokeAsync(request, Options).ResponseAsync,
-        AlarmRequest request => Upkeep.AlarmAsync(request, Options).ResponseAsync,
+        AlarmRequest request => Admin.AlarmAsync(request, Options).ResponseAsync,
         AuthRoleAddRequest request => Users.RoleAddAsync(request, Options).ResponseAsync,
         AuthRoleGrantPermissionRequest request => Users.RoleGrantPermissionAsync(request, Options).ResponseAsync,
         AuthUserAddRequest request => Users.UserAddAsync(request, Options).ResponseAsync,
@@ -248,7 +248,7 @@ internal sealed class AbusedCluster : IAsyncDisposable
 
     private async Task<double> MetricAsync(ClusterMember member, string name)
     {
-        string page = await RetryAsync("the metrics", () => _http.GetStringAsync(new Uri(member.Place.ClientUrl + "/metrics"), Cancel));
+        string page = await RetryAsync("the metrics", () => _http.GetStringAsync(new Uri(member.Addresses.ClientUrl + "/metrics"), Cancel));
         return double.Parse(page.Split('\n').Single(line => line.StartsWith(name + " ", StringComparison.Ordinal))[name.Length..], CultureInfo.InvariantCulture);
     }
 

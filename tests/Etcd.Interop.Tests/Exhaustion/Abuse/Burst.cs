@@ -2,14 +2,14 @@ using System.Buffers.Binary;
 using System.IO.Compression;
 using System.Net;
 using System.Text;
-using Etcd.TestKit.Network;
 using Etcd.Protocol.GoogleApi;
+using Etcd.TestKit.Network;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
 namespace Etcd.Interop.Tests.Exhaustion.Abuse;
 
-internal enum Conduct
+internal enum ClientMisbehavior
 {
     Alone,
 
@@ -43,12 +43,12 @@ internal sealed class Burst : IAsyncDisposable
     private readonly List<FaultProxy> _proxies = [];
     private readonly List<Task> _calls = [];
     private readonly MethodDescriptor _method;
-    private readonly Conduct _conduct;
+    private readonly ClientMisbehavior _clientMisbehavior;
     private readonly Wire _wire;
     private readonly string? _token;
     private int _served;
 
-    public Burst(MethodDescriptor method, Conduct conduct, Wire wire, string? token) => (_method, _conduct, _wire, _token) = (method, conduct, wire, token);
+    public Burst(MethodDescriptor method, ClientMisbehavior clientMisbehavior, Wire wire, string? token) => (_method, _clientMisbehavior, _wire, _token) = (method, clientMisbehavior, wire, token);
 
     /// <summary>Completes when all calls have their responses, or only the headers if they do not read.</summary>
     public Task Done => Task.WhenAll(_calls);
@@ -61,7 +61,7 @@ internal sealed class Burst : IAsyncDisposable
     public async Task StartAsync(IReadOnlyList<string> urls, IReadOnlyList<IMessage> requests)
     {
         byte[][] bodies = [.. requests.Select(Encode)];
-        if (_conduct == Conduct.Freezes)
+        if (_clientMisbehavior == ClientMisbehavior.Freezes)
         {
             _proxies.AddRange(urls.Select(FaultProxy.Start));
             urls = [.. _proxies.Select(static proxy => proxy.Url)];
@@ -70,11 +70,11 @@ internal sealed class Burst : IAsyncDisposable
         for (int i = 0; i < 4 * urls.Count; i++)
         {
             // A window that never grows keeps on the server what nobody reads.
-            var handler = new SocketsHttpHandler { InitialHttp2StreamWindowSize = _conduct == Conduct.Freezes ? 16 << 20 : ushort.MaxValue };
+            var handler = new SocketsHttpHandler { InitialHttp2StreamWindowSize = _clientMisbehavior == ClientMisbehavior.Freezes ? 16 << 20 : ushort.MaxValue };
             _clients.Add(new HttpClient(handler) { BaseAddress = new Uri(urls[i % urls.Count]), Timeout = Timeout.InfiniteTimeSpan });
         }
 
-        if (_conduct == Conduct.Freezes)
+        if (_clientMisbehavior == ClientMisbehavior.Freezes)
         {
             // The connections must be set up before they freeze.
             await Task.WhenAll(_clients.Select(client => SendAsync(client, Post("/version", new ByteArrayContent([]), HttpVersion.Version20), reads: true)));
@@ -82,8 +82,8 @@ internal sealed class Burst : IAsyncDisposable
             _proxies.ForEach(static proxy => proxy.Hold(ProxyDirection.ToClient));
         }
 
-        for (int i = 0; i < (_conduct == Conduct.Alone ? 1 : Calls); i++)
-            _calls.Add(SendAsync(_clients[i % _clients.Count], Call(bodies[i % bodies.Length], i), reads: _conduct <= Conduct.Flood));
+        for (int i = 0; i < (_clientMisbehavior == ClientMisbehavior.Alone ? 1 : Calls); i++)
+            _calls.Add(SendAsync(_clients[i % _clients.Count], Call(bodies[i % bodies.Length], i), reads: _clientMisbehavior <= ClientMisbehavior.Flood));
     }
 
     public async ValueTask DisposeAsync()
@@ -122,7 +122,7 @@ internal sealed class Burst : IAsyncDisposable
 
     private HttpRequestMessage Call(byte[] body, int number)
     {
-        HttpContent content = _conduct == Conduct.StopsSending ? new EndlessContent(body.AsMemory(..^1)) : new ByteArrayContent(body);
+        HttpContent content = _clientMisbehavior == ClientMisbehavior.StopsSending ? new EndlessContent(body.AsMemory(..^1)) : new ByteArrayContent(body);
         content.Headers.ContentType = new(_wire == Wire.Json ? "application/json" : "application/grpc");
 
         // HTTP/1.1 takes a connection for each call.

@@ -12,7 +12,7 @@ namespace Etcd.Interop.Tests.Program.Installations;
 /// steps of its README are done in a folder that stands for the machine's root. The native executables take minutes:
 /// <c>dotnet test tests/Etcd.Interop.Tests -p:RunSettingsFilePath= --filter ArchiveTests</c>.
 /// </summary>
-[Collection(Alone.Name)]
+[Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("bash", "gcc", "tar", "install")]
 public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<ServerArchive>
@@ -20,7 +20,7 @@ public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task It_has_the_programs_and_a_unit()
+    public async Task Tarball_contains_the_programs_and_a_systemd_unit()
     {
         await using InstalledMachine machine = await InstallAsync();
 
@@ -36,7 +36,7 @@ public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<
     [InlineData("etcd", "YamlDotNet")]
     [InlineData("etcdctl", "Polly.Core")]
     [InlineData("etcdutl", "System.CommandLine")]
-    public async Task It_has_the_licenses_of_a_programs_libraries_and_runtime(string program, string library)
+    public async Task Tarball_contains_the_library_and_runtime_licenses(string program, string library)
     {
         await using InstalledMachine machine = await InstallAsync();
 
@@ -98,7 +98,7 @@ public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<
     public async Task Every_line_of_the_configuration_works_when_it_is_switched_on()
     {
         await using InstalledMachine machine = await InstallAsync();
-        using var authority = new TestAuthority();
+        using var authority = new TestCa();
         TestCertificate server = authority.Issue("server", ["127.0.0.1"], ["localhost"]);
         File.Copy(server.File, machine.Place("/etc/etcd/server.pem"));
         File.Copy(server.Key, machine.Place("/etc/etcd/server.key"));

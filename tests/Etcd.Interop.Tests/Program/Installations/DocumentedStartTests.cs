@@ -12,7 +12,7 @@ public sealed class DocumentedStartTests : IDisposable
     private const int Members = 3;
 
     private readonly TempFolder _folder = new();
-    private readonly TestAuthority _authority = new();
+    private readonly TestCa _authority = new();
 
     public static TheoryData<string> Names => [.. DocumentedStart.All.Select(s => s.Name)];
 
@@ -26,7 +26,7 @@ public sealed class DocumentedStartTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task It_starts_this_server_or_says_why_not(string name)
+    public async Task Documented_etcd_command_starts_this_server_or_reports_why_not(string name)
     {
         Assert.SkipUnless(OperatingSystem.IsLinux(), "elsewhere there is one loopback address only, and the members of a cluster need three");
         DocumentedStart start = DocumentedStart.All.Single(s => s.Name == name);

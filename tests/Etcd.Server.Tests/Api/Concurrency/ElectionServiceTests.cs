@@ -27,7 +27,7 @@ public sealed class ElectionServiceTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public async Task Who_is_elected_has_a_key_of_its_lease_with_its_value()
+    public async Task Elected_leader_has_a_key_with_its_lease_and_value()
     {
         long lease = await GrantAsync();
 
@@ -40,7 +40,7 @@ public sealed class ElectionServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_next_one_is_elected_when_the_leader_resigns()
+    public async Task Next_candidate_is_elected_when_the_leader_resigns()
     {
         CampaignResponse first = await Elections.CampaignAsync(Ask(await GrantAsync(), "a"), cancellationToken: Cancel);
         AsyncUnaryCall<CampaignResponse> waiting = Elections.CampaignAsync(Ask(await GrantAsync(), "b"), cancellationToken: Cancel);
@@ -83,7 +83,7 @@ public sealed class ElectionServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_candidate_that_gives_up_leaves_the_line()
+    public async Task Canceled_candidate_leaves_the_queue()
     {
         await Elections.CampaignAsync(Ask(await GrantAsync(), "a"), cancellationToken: Cancel);
         using var givesUp = new CancellationTokenSource();
@@ -97,7 +97,7 @@ public sealed class ElectionServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_candidate_whose_lease_has_ended_is_not_elected()
+    public async Task Candidate_with_a_revoked_lease_is_not_elected()
     {
         CampaignResponse first = await Elections.CampaignAsync(Ask(await GrantAsync(), "a"), cancellationToken: Cancel);
         long lease = await GrantAsync();
@@ -122,7 +122,7 @@ public sealed class ElectionServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_observer_is_told_every_announcement_in_order()
+    public async Task Observer_receives_every_proclamation_in_order()
     {
         using AsyncServerStreamingCall<LeaderResponse> observed = Elections.Observe(new LeaderRequest { Name = Utf8("e") }, cancellationToken: Cancel);
         CampaignResponse first = await Elections.CampaignAsync(Ask(await GrantAsync(), "a"), cancellationToken: Cancel);
@@ -142,7 +142,7 @@ public sealed class ElectionServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_observer_of_a_leader_is_told_at_once()
+    public async Task Observer_receives_the_current_leader_immediately()
     {
         await Elections.CampaignAsync(Ask(await GrantAsync(), "a"), cancellationToken: Cancel);
         using AsyncServerStreamingCall<LeaderResponse> observed = Elections.Observe(new LeaderRequest { Name = Utf8("e") }, cancellationToken: Cancel);

@@ -28,7 +28,7 @@ public sealed class LockServiceTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public async Task The_key_is_name_slash_lease_and_hangs_on_the_lease()
+    public async Task Lock_key_is_name_slash_lease_and_is_attached_to_the_lease()
     {
         long lease = await GrantAsync();
 
@@ -43,7 +43,7 @@ public sealed class LockServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_a_lease_one_of_a_minute_is_made()
+    public async Task Lock_without_a_lease_gets_a_one_minute_lease()
     {
         LockResponse held = await Locks.LockAsync(Ask("l", 0), cancellationToken: Cancel);
 
@@ -53,7 +53,7 @@ public sealed class LockServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lease_has_one_place_in_the_line()
+    public async Task A_lease_has_one_position_in_the_queue()
     {
         long lease = await GrantAsync();
         LockResponse first = await Locks.LockAsync(Ask("l", lease), cancellationToken: Cancel);
@@ -65,7 +65,7 @@ public sealed class LockServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Who_came_first_is_served_first()
+    public async Task Waiters_acquire_the_lock_in_arrival_order()
     {
         LockResponse held = await Locks.LockAsync(Ask("l", await GrantAsync()), cancellationToken: Cancel);
         List<AsyncUnaryCall<LockResponse>> waiting = [];
@@ -85,7 +85,7 @@ public sealed class LockServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_key_that_a_client_put_there_itself_stands_in_the_same_line()
+    public async Task Key_written_directly_by_a_client_joins_the_same_queue()
     {
         // What etcdctl lock and clientv3's concurrency do.
         await Keys.PutAsync(new PutRequest { Key = Utf8("l/1234"), Lease = await GrantAsync() }, cancellationToken: Cancel);
@@ -112,7 +112,7 @@ public sealed class LockServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_waiter_that_gives_up_leaves_the_line()
+    public async Task Canceled_waiter_leaves_the_queue()
     {
         LockResponse held = await Locks.LockAsync(Ask("l", await GrantAsync()), cancellationToken: Cancel);
         using var givesUp = new CancellationTokenSource();
@@ -127,7 +127,7 @@ public sealed class LockServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_waiter_whose_time_is_up_leaves_the_line()
+    public async Task Timed_out_waiter_leaves_the_queue()
     {
         await Locks.LockAsync(Ask("l", await GrantAsync()), cancellationToken: Cancel);
         long lease = await GrantAsync();
@@ -163,11 +163,11 @@ public sealed class LockServiceTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task To_free_a_lock_that_nobody_holds_is_no_error() =>
+    public async Task Unlocking_an_unheld_lock_succeeds() =>
         Assert.NotEqual(0, (await Locks.UnlockAsync(new UnlockRequest { Key = Utf8("none") }, cancellationToken: Cancel)).Header.Revision);
 
     [Fact]
-    public async Task A_member_that_stops_sends_its_waiters_away_and_keeps_their_places()
+    public async Task Stopping_member_ends_waiting_calls_and_keeps_their_queue_positions()
     {
         await Locks.LockAsync(Ask("l", await GrantAsync()), cancellationToken: Cancel);
         AsyncUnaryCall<LockResponse> waiting = Locks.LockAsync(Ask("l", await GrantAsync()), cancellationToken: Cancel);

@@ -26,7 +26,7 @@ public sealed class GatewayTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _host.DisposeAsync();
 
     [Fact]
-    public void The_routes_are_etcds_and_our_own() => Assert.Equal(
+    public void Routes_are_etcds_plus_our_extensions() => Assert.Equal(
         """
         /v3/auth/authenticate
         /v3/auth/disable
@@ -159,7 +159,7 @@ public sealed class GatewayTests : IAsyncLifetime
 
     /// <summary>What HTTP asks of such an answer, in the form of etcd's gateway.</summary>
     [Fact]
-    public async Task Who_is_not_known_is_told_why()
+    public async Task Unauthenticated_caller_gets_the_reason()
     {
         await PostAsync("/v3/auth/user/add", """{"name":"root","password":"r"}""");
         await PostAsync("/v3/auth/user/grant", """{"user":"root","role":"root"}""");
@@ -179,7 +179,7 @@ public sealed class GatewayTests : IAsyncLifetime
     [InlineData("[]")]
     [InlineData("""{"key":17}""")]
     [InlineData("""{"limit":"many"}""")]
-    public async Task What_is_no_request_is_invalid(string body)
+    public async Task Malformed_request_is_rejected_as_invalid(string body)
     {
         (HttpStatusCode status, string text) = await PostAsync("/v3/kv/range", body);
         Assert.Equal(HttpStatusCode.BadRequest, status);
@@ -203,7 +203,7 @@ public sealed class GatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Another_method_is_not_implemented()
+    public async Task Other_HTTP_methods_are_not_implemented()
     {
         using HttpResponseMessage answer = await _host.Http.GetAsync("/v3/kv/range", Cancel);
         Assert.Equal(HttpStatusCode.NotImplemented, answer.StatusCode);
@@ -211,7 +211,7 @@ public sealed class GatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_success_says_that_it_is_json()
+    public async Task Successful_response_has_the_JSON_content_type()
     {
         using HttpResponseMessage answer = await _host.Http.PostAsync("/v3/maintenance/status", new StringContent("{}"), Cancel);
         Assert.Equal("application/json", answer.Content.Headers.ContentType?.ToString());
@@ -220,7 +220,7 @@ public sealed class GatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Old_paths_lead_to_the_same()
+    public async Task Legacy_paths_reach_the_same_methods()
     {
         await PostAsync("/v3beta/kv/put", $$$"""{"key":"{{{K}}}"}""");
         Assert.Contains("\"count\":\"1\"", (await PostAsync("/v3beta/kv/range", $$$"""{"key":"{{{K}}}"}""")).Text, StringComparison.Ordinal);
@@ -298,7 +298,7 @@ public sealed class GatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_snapshot_comes_in_lines()
+    public async Task Snapshot_is_streamed_as_JSON_lines()
     {
         using HttpResponseMessage answer = await BeginAsync("/v3/maintenance/snapshot", new StringContent("{}"));
         using var lines = new StreamReader(await answer.Content.ReadAsStreamAsync(Cancel));
@@ -345,7 +345,7 @@ public sealed class GatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_timeout_is_kept()
+    public async Task Request_timeout_is_enforced()
     {
         await PostAsync("/v3/lease/grant", """{"ID":10,"TTL":100}""");
         await PostAsync("/v3/lease/grant", """{"ID":11,"TTL":100}""");
@@ -390,7 +390,7 @@ public sealed class GatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_call_of_one_answer_goes_over_a_web_socket_too()
+    public async Task Unary_call_works_over_a_web_socket()
     {
         using var socket = new ClientWebSocket();
         socket.Options.AddSubProtocol("Bearer");
@@ -403,7 +403,7 @@ public sealed class GatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Without_the_gateway_there_is_none()
+    public async Task Disabled_gateway_is_not_served()
     {
         await using ApiHost host = await ApiHost.StartAsync(options => options with { EnableGrpcGateway = false });
         using HttpResponseMessage answer = await host.Http.PostAsync("/v3/kv/range", new StringContent("{}"), Cancel);

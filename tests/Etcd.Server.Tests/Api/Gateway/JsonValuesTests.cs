@@ -57,7 +57,7 @@ public sealed class JsonValuesTests
     [InlineData("nul")]
     [InlineData("{a:1}")]
     [InlineData("[}")]
-    public async Task What_is_no_json_is_refused(string body)
+    public async Task Invalid_JSON_is_rejected(string body)
     {
         var pipe = new Pipe();
         Task writing = WriteAsync(pipe.Writer, Encoding.UTF8.GetBytes(body), 1);
@@ -68,7 +68,7 @@ public sealed class JsonValuesTests
     [Theory]
     [InlineData(10)]
     [InlineData(1000)]
-    public async Task A_value_that_is_too_large_is_refused_before_it_is_there(int piece)
+    public async Task Oversized_value_is_rejected_before_it_fully_arrives(int piece)
     {
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
         await pipe.Writer.WriteAsync(Encoding.UTF8.GetBytes("{\"a\":\"" + new string('x', piece * 20)), Cancel);

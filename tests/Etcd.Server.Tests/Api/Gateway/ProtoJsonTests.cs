@@ -29,7 +29,7 @@ public sealed class ProtoJsonTests
     }
 
     [Fact]
-    public void What_is_set_is_written_and_what_is_not_is_not()
+    public void Only_fields_that_are_set_are_written()
     {
         Assert.Equal("{}", Text(new RangeResponse()));
         Assert.Equal("""{"header":{}}""", Text(new RangeResponse { Header = new ResponseHeader() }));
@@ -47,7 +47,7 @@ public sealed class ProtoJsonTests
     [Theory]
     [InlineData("""{"key":"\ud800"}""")]
     [InlineData("""{"\ud800":1}""")]
-    public void A_string_that_is_no_text_is_refused(string json)
+    public void String_with_invalid_text_is_rejected(string json)
     {
         using var document = JsonDocument.Parse(json);
         Assert.Throws<FormatException>(() => ProtoJsonReader.Read(document.RootElement, PutRequest.Descriptor));
@@ -75,11 +75,11 @@ public sealed class ProtoJsonTests
     [InlineData("-_8")]
     [InlineData("+/9=")]
     [InlineData("-_9")]
-    public void Bytes_are_of_either_alphabet_with_padding_and_without(string text) =>
+    public void Bytes_accept_both_base64_alphabets_with_or_without_padding(string text) =>
         Assert.Equal(ByteString.CopyFrom(0xfb, 0xff), Read<PutRequest>($$"""{"key":"{{text}}"}""").Key);
 
     [Fact]
-    public void An_enum_that_is_not_known_is_passed_over_by_name_and_kept_by_number()
+    public void Unknown_enum_name_is_skipped_and_unknown_number_is_kept()
     {
         Assert.Equal(AlarmType.None, Read<AlarmRequest>("""{"alarm":"SOMETHING"}""").Alarm);
         Assert.Equal((AlarmType)9, Read<AlarmRequest>("""{"alarm":9}""").Alarm);
@@ -99,14 +99,14 @@ public sealed class ProtoJsonTests
     [InlineData("""{"serializable":"true"}""")]
     [InlineData("""{"sort_order":true}""")]
     [InlineData("""{"limit":1,"limit":2}""")]
-    public void What_is_no_such_message_is_refused(string json) => Assert.Throws<FormatException>(() => Read<RangeRequest>(json));
+    public void JSON_that_does_not_match_the_message_is_rejected(string json) => Assert.Throws<FormatException>(() => Read<RangeRequest>(json));
 
     [Fact]
-    public void Only_one_of_a_union_may_be_given() =>
+    public void Only_one_field_of_a_oneof_may_be_set() =>
         Assert.Throws<FormatException>(() => Read<WatchRequest>("""{"create_request":{},"cancel_request":{}}"""));
 
     [Fact]
-    public void What_is_written_is_read_and_googles_parser_reads_it_too()
+    public void Output_round_trips_and_is_accepted_by_the_Google_parser()
     {
         var txn = new TxnRequest
         {

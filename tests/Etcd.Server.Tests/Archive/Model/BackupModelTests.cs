@@ -11,11 +11,11 @@ public sealed class BackupModelTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "CI")]
-    public void Fifteen_runs() => Run(15);
+    public void Backups_and_locks_match_the_model_in_fifteen_runs() => Run(15);
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_thousand_runs() => Run(1000);
+    public void Backups_and_locks_match_the_model_in_a_thousand_runs() => Run(1000);
 
     private void Run(int seeds)
     {

@@ -32,7 +32,7 @@ internal sealed class BackupRun
         _pace = TestCluster.QuickPace with
         {
             StateInterval = TimeSpan.FromSeconds(15),
-            PieceBytes = 20_000,
+            ChunkBytes = 20_000,
             AuditInterval = TimeSpan.FromSeconds(4),
             CleaningInterval = TimeSpan.FromSeconds(5),
             RetryPauseMax = TimeSpan.FromSeconds(1),
@@ -163,7 +163,7 @@ internal sealed class BackupRun
         Assert.True(problems.Count == 0 || _hasLostObjects || _hasDamagedContent || _wasAway, "an intact archive fails its verification");
         foreach (Timeline timeline in problems.Count == 0 ? _archive.Reader().List() : [])
         {
-            long revision = Pick([timeline.States[0].Revision, .. timeline.Pieces.Select(p => Math.Max(p.Revision, timeline.States[0].Revision))]);
+            long revision = Pick([timeline.States[0].Revision, .. timeline.Chunks.Select(p => Math.Max(p.Revision, timeline.States[0].Revision))]);
             Assert.NotNull(Restore(ArchivePoint.AtRevision(revision) with { Timeline = timeline.Name.ToString() }));
         }
     }

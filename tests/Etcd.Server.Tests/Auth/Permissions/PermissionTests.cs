@@ -2,14 +2,14 @@ using Etcd.Protocol.Errors;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Commands;
 using Google.Protobuf;
-using static Etcd.Server.Tests.Auth.AuthBench;
+using static Etcd.Server.Tests.Auth.AuthHarness;
 
 namespace Etcd.Server.Tests.Auth.Permissions;
 
 /// <summary>Goal: what a command needs a right for, at its place in the log. Method: the state machine alone, commands of several users.</summary>
 public sealed class PermissionTests
 {
-    private readonly AuthBench _bench = new AuthBench().WithUsers();
+    private readonly AuthHarness _bench = new AuthHarness().WithUsers();
 
     [Theory]
     [InlineData("alice", "both", true)]
@@ -21,11 +21,11 @@ public sealed class PermissionTests
     [InlineData("bob", "both", false)]
     [InlineData("root", "anything", true)]
     [InlineData("ghost", "both", false)]
-    public void Puts_need_the_right_to_write(string user, string key, bool isAllowed) =>
+    public void Put_needs_write_permission(string user, string key, bool isAllowed) =>
         Assert.Equal(isAllowed ? null : Denied, _bench.As(user, Put(key)).Error);
 
     [Fact]
-    public void Nobody_may_do_anything_that_needs_a_right()
+    public void Anonymous_caller_is_denied_everything_that_needs_a_permission()
     {
         InternalRaftRequest[] commands = [Put("both"), Delete("both"), Txn(Range("both")), AddUser("x"), AddRole("x"), Enable(), Disable()];
         Assert.All(commands, c => Assert.Equal(EtcdErrors.UserEmpty, _bench.Nobody(c).Error));
@@ -33,7 +33,7 @@ public sealed class PermissionTests
     }
 
     [Fact]
-    public void What_is_refused_changes_nothing_but_the_index()
+    public void Denied_command_changes_only_the_applied_index()
     {
         long revision = _bench.State.Store.CurrentRevision;
         ulong auth = _bench.Auth.Revision;
@@ -52,12 +52,12 @@ public sealed class PermissionTests
     [InlineData("app/", "app1", false, false)]
     [InlineData("app/", "\0", false, false)]
     [InlineData("\0", "\0", false, false)]
-    public void Deletes_need_the_right_to_the_whole_range_and_to_read_what_they_tell(string key, string end, bool prevKv, bool isAllowed) =>
+    public void Delete_needs_permission_on_the_whole_range_and_read_permission_for_previous_values(string key, string end, bool prevKv, bool isAllowed) =>
         Assert.Equal(isAllowed ? null : Denied, _bench.As("alice", Delete(key, end, prevKv)).Error);
 
     /// <summary>GHSA-x35m-3gp4-4fh5 (CVE-2026-44283): a put told the value before to whoever may only write.</summary>
     [Fact]
-    public void A_put_that_tells_what_was_there_needs_the_right_to_read()
+    public void Put_that_returns_the_previous_value_needs_read_permission()
     {
         Assert.Null(_bench.As("alice", Put("write")).Error);
         Assert.Equal(Denied, _bench.As("alice", Put("write", prevKv: true)).Error);
@@ -70,7 +70,7 @@ public sealed class PermissionTests
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(7)]
-    public void Transactions_are_looked_through_in_both_branches_at_any_depth(int depth)
+    public void Transactions_are_checked_in_both_branches_at_any_depth(int depth)
     {
         RequestOp[] forbidden =
         [
@@ -89,7 +89,7 @@ public sealed class PermissionTests
     }
 
     [Fact]
-    public void Conditions_need_the_right_to_read()
+    public void Compares_need_read_permission()
     {
         Assert.Null(_bench.As("alice", Compare("read", "")).Error);
         Assert.Null(_bench.As("alice", Compare("app/", "app0")).Error);
@@ -108,7 +108,7 @@ public sealed class PermissionTests
 
     /// <summary>GHSA-rfx7-8w68-q57q: whoever attaches a key to a lease, or ends the lease, decides about all of the lease's keys.</summary>
     [Fact]
-    public void A_lease_is_used_by_whoever_may_write_all_of_its_keys()
+    public void Using_a_lease_needs_write_permission_on_all_its_keys()
     {
         _bench.Ok("root", new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 1, TTL = 100 } }, new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 2, TTL = 100 } });
         _bench.Ok("root", Put("secret", lease: 1), Put("both", lease: 2));
@@ -125,7 +125,7 @@ public sealed class PermissionTests
     }
 
     [Fact]
-    public void What_was_asked_before_rights_changed_is_refused()
+    public void Request_made_before_a_permission_change_is_refused()
     {
         ulong before = _bench.Auth.Revision;
         Assert.Null(_bench.As("alice", Put("both"), before).Error);
@@ -138,7 +138,7 @@ public sealed class PermissionTests
     }
 
     [Fact]
-    public void A_user_is_told_of_itself_and_of_its_roles_only()
+    public void User_can_read_only_itself_and_its_own_roles()
     {
         Assert.Null(_bench.As("alice", GetUser("alice")).Error);
         Assert.Equal(Denied, _bench.As("alice", GetUser("bob")).Error);
@@ -154,7 +154,7 @@ public sealed class PermissionTests
 
     /// <summary>etcd's chain: an alarm that is raised speaks before the rights are looked at.</summary>
     [Fact]
-    public void Alarms_come_before_rights()
+    public void Alarms_are_checked_before_permissions()
     {
         _bench.Ok("root", new InternalRaftRequest { Alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, MemberID = 1, Alarm = AlarmType.Corrupt } });
         Assert.Equal(EtcdErrors.Corrupt, _bench.As("bob", Put("secret")).Error);
@@ -162,11 +162,11 @@ public sealed class PermissionTests
     }
 
     [Fact]
-    public void All_that_administers_is_roots()
+    public void Admin_commands_need_the_root_role()
     {
         foreach (InternalRaftRequest command in AuthStateTests.Administration())
         {
-            AuthBench bench = new AuthBench().WithUsers();
+            AuthHarness bench = new AuthHarness().WithUsers();
             Assert.Equal(EtcdErrors.UserEmpty, bench.Nobody(command.Clone()).Error);
             Assert.Equal(Denied, bench.As("alice", command.Clone()).Error);
             Assert.Equal(EtcdErrors.UserNotFound, bench.As("ghost", command.Clone()).Error);

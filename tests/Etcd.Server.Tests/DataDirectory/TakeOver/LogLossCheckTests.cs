@@ -34,7 +34,7 @@ public sealed class LogLossCheckTests
         long before = disk.Operations;
         WalException refusal = Assert.Throws<WalException>(() => Open(disk));
         Assert.Equal(WalError.CutShort, refusal.Error);
-        Assert.Contains($"ends at index {left}, but according to {LeftFolder.Folders.Store} it had reached {Entries}", refusal.Message, StringComparison.Ordinal);
+        Assert.Contains($"ends at index {left}, but according to {RecordedDataDirectory.Folders.Store} it had reached {Entries}", refusal.Message, StringComparison.Ordinal);
         Assert.Contains("snapshot export", refusal.Message, StringComparison.Ordinal);
         Assert.Equal(before, disk.Operations);
     }
@@ -50,7 +50,7 @@ public sealed class LogLossCheckTests
     }
 
     [Fact]
-    public void A_folder_without_the_proof_starts_as_it_always_did()
+    public void Truncated_log_without_a_log_end_file_still_starts()
     {
         SimDisk disk = Written();
         disk.DeleteFile(End);
@@ -64,7 +64,7 @@ public sealed class LogLossCheckTests
     public void A_proof_that_cannot_be_read_proves_nothing()
     {
         IFileSystem files = DispatchProxy.Create<IFileSystem, BadSector>();
-        Assert.Equal(LogIndex.Zero, LogEnd.Read(files, "/data/member/store"));
+        Assert.Equal(LogIndex.Zero, LogEndFile.Read(files, "/data/member/store"));
     }
 
     [Theory]
@@ -72,7 +72,7 @@ public sealed class LogLossCheckTests
     [InlineData(CrashKind.NothingUnsynced)]
     [InlineData(CrashKind.EverythingUnsynced)]
     [InlineData(CrashKind.Torn)]
-    public void A_torn_last_write_starts(CrashKind kind) => Seeded.Each(50, seed =>
+    public void Member_starts_after_a_torn_last_write(CrashKind kind) => Seeded.Each(50, seed =>
     {
         SimDisk disk = Written(seed);
         using (RecoveredMember member = Open(disk))
@@ -96,7 +96,7 @@ public sealed class LogLossCheckTests
                 member.Wal.Sync();
             }
 
-            member.End.Note(new LogIndex(Entries));
+            member.End.Record(new LogIndex(Entries));
         }
 
         disk.KillProcess();
@@ -106,7 +106,7 @@ public sealed class LogLossCheckTests
     private static Entry Entry(int index, int bytes) =>
         new(new Term(1), new LogIndex((ulong)index), EntryType.Normal, Enumerable.Repeat((byte)7, bytes).ToArray());
 
-    private static RecoveredMember Open(SimDisk disk) => MemberRecovery.Open(disk, LeftFolder.Folders, Bootstrap, LeftFolder.Options);
+    private static RecoveredMember Open(SimDisk disk) => MemberRecovery.Open(disk, RecordedDataDirectory.Folders, Bootstrap, RecordedDataDirectory.Options);
 
     /// <summary>A disk that has the file and cannot read it.</summary>
     public class BadSector : DispatchProxy

@@ -20,7 +20,7 @@ public sealed class TakeOverTests
     private const string Kept = "/data/member/snap/db.etcd";
     private const string Segment = "/data/member/wal/0000000000000000-0000000000000000.wal";
 
-    private static readonly Found Used = new(46, 3321364420, 23, 1, 1, "default 1");
+    private static readonly ObservedMemberState Used = new(46, 3321364420, 23, 1, 1, "default 1");
 
     /// <summary>The metrics are those of the programs that have left the folders.</summary>
     [Theory]
@@ -35,36 +35,36 @@ public sealed class TakeOverTests
     [InlineData("etcd-cut-3.6.14", 265, 301326857, 21, 1, 1, "default 1")]
     [InlineData("etcd-3.5.16-promoted", 12, 1435865299, 11, 0, 0, "b 1, default 1")]
     [InlineData("etcd-3.5.16-restored-of-three", 12, 1435865299, 11, 0, 0, "m1 0, m2 0, m3 0")]
-    public void A_folder_is_served_whole(string name, long revision, uint hash, long keys, int leases, int users, string members)
+    public void Data_directory_is_served_with_all_its_data(string name, long revision, uint hash, long keys, int leases, int users, string members)
     {
-        SimDisk disk = LeftFolder.Load(name);
-        var expected = new Found(revision, hash, keys, leases, users, members);
-        Assert.Equal(expected, LeftFolder.Start(disk));
+        SimDisk disk = RecordedDataDirectory.Load(name);
+        var expected = new ObservedMemberState(revision, hash, keys, leases, users, members);
+        Assert.Equal(expected, RecordedDataDirectory.Start(disk));
         // From its own store now.
-        Assert.Equal(expected, LeftFolder.Start(disk));
+        Assert.Equal(expected, RecordedDataDirectory.Start(disk));
     }
 
     [Fact]
-    public void Who_votes_is_what_the_log_says()
+    public void Voters_are_taken_from_the_log()
     {
         // The database of 3.5 still calls the promoted member a learner, and names the voters of the cluster before a restore.
-        using RecoveredMember promoted = LeftFolder.Open(LeftFolder.Load("etcd-3.5.16-promoted"));
+        using RecoveredMember promoted = RecordedDataDirectory.Open(RecordedDataDirectory.Load("etcd-3.5.16-promoted"));
         Assert.Equal((2, 0), (promoted.Log.Configuration.Voters.Count, promoted.Log.Configuration.Learners.Count));
-        using RecoveredMember restored = LeftFolder.Open(LeftFolder.Load("etcd-3.5.16-restored-of-three"));
+        using RecoveredMember restored = RecordedDataDirectory.Open(RecordedDataDirectory.Load("etcd-3.5.16-restored-of-three"));
         Assert.Equal(3, restored.Log.Configuration.Voters.Count);
         Assert.Contains(restored.Id, restored.Log.Configuration.Voters);
     }
 
     [Fact]
-    public void Etcds_file_stays_and_what_takes_its_place_says_whose_folder_it_is()
+    public void Etcd_database_is_kept_and_its_replacement_identifies_the_owner()
     {
-        SimDisk disk = LeftFolder.Load("etcd-restored-then-used");
+        SimDisk disk = RecordedDataDirectory.Load("etcd-restored-then-used");
         byte[] database = disk.ReadAll(Database);
-        LeftFolder.Start(disk);
+        RecordedDataDirectory.Start(disk);
         Assert.Equal(database, disk.ReadAll(Kept));
         Assert.StartsWith("This is no etcd database", Encoding.ASCII.GetString(disk.ReadAll(Database)), StringComparison.Ordinal);
-        LeftFolder.Start(disk);
-        Assert.Equal(["db", "db.etcd"], disk.List(LeftFolder.Folders.Snapshots).Where(n => n.StartsWith("db", StringComparison.Ordinal)));
+        RecordedDataDirectory.Start(disk);
+        Assert.Equal(["db", "db.etcd"], disk.List(RecordedDataDirectory.Folders.Snapshots).Where(n => n.StartsWith("db", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -72,16 +72,16 @@ public sealed class TakeOverTests
     [InlineData(CrashKind.EverythingUnsynced)]
     [InlineData(CrashKind.Torn)]
     [Trait("Category", "CI")]
-    public void A_crash_at_any_moment_begins_it_again(CrashKind kind)
+    public void Takeover_restarts_after_a_crash_at_any_point(CrashKind kind)
     {
         bool isWhole = false;
         for (int operation = 1; !isWhole; operation++)
         {
-            SimDisk disk = LeftFolder.Load("etcd-restored-then-used", new SimDiskOptions { Seed = operation });
+            SimDisk disk = RecordedDataDirectory.Load("etcd-restored-then-used", new SimDiskOptions { Seed = operation });
             disk.CrashAtOperation = disk.Operations + operation;
             try
             {
-                LeftFolder.Start(disk);
+                RecordedDataDirectory.Start(disk);
                 isWhole = true;
                 Assert.True(operation > 30);
             }
@@ -91,9 +91,9 @@ public sealed class TakeOverTests
             }
 
             SimDisk after = disk.Crash(kind);
-            Assert.Equal(Used, LeftFolder.Start(after));
+            Assert.Equal(Used, RecordedDataDirectory.Start(after));
             Assert.True(after.FileExists(Kept), $"etcd's file is gone after a crash at operation {operation}");
-            Assert.Equal(Used, LeftFolder.Start(after));
+            Assert.Equal(Used, RecordedDataDirectory.Start(after));
         }
     }
 
@@ -102,29 +102,29 @@ public sealed class TakeOverTests
     {
         SimDisk disk = WithRoomInLog();
         disk.CapacityBytes = disk.UsedBytes + 600;
-        Assert.Contains("Free disk space", Assert.Throws<TakeOverException>(() => LeftFolder.Open(disk)).Message, StringComparison.Ordinal);
+        Assert.Contains("Free disk space", Assert.Throws<TakeOverException>(() => RecordedDataDirectory.Open(disk)).Message, StringComparison.Ordinal);
         disk.CapacityBytes = long.MaxValue;
-        Assert.Equal(Used, LeftFolder.Start(disk));
+        Assert.Equal(Used, RecordedDataDirectory.Start(disk));
     }
 
     [Fact]
-    public void What_a_start_that_was_cut_off_has_written_takes_no_room_from_the_next()
+    public void Leftovers_of_an_interrupted_start_use_no_space_in_the_next()
     {
         SimDisk disk = WithRoomInLog();
-        disk.CreateDirectoryDurably(LeftFolder.Folders.Store);
-        disk.Place(LeftFolder.Folders.Store + "/0000000000000001.seg", new byte[100_000]);
+        disk.CreateDirectoryDurably(RecordedDataDirectory.Folders.Store);
+        disk.Place(RecordedDataDirectory.Folders.Store + "/0000000000000001.seg", new byte[100_000]);
         disk.CapacityBytes = disk.UsedBytes + 600;
-        Assert.Equal(Used, LeftFolder.Start(disk));
+        Assert.Equal(Used, RecordedDataDirectory.Start(disk));
     }
 
     [Fact]
-    public void What_cannot_be_taken_over_is_refused_with_the_cause_and_nothing_is_written()
+    public void Unsupported_data_directory_is_refused_with_the_cause_and_left_unchanged()
     {
         Refused("page 3", "snapshot restore", disk => disk.FlipBits(Database, (3 * 4096) + 8, 0xff));
         Refused("this is not a bbolt database", "snapshot restore", disk => disk.Place(Database, new byte[8192]));
         Refused("but no log in", "snapshot restore", disk => disk.DeleteFile(Segment));
         Refused("truncated", "snapshot restore", disk => Cut(disk, entries: 5));
-        Refused("belong to different", "snapshot restore", disk => disk.Place(Database, LeftFolder.Load("etcd-3.5.16-restored-of-three").ReadAll(Database)));
+        Refused("belong to different", "snapshot restore", disk => disk.Place(Database, RecordedDataDirectory.Load("etcd-3.5.16-restored-of-three").ReadAll(Database)));
         Refused("continues from a state at index 1, which is missing", "snapshot restore", disk => disk.DeleteFile(Database));
         Refused("the log in", "snapshot restore", disk => disk.FlipBits(Segment, 100, 1));
     }
@@ -134,90 +134,90 @@ public sealed class TakeOverTests
     [InlineData(false, "meta")]
     [InlineData(false, "key", "meta")]
     [InlineData(true, "meta")]
-    public void A_start_of_etcds_that_failed_is_no_obstacle(bool hasLog, params string[] buckets)
+    public void Failed_etcd_start_does_not_prevent_a_takeover(bool hasLog, params string[] buckets)
     {
         var disk = new SimDisk();
-        disk.CreateDirectoryDurably(LeftFolder.Folders.Snapshots);
+        disk.CreateDirectoryDurably(RecordedDataDirectory.Folders.Snapshots);
         using var database = new MemoryStream();
         new BoltWriter(buckets.Select(name => BoltBucket.Of(name, []))).WriteTo(database);
         disk.Place(Database, database.ToArray());
         var bootstrap = new MemberBootstrap(new MemberId(1), 7, [new Member(new MemberId(1), ["http://m1:2380"], IsLearner: false, "m1", [])]);
         if (hasLog)
-            WriteAheadLog.Create(disk, LeftFolder.Folders.Wal, new MemberMetadata(bootstrap.Id, bootstrap.ClusterId).Encode(), LeftFolder.Options).Dispose();
+            WriteAheadLog.Create(disk, RecordedDataDirectory.Folders.Wal, new MemberMetadata(bootstrap.Id, bootstrap.ClusterId).Encode(), RecordedDataDirectory.Options).Dispose();
 
-        using RecoveredMember member = MemberRecovery.Open(disk, LeftFolder.Folders, bootstrap, LeftFolder.Options);
+        using RecoveredMember member = MemberRecovery.Open(disk, RecordedDataDirectory.Folders, bootstrap, RecordedDataDirectory.Options);
         Assert.True(member.IsNew);
-        Assert.Equal("m1 0", LeftFolder.Apply(member).Members);
+        Assert.Equal("m1 0", RecordedDataDirectory.Apply(member).Members);
     }
 
     [Fact]
-    public void A_folder_without_a_database_of_etcds_starts_on_a_full_disk()
+    public void A_directory_without_a_database_of_etcds_starts_on_a_full_disk()
     {
-        SimDisk disk = LeftFolder.Load("89f29ba");
-        using (RecoveredMember member = LeftFolder.Open(disk))
+        SimDisk disk = RecordedDataDirectory.Load("89f29ba");
+        using (RecoveredMember member = RecordedDataDirectory.Open(disk))
         {
             disk.CapacityBytes = disk.UsedBytes;
-            LeftFolder.Apply(member);
+            RecordedDataDirectory.Apply(member);
         }
 
         Assert.False(disk.FileExists(Database));
         disk.CapacityBytes = long.MaxValue;
-        LeftFolder.Start(disk);
+        RecordedDataDirectory.Start(disk);
         Assert.True(disk.FileExists(Database));
     }
 
     [Fact]
     public void A_running_etcd_is_left_alone()
     {
-        SimDisk disk = LeftFolder.Load("etcd-restored");
+        SimDisk disk = RecordedDataDirectory.Load("etcd-restored");
         using IDataFile held = disk.OpenLocked(Segment, FileOpenMode.ReadWrite);
-        Assert.Equal(WalError.Locked, Assert.Throws<WalException>(() => LeftFolder.Open(disk)).Error);
+        Assert.Equal(WalError.Locked, Assert.Throws<WalException>(() => RecordedDataDirectory.Open(disk)).Error);
     }
 
     /// <summary>What an earlier version did: it began with nothing beside etcd's database, and went on.</summary>
     [Fact]
-    public void A_store_that_was_begun_with_nothing_does_not_count_before_etcds_state()
+    public void Store_that_started_empty_does_not_take_precedence_over_etcd_state()
     {
-        SimDisk disk = LeftFolder.Load("etcd-restored-then-used");
+        SimDisk disk = RecordedDataDirectory.Load("etcd-restored-then-used");
         byte[] database = disk.ReadAll(Database);
         disk.DeleteFile(Database);
-        LeftFolder.BeginWithNothing(disk);
+        RecordedDataDirectory.BeginWithNothing(disk);
         disk.Place(Database, database);
-        Assert.Equal(Used, LeftFolder.Start(disk));
+        Assert.Equal(Used, RecordedDataDirectory.Start(disk));
     }
 
     /// <summary>Transactions make revisions too: after enough of them the store has as many as the backup had.</summary>
     [Fact]
-    public void Nor_does_it_after_as_many_transactions_as_the_backup_has_revisions()
+    public void Etcd_state_wins_over_a_store_that_started_empty_even_after_many_transactions()
     {
         const int Transactions = 100;
-        SimDisk disk = LeftFolder.Load("etcd-restored");
-        LeftFolder.AppendTransactions(disk, Transactions);
+        SimDisk disk = RecordedDataDirectory.Load("etcd-restored");
+        RecordedDataDirectory.AppendTransactions(disk, Transactions);
         byte[] database = disk.ReadAll(Database);
         disk.DeleteFile(Database);
-        LeftFolder.BeginWithNothing(disk);
+        RecordedDataDirectory.BeginWithNothing(disk);
         disk.Place(Database, database);
-        Found found = LeftFolder.Start(disk);
-        Assert.Equal((43 + Transactions, 20 + Transactions), (found.Revision, found.Keys));
+        ObservedMemberState memberState = RecordedDataDirectory.Start(disk);
+        Assert.Equal((43 + Transactions, 20 + Transactions), (memberState.Revision, memberState.Keys));
     }
 
     [Fact]
-    public void A_store_with_more_in_it_counts_before_a_database_that_etcd_began_with_nothing()
+    public void Store_with_more_data_takes_precedence_over_an_etcd_database_that_started_empty()
     {
-        SimDisk disk = LeftFolder.Load("89f29ba");
-        Found own = LeftFolder.Start(disk);
+        SimDisk disk = RecordedDataDirectory.Load("89f29ba");
+        ObservedMemberState own = RecordedDataDirectory.Start(disk);
         // Of another cluster, or older: whichever it is, this is not what clients have written.
-        disk.Place(Database, LeftFolder.Load("etcd-cut-3.7.1").ReadAll(Database));
-        Assert.Equal(own, LeftFolder.Start(disk));
+        disk.Place(Database, RecordedDataDirectory.Load("etcd-cut-3.7.1").ReadAll(Database));
+        Assert.Equal(own, RecordedDataDirectory.Start(disk));
         Assert.True(disk.FileExists(Kept));
     }
 
     private static void Refused(string cause, string remedy, Action<SimDisk> change)
     {
-        SimDisk disk = LeftFolder.Load("etcd-restored-then-used");
+        SimDisk disk = RecordedDataDirectory.Load("etcd-restored-then-used");
         change(disk);
         long before = disk.Operations;
-        IOException refusal = Assert.ThrowsAny<IOException>(() => LeftFolder.Open(disk).Dispose());
+        IOException refusal = Assert.ThrowsAny<IOException>(() => RecordedDataDirectory.Open(disk).Dispose());
         Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
         Assert.Contains(remedy, refusal.Message, StringComparison.Ordinal);
         Assert.Equal(before, disk.Operations);
@@ -226,9 +226,9 @@ public sealed class TakeOverTests
     /// <summary>A folder whose log is as long as it was made: nothing has to be found for it on a full disk.</summary>
     private static SimDisk WithRoomInLog()
     {
-        SimDisk disk = LeftFolder.Load("etcd-restored-then-used");
+        SimDisk disk = RecordedDataDirectory.Load("etcd-restored-then-used");
         byte[] log = disk.ReadAll(Segment);
-        Array.Resize(ref log, (int)LeftFolder.Options.SegmentBytes);
+        Array.Resize(ref log, (int)RecordedDataDirectory.Options.SegmentBytes);
         disk.Place(Segment, log);
         return disk;
     }

@@ -9,7 +9,7 @@ public sealed class ArchiveFlagTests
     [InlineData("s3:/bucket/prefix")]
     [InlineData("S3:bucket")]
     [InlineData("gs://bucket")]
-    public void It_is_neither_a_directory_nor_a_bucket(string place) => Assert.Contains(
+    public void Value_that_is_neither_a_directory_nor_a_bucket_is_rejected(string place) => Assert.Contains(
         "neither a directory nor s3://",
         Assert.Throws<FlagException>(() => ServerFlags.Parse([$"--archive={place}"], new Dictionary<string, string>())).Message,
         StringComparison.Ordinal);

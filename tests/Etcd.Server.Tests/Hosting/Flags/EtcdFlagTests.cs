@@ -59,7 +59,7 @@ public sealed class EtcdFlagTests : IDisposable
     }
 
     [Fact]
-    public void What_cannot_work_here_is_told_by_name_and_once_for_all()
+    public void Unsupported_flags_are_reported_by_name_in_one_message()
     {
         ServerOptions options = Parse(
             "--max-snapshots=3", "--enable-pprof", "--backend-batch-limit", "0x10", "--backend-batch-interval=10ms", "--experimental-memory-mlock=false",
@@ -81,12 +81,12 @@ public sealed class EtcdFlagTests : IDisposable
     [InlineData("invalid value \"many\" for flag -backend-batch-limit", "--backend-batch-limit=many")]
     [InlineData("--log-outputs requires a single file path", "--enable-log-rotation")]
     [InlineData("improperly formatted log rotation config", "--log-rotation-config-json=5MB")]
-    public void What_users_would_miss_ends_the_start(string reason, params string[] arguments) =>
+    public void Unsupported_flags_that_users_rely_on_fail_the_start(string reason, params string[] arguments) =>
         Assert.Contains(reason, Assert.Throws<FlagException>(() => Parse(arguments)).Message, StringComparison.Ordinal);
 
     /// <summary>etcd 3.6 and 3.7 do not read it there any more, so it is in many files that work with them.</summary>
     [Fact]
-    public void The_v_2_api_in_the_environment_or_a_file_is_no_reason_to_refuse()
+    public void V2_API_in_the_environment_or_a_file_does_not_fail_the_start()
     {
         FlagSet<ServerOptions>.Result result = ServerFlags.Parse([], new Dictionary<string, string> { ["ETCD_ENABLE_V2"] = "true" });
         Assert.Equal(["enable-v2"], result.Options.WithoutEffect);
@@ -116,7 +116,7 @@ public sealed class EtcdFlagTests : IDisposable
     }
 
     [Fact]
-    public void Old_names_do_what_the_new_ones_do()
+    public void Old_flag_names_behave_like_the_new_ones()
     {
         ServerOptions options = Parse(
             "--experimental-corrupt-check-time=2h", "--experimental-snapshot-catchup-entries=9", "--experimental-peer-skip-client-san-verification",
@@ -129,7 +129,7 @@ public sealed class EtcdFlagTests : IDisposable
     }
 
     [Fact]
-    public void What_is_new_arrives()
+    public void New_flags_reach_the_settings()
     {
         ServerOptions options = Parse(
             "--listen-client-http-urls=http://127.0.0.1:5", "--grpc-keepalive-min-time=7s", "--raft-read-timeout=1m", "--raft-write-timeout=1s",
@@ -144,7 +144,7 @@ public sealed class EtcdFlagTests : IDisposable
     }
 
     [Fact]
-    public void Who_waits_longer_for_other_members_still_gives_signs_of_life_as_often_as_they_expect_them()
+    public void Longer_peer_timeout_keeps_the_heartbeat_rate_that_peers_expect()
     {
         var options = new PeerTransportOptions
         {
@@ -176,7 +176,7 @@ public sealed class EtcdFlagTests : IDisposable
     [InlineData("0", 0)]
     [InlineData("1_000", 1000)]
     [InlineData("0x_ff", 255)]
-    public void Numbers_are_gos(string text, long expected) => Assert.Equal(expected, GoInteger.Parse(text, long.MinValue, long.MaxValue));
+    public void Numbers_are_parsed_as_in_Go(string text, long expected) => Assert.Equal(expected, GoInteger.Parse(text, long.MinValue, long.MaxValue));
 
     [Theory]
     [InlineData("")]
@@ -193,7 +193,7 @@ public sealed class EtcdFlagTests : IDisposable
     public void Other_numbers_are_refused(string text) => Assert.Throws<FormatException>(() => GoInteger.Parse(text, long.MinValue, long.MaxValue));
 
     [Fact]
-    public void More_than_this_server_has_room_for_is_the_most()
+    public void Values_above_the_supported_maximum_are_clamped()
     {
         ServerOptions options = Parse("--snapshot-catchup-entries=18446744073709551615", "--max-request-bytes=4294967295", "--max-concurrent-streams=0");
         Assert.Equal((int.MaxValue, uint.MaxValue), (options.SnapshotCatchUpEntries, options.MaxConcurrentStreams));
@@ -201,7 +201,7 @@ public sealed class EtcdFlagTests : IDisposable
     }
 
     [Fact]
-    public void What_programs_write_into_files_is_read()
+    public void Generated_configuration_files_are_read()
     {
         ServerOptions options = ParseFile("quota-backend-bytes: 4.294967296e+09\nstrict-reconfig-check: no\nmax-txn-ops: 0x100\nwal-dir: ~");
         Assert.Equal((4294967296L, false, 256, ""), (options.QuotaBackendBytes, options.StrictReconfigCheck, options.MaxTxnOps, options.WalDir));

@@ -52,7 +52,7 @@ public sealed class ServerFlagsTests : IDisposable
     }
 
     [Fact]
-    public void A_separator_behind_a_folder_means_nothing()
+    public void Trailing_directory_separator_is_ignored()
     {
         ServerOptions options = Parse("--data-dir", "/d/m1/", "--wal-dir", "/w/");
         Assert.Equal(("/d/m1", "/w"), (options.EffectiveDataDir, options.EffectiveWalDir));
@@ -64,7 +64,7 @@ public sealed class ServerFlagsTests : IDisposable
     [InlineData("--name=m1")]
     [InlineData("-name=m1")]
     [InlineData("--name=m0", "--name=m1")]
-    public void A_value_stands_behind_the_flag_or_behind_equals(params string[] arguments) => Assert.Equal("m1", Parse(arguments).Name);
+    public void Value_follows_the_flag_or_an_equals_sign(params string[] arguments) => Assert.Equal("m1", Parse(arguments).Name);
 
     [Fact]
     public void A_flag_wins_over_the_environment_which_wins_over_the_default()
@@ -156,7 +156,7 @@ public sealed class ServerFlagsTests : IDisposable
         Assert.Contains("/no/such/file", Assert.Throws<FlagException>(() => Parse("--config-file=/no/such/file")).Message, StringComparison.Ordinal);
 
     [Fact]
-    public void All_that_is_set_arrives()
+    public void All_flags_reach_the_settings()
     {
         ServerOptions options = Parse(
             "--listen-client-urls", "http://127.0.0.1:0,unix:///tmp/s", "--advertise-client-urls", "http://h:1", "--log-level", "debug",
@@ -170,7 +170,7 @@ public sealed class ServerFlagsTests : IDisposable
     }
 
     [Fact]
-    public void How_much_of_the_log_is_kept_arrives()
+    public void Log_retention_flags_reach_the_settings()
     {
         Assert.Equal((10_000L, 5), (Parse().SnapshotCount, Parse().MaxWals));
         ServerOptions options = Parse("--snapshot-count", "123", "--max-wals", "0");
@@ -180,7 +180,7 @@ public sealed class ServerFlagsTests : IDisposable
     }
 
     [Fact]
-    public void What_a_cluster_is_told_arrives()
+    public void Cluster_flags_reach_the_settings()
     {
         ServerOptions options = Parse(
             "--initial-cluster-state", "existing", "--strict-reconfig-check=false", "--pre-vote=false", "--max-learners", "2",
@@ -222,7 +222,7 @@ public sealed class ServerFlagsTests : IDisposable
     }
 
     [Fact]
-    public void What_is_slow_is_said_by_flags()
+    public void Slow_request_thresholds_are_set_by_flags()
     {
         Assert.Equal((100.0, 300.0), (Parse().WarningApplyDuration.TotalMilliseconds, Parse().WarningUnaryRequestDuration.TotalMilliseconds));
         ServerOptions options = Parse("--warning-apply-duration=1s", "--warning-unary-request-duration", "5ms");
@@ -240,7 +240,7 @@ public sealed class ServerFlagsTests : IDisposable
     }
 
     [Fact]
-    public void What_the_member_looks_after_arrives()
+    public void Maintenance_flags_reach_the_settings()
     {
         ServerOptions options = Parse(
             "--quota-backend-bytes", "-1", "--quota-auto-disarm", "--corrupt-check-time", "1h", "--compact-hash-check-time", "5s",
@@ -322,7 +322,7 @@ public sealed class ServerFlagsTests : IDisposable
     [InlineData("invalid value of CompactHashCheck=x, err: strconv.ParseBool: parsing \"x\": invalid syntax", "--feature-gates", "CompactHashCheck=x")]
     [InlineData("--compact-hash-check-time must be >0 (set to 0s)", "--compact-hash-check-time", "0")]
     [InlineData("invalid value \"2GB\" for flag -quota-backend-bytes", "--quota-backend-bytes", "2GB")]
-    public void What_is_wrong_is_said(string expected, params string[] arguments)
+    public void Invalid_flags_are_reported(string expected, params string[] arguments)
     {
         FlagException error = Assert.Throws<FlagException>(() => Parse(arguments));
         Assert.Contains(expected, error.Message, StringComparison.Ordinal);
@@ -341,7 +341,7 @@ public sealed class ServerFlagsTests : IDisposable
     [InlineData("300ms", 300)]
     [InlineData("1h0m0.5s", 3_600_500)]
     [InlineData("1500us", 1.5)]
-    public void Durations_are_gos(string text, double milliseconds) => Assert.Equal(milliseconds, GoDuration.Parse(text).TotalMilliseconds);
+    public void Durations_are_parsed_as_in_Go(string text, double milliseconds) => Assert.Equal(milliseconds, GoDuration.Parse(text).TotalMilliseconds);
 
     [Theory]
     [InlineData(0, "0s")]
@@ -352,7 +352,7 @@ public sealed class ServerFlagsTests : IDisposable
     [InlineData(61_500, "1m1.5s")]
     [InlineData(3_600_000, "1h0m0s")]
     [InlineData(90_000_000, "25h0m0s")]
-    public void Durations_are_written_as_gos(double milliseconds, string text) =>
+    public void Durations_are_formatted_as_in_Go(double milliseconds, string text) =>
         Assert.Equal(text, GoDuration.ToText(TimeSpan.FromTicks((long)(milliseconds * TimeSpan.TicksPerMillisecond))));
 
     [Theory]

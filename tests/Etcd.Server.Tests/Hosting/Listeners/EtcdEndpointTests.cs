@@ -11,7 +11,7 @@ public sealed class EtcdEndpointTests
     [InlineData("http://localhost:0", "http", "localhost", 0)]
     [InlineData("unix:///run/etcd.sock", "unix", "/run/etcd.sock", 0)]
     [InlineData("unixs://localhost:2379", "unixs", "localhost:2379", 0)]
-    public void A_listen_URL_is_taken_apart(string url, string scheme, string host, int port)
+    public void Listen_URL_is_parsed(string url, string scheme, string host, int port)
     {
         var endpoint = EtcdEndpoint.Parse(url);
 
@@ -31,7 +31,7 @@ public sealed class EtcdEndpointTests
     [InlineData("http://etcd.example:2379", "expected IP in URL for binding (http://etcd.example:2379)")]
     [InlineData("http://:2379", "expected IP in URL for binding (http://:2379)")]
     [InlineData("unix://", "unix socket URL has no path: unix://")]
-    public void Another_text_is_refused(string url, string message)
+    public void Invalid_listen_URL_is_rejected(string url, string message)
     {
         Assert.Equal(message, Assert.Throws<FormatException>(() => EtcdEndpoint.Parse(url)).Message);
     }

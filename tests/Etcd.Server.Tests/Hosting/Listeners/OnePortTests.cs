@@ -195,7 +195,7 @@ public sealed class OnePortTests
     }
 
     [Fact]
-    public async Task Beyond_the_limit_a_silent_connection_makes_room()
+    public async Task Silent_connection_is_evicted_at_the_connection_limit()
     {
         await using ListenerHost host = await ListenerHost.StartAsync(["http://127.0.0.1:0"], options => options.SilentConnectionsMax = 2);
         await using NetworkStream first = await host.ConnectAsync();
@@ -218,7 +218,7 @@ public sealed class OnePortTests
     }
 
     [Fact]
-    public async Task It_is_the_oldest_that_makes_room()
+    public async Task Oldest_silent_connection_is_evicted_first()
     {
         var silent = new SilentConnections(new EtcdListenerOptions { SilentConnectionsMax = 2 }, new FakeTimeProvider());
         Pipe[] clients = [new(), new(), new()];

@@ -16,7 +16,7 @@ public sealed class ResourceExhaustionTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task A_TLS_handshake_that_does_not_go_on_is_ended()
+    public async Task Stalled_TLS_handshake_is_closed()
     {
         using var certificate = new TestCertificate();
         TimeSpan inUse = default;

@@ -19,7 +19,7 @@ public sealed class StreamReuseTests
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
-    public async Task An_answer_is_sent_whatever_the_stream_was_before()
+    public async Task Response_is_sent_on_a_reused_stream()
     {
         var streams = new List<object>();
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();

@@ -70,7 +70,7 @@ public sealed class SocketThreadCallsTests : IDisposable
     [InlineData("https")]
     public async Task A_short_call_is_read_served_and_answered_without_the_pool(string scheme)
     {
-        using var authority = new TestAuthority();
+        using var authority = new TestCa();
         TestCertificate certificate = authority.Issue("server", ["127.0.0.1"]);
         await using ApiHost host = await StartAsync(o => scheme == "http" ? o
             : o with { ListenClientUrls = [EtcdUrl.Parse("https://127.0.0.1:0")], CertFile = certificate.File, KeyFile = certificate.Key });
@@ -89,7 +89,7 @@ public sealed class SocketThreadCallsTests : IDisposable
 
     [Theory(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     [MemberData(nameof(LongRequests))]
-    public async Task What_may_take_long_goes_to_the_pool_whenever_its_request_comes(string name)
+    public async Task Potentially_slow_calls_always_run_on_the_pool(string name)
     {
         (string method, IMessage request, string from) = Requests[name];
         await using ApiHost host = await StartAsync();
@@ -192,7 +192,7 @@ public sealed class SocketThreadCallsTests : IDisposable
     }
 
     [Fact(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
-    public async Task The_rights_of_a_renewal_are_checked_on_the_pool()
+    public async Task Renewal_permissions_are_checked_on_the_pool()
     {
         await using ApiHost host = await StartAsync(static o => o with { BcryptCost = 4 });
         Grpc.Core.Metadata root = await EnableAuthAsync(host);
@@ -274,11 +274,11 @@ public sealed class SocketThreadCallsTests : IDisposable
             Assert.Equal("pool", await answer.Content.ReadAsStringAsync(Cancel));
         }
 
-        Assert.Equal(nameof(ListenerLog.CallsStayOnPool), Assert.Single(_witness.Seen).Event);
+        Assert.Equal(nameof(ListenerLogMessages.CallsStayOnPool), Assert.Single(_witness.Seen).Event);
     }
 
     [Fact]
-    public async Task Each_call_gets_its_own_answer_while_the_threads_take_turns()
+    public async Task Each_call_gets_its_own_response_while_threads_alternate()
     {
         // Time passes as fast as it is read: light and busy phases follow each other every few calls.
         var clock = new FakeTimeProvider { AutoAdvanceAmount = TimeSpan.FromMilliseconds(2) };
@@ -288,7 +288,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         await Task.WhenAll(Enumerable.Range(0, 8).Select(seed => Task.Run(() => CallAsync(seed), Cancel))).WaitAsync(Patience, Cancel);
 
         Assert.Equal(HasSocketThread ? 2 : 1, _witness.Seen.Where(seen => seen.Event == RequestRead).DistinctBy(seen => seen.IsOnPool).Count());
-        Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning && (HasSocketThread || seen.Event != nameof(ListenerLog.CallsStayOnPool)));
+        Assert.DoesNotContain(_witness.Seen, seen => seen.Level >= LogLevel.Warning && (HasSocketThread || seen.Event != nameof(ListenerLogMessages.CallsStayOnPool)));
         Assert.DoesNotContain(_witness.Seen, seen => seen.Event is RequestRead or ResponseWritten && seen.HasContext);
 
         async Task CallAsync(int seed)

@@ -16,7 +16,7 @@ public sealed class SocketThreadLoadTests
     [InlineData(40, 20_000, 1, true)]
     [InlineData(40, 20, 1, true)]
     [InlineData(100, 100, 7, true)]
-    public void A_small_load_stays(int workMicroseconds, int pauseMicroseconds, int calls, bool sleeps) =>
+    public void Small_load_stays_on_the_socket_thread(int workMicroseconds, int pauseMicroseconds, int calls, bool sleeps) =>
         Assert.Equal(1, ShareServed(workMicroseconds, pauseMicroseconds, calls, sleeps));
 
     [Theory]
@@ -41,10 +41,10 @@ public sealed class SocketThreadLoadTests
     }
 
     [Fact]
-    public void After_a_large_load_it_serves_again_and_a_short_burst_costs_a_short_rest()
+    public void Socket_thread_resumes_after_a_large_load_and_pauses_briefly_after_a_short_burst()
     {
         ShareServed(1000, 0, 1, sleeps: false);
-        _clock.Advance(SocketThreadLoad.RestMax);
+        _clock.Advance(SocketThreadLoad.BackoffMax);
         Assert.InRange(ShareServed(40, 1000, 1, sleeps: true), 0.8, 1);
 
         Work(100_000);
@@ -54,11 +54,11 @@ public sealed class SocketThreadLoadTests
     }
 
     [Fact]
-    public void The_rests_grow_although_connections_come_back_slowly()
+    public void Pauses_grow_although_connections_return_slowly()
     {
         for (int round = 0; round < 10; round++)
         {
-            _clock.Advance(SocketThreadLoad.RestMax);
+            _clock.Advance(SocketThreadLoad.BackoffMax);
             for (int interval = 0; interval < 8; interval++)
             {
                 _load.CountReturn();
@@ -69,7 +69,7 @@ public sealed class SocketThreadLoadTests
             Work(100_000);
         }
 
-        _clock.Advance(SocketThreadLoad.RestMax / 2);
+        _clock.Advance(SocketThreadLoad.BackoffMax / 2);
         Assert.False(_load.IsLightAt(_load.Now));
     }
 

@@ -64,7 +64,7 @@ public sealed class ClusterStartTests
     [InlineData("unix:///a", "unix:///b", false)]
     [InlineData("http://h1:1,http://h2:1", "http://10.0.0.2:1,http://10.0.0.1:1", true)]
     [InlineData("http://h1:1,http://h2:1", "http://h1:1", false)]
-    public async Task Urls_are_the_same_if_they_lead_to_the_same_place(string some, string others, bool expected) =>
+    public async Task URLs_are_equal_if_they_resolve_to_the_same_address(string some, string others, bool expected) =>
         Assert.Equal(expected, await Urls.DifferenceAsync(some.Split(','), others.Split(','), TestContext.Current.CancellationToken) is null);
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class ClusterStartTests
     }
 
     [Fact]
-    public async Task Members_are_told_by_their_urls_whatever_their_order()
+    public async Task Members_are_matched_by_their_URLs_in_any_order()
     {
         var named = InitialCluster.Of(Parse("--initial-cluster", "a=http://10.0.0.1:1,b=http://h2:2,b=http://h2:1"));
         IReadOnlyList<Member> members = await AssignAsync(named, Existing(
@@ -106,7 +106,7 @@ public sealed class ClusterStartTests
     [Theory]
     [InlineData("member count is unequal", "a=http://h1:1")]
     [InlineData("PeerURLs: no match found for existing member (9, [http://h1:1]), last resolver error (resolved urls: \"http://10.0.0.1:1\" != \"http://10.0.0.2:1\")", "a=http://h1:2,b=http://h2:1")]
-    public async Task Flags_and_cluster_must_name_the_same(string expected, string initialCluster)
+    public async Task Flags_and_cluster_must_list_the_same_members(string expected, string initialCluster)
     {
         var named = InitialCluster.Of(Parse("--initial-cluster", initialCluster));
         PeerMembers existing = Existing((7, ["http://h2:1"], false), (9, ["http://h1:1"], false));
@@ -120,7 +120,7 @@ public sealed class ClusterStartTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Who_joins_passes_over_a_member_that_has_not_heard_of_it_yet(bool removed)
+    public async Task Joining_member_skips_a_peer_that_does_not_know_it_yet(bool removed)
     {
         await using var rig = new LoopbackRig();
         Member[] members =
@@ -139,7 +139,7 @@ public sealed class ClusterStartTests
             "--initial-cluster", $"a={members[0].PeerUrls[0]},b={members[1].PeerUrls[0]},c=http://127.0.0.1:1");
         using var calls = new ReportCalls(options);
         (ClusterBootstrap bootstrap, _) = await ExistingCluster.JoinAsync(
-            calls.PartsWith(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance), TestContext.Current.CancellationToken);
+            calls.DependenciesWith(Microsoft.Extensions.Logging.Abstractions.NullLogger.Instance), TestContext.Current.CancellationToken);
         Assert.Equal((new MemberId(3), 7UL), (bootstrap.Self.Id, bootstrap.Self.ClusterId));
     }
 

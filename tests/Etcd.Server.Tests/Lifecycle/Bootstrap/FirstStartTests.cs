@@ -16,9 +16,9 @@ namespace Etcd.Server.Tests.Lifecycle.Bootstrap;
 /// </summary>
 public sealed class FirstStartTests
 {
-    private static readonly FirstStartAnswer Empty = new(IsEmpty: true, HasTakenPart: false);
-    private static readonly FirstStartAnswer HasData = new(IsEmpty: false, HasTakenPart: false);
-    private static readonly FirstStartAnswer KnowsIt = new(IsEmpty: false, HasTakenPart: true);
+    private static readonly FirstStartResponse Empty = new(IsEmpty: true, HasTakenPart: false);
+    private static readonly FirstStartResponse HasData = new(IsEmpty: false, HasTakenPart: false);
+    private static readonly FirstStartResponse KnowsIt = new(IsEmpty: false, HasTakenPart: true);
 
     private readonly SimDisk _disk = new();
     private readonly FakeTimeProvider _clock = new();
@@ -34,7 +34,7 @@ public sealed class FirstStartTests
         {
             int witnesses = FirstStartCheck.Witnesses(others);
             Assert.True(witnesses + 1 > (others + 1) / 2);
-            int mustAnswer = Enumerable.Range(0, others + 1).First(n => Decide(mayBeNew: true, [.. Enumerable.Repeat(HasData, n), .. new FirstStartAnswer?[others - n]]) == NextStep.Join);
+            int mustAnswer = Enumerable.Range(0, others + 1).First(n => Decide(mayBeNew: true, [.. Enumerable.Repeat(HasData, n), .. new FirstStartResponse?[others - n]]) == LifecycleStep.Join);
             Assert.True(witnesses + mustAnswer > others, $"with {others} others, {mustAnswer} answers may miss all {witnesses} that know");
             // Not more than the others need to go on without it.
             Assert.Equal((others / 2) + 1, mustAnswer);
@@ -44,13 +44,13 @@ public sealed class FirstStartTests
     [Fact]
     public void A_majority_of_empty_members_may_begin_but_only_if_the_rest_is_given_up()
     {
-        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, null, null));
-        Assert.Equal(NextStep.Wait, Decide(mayBeNew: false, Empty, null));
-        Assert.Equal(NextStep.Found, Decide(mayBeNew: true, Empty, null));
-        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, HasData, null));
-        Assert.Equal(NextStep.Found, Decide(mayBeNew: true, Empty, HasData));
-        Assert.Equal(NextStep.Replace, Decide(mayBeNew: true, Empty, KnowsIt));
-        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, Empty, HasData, null, null));
+        Assert.Equal(LifecycleStep.Wait, Decide(mayBeNew: true, null, null));
+        Assert.Equal(LifecycleStep.Wait, Decide(mayBeNew: false, Empty, null));
+        Assert.Equal(LifecycleStep.Found, Decide(mayBeNew: true, Empty, null));
+        Assert.Equal(LifecycleStep.Wait, Decide(mayBeNew: true, HasData, null));
+        Assert.Equal(LifecycleStep.Found, Decide(mayBeNew: true, Empty, HasData));
+        Assert.Equal(LifecycleStep.Replace, Decide(mayBeNew: true, Empty, KnowsIt));
+        Assert.Equal(LifecycleStep.Wait, Decide(mayBeNew: true, Empty, HasData, null, null));
     }
 
     /// <summary>
@@ -60,8 +60,8 @@ public sealed class FirstStartTests
     [Fact]
     public void Members_that_may_have_lost_their_data_are_no_witnesses()
     {
-        Assert.Equal(NextStep.Wait, Decide(mayBeNew: true, HasData, HasData, Empty, null));
-        Assert.Equal(NextStep.Join, Decide(mayBeNew: true, HasData, HasData, HasData, null));
+        Assert.Equal(LifecycleStep.Wait, Decide(mayBeNew: true, HasData, HasData, Empty, null));
+        Assert.Equal(LifecycleStep.Join, Decide(mayBeNew: true, HasData, HasData, HasData, null));
     }
 
     /// <summary>Otherwise an ordinary first start could hang.</summary>
@@ -72,8 +72,8 @@ public sealed class FirstStartTests
         {
             for (int empty = 0; empty <= others; empty++)
             {
-                FirstStartAnswer?[] answers = [.. Enumerable.Repeat(Empty, empty), .. Enumerable.Repeat(HasData, others - empty)];
-                Assert.Contains(Decide(mayBeNew: true, answers), (NextStep[])[NextStep.Found, NextStep.Join]);
+                FirstStartResponse?[] answers = [.. Enumerable.Repeat(Empty, empty), .. Enumerable.Repeat(HasData, others - empty)];
+                Assert.Contains(Decide(mayBeNew: true, answers), (LifecycleStep[])[LifecycleStep.Found, LifecycleStep.Join]);
             }
         }
     }
@@ -81,7 +81,7 @@ public sealed class FirstStartTests
     [Fact]
     public async Task Members_that_start_together_do_not_wait()
     {
-        Task<bool> asked = Check(Empty, Empty).MayTakePartAsync(Cancel);
+        Task<bool> asked = Check(Empty, Empty).MayParticipateAsync(Cancel);
         Assert.True(await asked);
         Assert.Equal(default, _clock.GetUtcNow() - _clock.Start);
     }
@@ -89,7 +89,7 @@ public sealed class FirstStartTests
     [Fact]
     public async Task An_absent_member_is_given_three_seconds()
     {
-        Task<bool> asked = Check(Empty, null).MayTakePartAsync(Cancel);
+        Task<bool> asked = Check(Empty, null).MayParticipateAsync(Cancel);
         while (!asked.IsCompleted)
             _clock.Advance(TimeSpan.FromMilliseconds(10));
 
@@ -99,10 +99,10 @@ public sealed class FirstStartTests
 
     /// <summary>One that has data and does not know this member proves nothing alone: it may be behind.</summary>
     [Fact]
-    public async Task The_log_says_once_who_is_waited_for()
+    public async Task Awaited_members_are_logged_once()
     {
         using var stop = new CancellationTokenSource();
-        Task<bool> asked = Check(HasData, null, null, null).MayTakePartAsync(stop.Token);
+        Task<bool> asked = Check(HasData, null, null, null).MayParticipateAsync(stop.Token);
         for (int i = 0; i < 1000; i++)
             _clock.Advance(TimeSpan.FromMilliseconds(10));
 
@@ -118,8 +118,8 @@ public sealed class FirstStartTests
     [Fact]
     public async Task A_member_that_told_of_its_start_counts_as_empty()
     {
-        new StartRecords(_disk, "/member", syncs: true).Answer(new FirstStartQuestion(new MemberId(1), "first"), isEmpty: true, isKnown: false);
-        Task<bool> asked = Check(HasData, null).MayTakePartAsync(Cancel);
+        new StartRecords(_disk, "/member", syncs: true).Answer(new FirstStartRequest(new MemberId(1), "first"), isEmpty: true, isKnown: false);
+        Task<bool> asked = Check(HasData, null).MayParticipateAsync(Cancel);
         while (!asked.IsCompleted)
             _clock.Advance(TimeSpan.FromMilliseconds(10));
 
@@ -130,8 +130,8 @@ public sealed class FirstStartTests
     [Fact]
     public async Task A_member_that_was_empty_is_asked_again()
     {
-        FirstStartAnswer?[] answers = [HasData, HasData, Empty, null];
-        Task<bool> asked = Check(answers).MayTakePartAsync(Cancel);
+        FirstStartResponse?[] answers = [HasData, HasData, Empty, null];
+        Task<bool> asked = Check(answers).MayParticipateAsync(Cancel);
         for (int i = 0; i < 1000; i++)
             _clock.Advance(TimeSpan.FromMilliseconds(10));
 
@@ -145,11 +145,11 @@ public sealed class FirstStartTests
 
     /// <summary>Its first question was answered before the crash; by now the others may have data, and one may be away.</summary>
     [Fact]
-    public async Task A_start_that_was_cut_off_goes_on()
+    public async Task Interrupted_start_resumes()
     {
         new StartRecords(_disk, "/member", syncs: true).Begin(new MemberId(9), "mine");
         SimDisk after = _disk.Crash(CrashKind.NothingUnsynced, new SimDiskOptions());
-        Assert.True(await Check(after, HasData, null).MayTakePartAsync(Cancel));
+        Assert.True(await Check(after, HasData, null).MayParticipateAsync(Cancel));
     }
 
     [Fact]
@@ -157,23 +157,23 @@ public sealed class FirstStartTests
     {
         var starts = new StartRecords(_disk, "/data/member", syncs: true);
         var member = new MemberId(0xabc);
-        Assert.False(starts.Answer(new FirstStartQuestion(member, ""), isEmpty: true, isKnown: false).HasTakenPart);
-        Assert.False(starts.Answer(new FirstStartQuestion(member, "one"), isEmpty: true, isKnown: false).HasTakenPart);
+        Assert.False(starts.Answer(new FirstStartRequest(member, ""), isEmpty: true, isKnown: false).HasTakenPart);
+        Assert.False(starts.Answer(new FirstStartRequest(member, "one"), isEmpty: true, isKnown: false).HasTakenPart);
         starts = new StartRecords(_disk.Crash(CrashKind.NothingUnsynced, new SimDiskOptions()), "/data/member", syncs: true);
-        Assert.False(starts.Answer(new FirstStartQuestion(member, "one"), isEmpty: false, isKnown: false).HasTakenPart);
-        Assert.True(starts.Answer(new FirstStartQuestion(member, "two"), isEmpty: false, isKnown: false).HasTakenPart);
-        Assert.True(starts.Answer(new FirstStartQuestion(member, ""), isEmpty: false, isKnown: false).HasTakenPart);
-        Assert.True(starts.Answer(new FirstStartQuestion(new MemberId(0xdef), "one"), isEmpty: false, isKnown: true).HasTakenPart);
+        Assert.False(starts.Answer(new FirstStartRequest(member, "one"), isEmpty: false, isKnown: false).HasTakenPart);
+        Assert.True(starts.Answer(new FirstStartRequest(member, "two"), isEmpty: false, isKnown: false).HasTakenPart);
+        Assert.True(starts.Answer(new FirstStartRequest(member, ""), isEmpty: false, isKnown: false).HasTakenPart);
+        Assert.True(starts.Answer(new FirstStartRequest(new MemberId(0xdef), "one"), isEmpty: false, isKnown: true).HasTakenPart);
     }
 
     /// <summary>Null is a member that has not answered.</summary>
-    private static NextStep Decide(bool mayBeNew, params FirstStartAnswer?[] answers) =>
-        LifecycleRules.Decide(new(), new UnusedIdFacts(answers.Length, [.. answers.OfType<FirstStartAnswer>()], Begun: 0, mayBeNew)).Step;
+    private static LifecycleStep Decide(bool mayBeNew, params FirstStartResponse?[] answers) =>
+        LifecycleRules.Decide(new(), new UnusedIdFacts(answers.Length, [.. answers.OfType<FirstStartResponse>()], Begun: 0, mayBeNew)).Step;
 
-    private FirstStartCheck Check(params FirstStartAnswer?[] answers) => Check(_disk, answers);
+    private FirstStartCheck Check(params FirstStartResponse?[] answers) => Check(_disk, answers);
 
-    private FirstStartCheck Check(SimDisk disk, params FirstStartAnswer?[] answers) => new(
-        new LifecycleParts(new(), disk, new Others(answers), Reports: null!, _clock, _log.Factory.CreateLogger("first start"))
+    private FirstStartCheck Check(SimDisk disk, params FirstStartResponse?[] answers) => new(
+        new LifecycleDependencies(new(), disk, new Others(answers), Reports: null!, _clock, _log.Factory.CreateLogger("first start"))
         {
             Starts = new StartRecords(disk, "/member", syncs: true),
         },
@@ -181,13 +181,13 @@ public sealed class FirstStartTests
         [.. answers.Select(static (_, i) => new Member(new MemberId((ulong)i + 1), [$"{i}"], IsLearner: false, "", []))],
         isNewCluster: true);
 
-    private sealed class Others(FirstStartAnswer?[] answers) : UnreachablePeers
+    private sealed class Others(FirstStartResponse?[] answers) : UnreachablePeers
     {
         private int _asked;
 
-        public override Task<FirstStartAnswer> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartQuestion question, CancellationToken cancellation) =>
-            answers[int.Parse(urls[0], System.Globalization.CultureInfo.InvariantCulture)] is { } answer
-                ? Task.FromResult(answer)
-                : Task.FromException<FirstStartAnswer>(new PeerCallException($"nobody answers question {++_asked}"));
+        public override Task<FirstStartResponse> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation) =>
+            answers[int.Parse(urls[0], System.Globalization.CultureInfo.InvariantCulture)] is { } response
+                ? Task.FromResult(response)
+                : Task.FromException<FirstStartResponse>(new PeerCallException($"nobody answers question {++_asked}"));
     }
 }

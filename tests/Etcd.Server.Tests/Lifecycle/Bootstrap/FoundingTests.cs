@@ -30,7 +30,7 @@ public sealed class FoundingTests
     }));
 
     [Fact]
-    public async Task Silence_means_wait()
+    public async Task Founding_waits_for_unresponsive_members()
     {
         await using var network = new Network();
         Node[] nodes = [network.Start("a"), network.Start("b")];
@@ -39,7 +39,7 @@ public sealed class FoundingTests
     }
 
     [Fact]
-    public async Task A_member_with_data_prevents_it_even_if_it_knows_nobody()
+    public async Task Member_with_data_prevents_founding_even_if_it_knows_no_peers()
     {
         await using var network = new Network();
         var c = ClusterBootstrap.New(Options("c", "abc"));
@@ -92,11 +92,11 @@ public sealed class FoundingTests
             DataDir = folder.File("a"),
             UnsafeNoFsync = true,
             AutoRestore = restores,
-            Archive = new ArchivePlace(isMissing ? folder.File("archive") : folder.Path, ""),
+            Archive = new ArchiveLocation(isMissing ? folder.File("archive") : folder.Path, ""),
         };
-        var parts = new LifecycleParts(options, OsFileSystem.Instance, Calls: null!, Reports: null!, new HurriedClock(), log);
+        var dependencies = new LifecycleDependencies(options, OsFileSystem.Instance, Calls: null!, Reports: null!, new HurriedClock(), log);
 
-        await new AutoBootstrap(parts, new ProcessStatus(parts)).RunAsync(static () => Task.CompletedTask, Cancel).WaitAsync(Patience, Cancel);
+        await new AutoBootstrap(dependencies, new ProcessStatus(dependencies)).RunAsync(static () => Task.CompletedTask, Cancel).WaitAsync(Patience, Cancel);
 
         Assert.Equal(restores && isMissing, log.Collector.Warnings.Any(static w => w.Contains("does not exist", StringComparison.Ordinal)));
     }
@@ -107,13 +107,13 @@ public sealed class FoundingTests
     {
         using var folder = new TempFolder();
         ServerOptions options = Options("a", "a") with { DataDir = folder.File("a"), UnsafeNoFsync = true, ElectionMilliseconds = 100 };
-        var parts = new LifecycleParts(options, OsFileSystem.Instance, Calls: null!, Reports: null!, TimeProvider.System, NullLogger.Instance);
-        long began = parts.Clock.GetTimestamp();
+        var dependencies = new LifecycleDependencies(options, OsFileSystem.Instance, Calls: null!, Reports: null!, TimeProvider.System, NullLogger.Instance);
+        long began = dependencies.Clock.GetTimestamp();
 
-        await new AutoBootstrap(parts, new ProcessStatus(parts)).RunAsync(static () => Task.CompletedTask, Cancel).WaitAsync(Patience, Cancel);
+        await new AutoBootstrap(dependencies, new ProcessStatus(dependencies)).RunAsync(static () => Task.CompletedTask, Cancel).WaitAsync(Patience, Cancel);
 
         // A slow machine only makes it longer.
-        Assert.InRange(parts.Clock.GetElapsedTime(began), TimeSpan.FromSeconds(3), TimeSpan.MaxValue);
+        Assert.InRange(dependencies.Clock.GetElapsedTime(began), TimeSpan.FromSeconds(3), TimeSpan.MaxValue);
     }
 
     private static string Url(string name) => $"https://{name}:2380";
@@ -152,7 +152,7 @@ public sealed class FoundingTests
         private readonly CancellationTokenSource _end = new();
         private readonly List<Task> _running = [];
 
-        public ConcurrentDictionary<string, Func<FirstStartQuestion, FirstStartAnswer>> Answers { get; } = new();
+        public ConcurrentDictionary<string, Func<FirstStartRequest, FirstStartResponse>> Answers { get; } = new();
 
         public Node Start(string name, string listed = "abc", int crashAt = 0)
         {
@@ -183,15 +183,15 @@ public sealed class FoundingTests
 
         public async Task<ClusterBootstrap> RunAsync(string directory, CancellationToken end)
         {
-            var parts = new LifecycleParts(
+            var dependencies = new LifecycleDependencies(
                 options with { DataDir = directory, UnsafeNoFsync = true }, OsFileSystem.Instance, this, Reports: null!, new HurriedClock(), NullLogger.Instance);
-            Status = new ProcessStatus(parts);
+            Status = new ProcessStatus(dependencies);
             try
             {
-                ClusterBootstrap founded = await new AutoBootstrap(parts, Status).RunAsync(ListenAsync, end);
-                Func<FirstStartQuestion, FirstStartAnswer> empty = network.Answers[Url(options.Name)];
+                ClusterBootstrap founded = await new AutoBootstrap(dependencies, Status).RunAsync(ListenAsync, end);
+                Func<FirstStartRequest, FirstStartResponse> empty = network.Answers[Url(options.Name)];
                 network.Answers[Url(options.Name)] = question => empty(question) with { IsEmpty = false };
-                return founded with { Starts = parts.Starts };
+                return founded with { Starts = dependencies.Starts };
             }
             catch (EndOfStreamException)
             {
@@ -208,8 +208,8 @@ public sealed class FoundingTests
             return Task.CompletedTask;
         }
 
-        public override Task<FirstStartAnswer> AskFirstStartAsync(
-            IReadOnlyList<string> urls, FirstStartQuestion question, CancellationToken cancellation)
+        public override Task<FirstStartResponse> AskFirstStartAsync(
+            IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation)
         {
             if (Interlocked.Increment(ref _questions) == crashAt)
                 throw new EndOfStreamException("the crash");

@@ -19,7 +19,7 @@ public sealed class RecoveryPlanTests
     [InlineData(2, 50, 2, 60, 3, 55, "archive")]
     public void The_newest_log_wins(ulong term1, ulong index1, ulong term2, ulong index2, ulong archivedTerm, ulong archivedIndex, string source)
     {
-        Sighting[] members = [Running(1, term1, index1), Running(2, term2, index2), Empty(3), Silent(4), Silent(5)];
+        ProbeResult[] members = [Running(1, term1, index1), Running(2, term2, index2), Empty(3), Silent(4), Silent(5)];
 
         RecoveryPlan plan = Plan(members, Archive(archivedTerm, archivedIndex));
 
@@ -32,9 +32,9 @@ public sealed class RecoveryPlanTests
     [Fact]
     public void A_member_of_another_history_is_never_ranked_by_its_log_or_by_the_ids_that_it_has_removed()
     {
-        Sighting stray = Running(2, term: 1_000_001, index: 1_000_000_050, removed: [1]);
+        ProbeResult stray = Running(2, term: 1_000_001, index: 1_000_000_050, removed: [1]);
         stray = stray with { Report = stray.Report! with { Terms = "f4241:3b9aca01:3b9aca32:b", Revision = 1_000_000_007, LastWrite = 60 } };
-        Sighting[] members = [Running(1, term: 9, index: 60), stray];
+        ProbeResult[] members = [Running(1, term: 9, index: 60), stray];
 
         Refuses("--keep m2: revision 1000000007, last write at 1970-01-01T00:01:00Z. Loses the writes that only m1 has", () => Plan(members, null));
         RecoveryPlan plan = Plan(members, null, new() { Keep = "m1" });
@@ -48,7 +48,7 @@ public sealed class RecoveryPlanTests
     [InlineData("Removed")]
     public void Writes_on_both_sides_of_a_fork_are_counted_and_need_a_choice(string state)
     {
-        Sighting member = Running(1, 3, 320);
+        ProbeResult member = Running(1, 3, 320);
         member = member with { Report = member.Report! with { Condition = Enum.Parse<MemberState>(state), Revision = 310, LastWrite = 200 } };
         ArchiveEnd archive = Archive(2, 13) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 10, Second: 100) } };
 
@@ -62,7 +62,7 @@ public sealed class RecoveryPlanTests
     [Fact]
     public void The_archive_wins_over_a_longer_log_without_writes_of_its_own()
     {
-        Sighting behind = Running(1, 3, 90);
+        ProbeResult behind = Running(1, 3, 90);
         behind = behind with { Report = behind.Report! with { Revision = 10, LastWrite = 100 } };
 
         RecoveryPlan plan = Plan([behind], Archive(2, 60) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 8, Second: 100) } });
@@ -72,9 +72,9 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void Damaged_data_is_no_source()
+    public void Corrupt_data_is_not_used_as_a_source()
     {
-        Sighting damaged = Running(1, 2, 60);
+        ProbeResult damaged = Running(1, 2, 60);
         damaged = damaged with { Report = damaged.Report! with { Condition = MemberState.Damaged } };
 
         Assert.Equal("m2", Plan([damaged, Running(2, 2, 50)], null).First.Name);
@@ -82,10 +82,10 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void Doubt_is_refused()
+    public void Ambiguous_recovery_is_refused()
     {
         Refuses("a quorum responds: m1, m2, m3", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Running(2, 2, 5), Running(3, 2, 5)], []));
-        Refuses("m2: cannot report", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Silent(2) with { IsUnable = true }], ["m2"]));
+        Refuses("m2: cannot report", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Silent(2) with { IsUnsupported = true }], ["m2"]));
         Refuses("no member \"m7\"", () => RecoveryPlan.RequireLost([Running(1, 2, 5), Silent(2)], ["m7"]));
         Refuses("no member responds", () => RecoveryPlan.RequireLost([Silent(1)], ["m1"]));
         Refuses("no response from m3", () => RecoveryPlan.RequireNamed([Running(1, 2, 5), Silent(2), Silent(3)], ["m2"]));
@@ -94,23 +94,23 @@ public sealed class RecoveryPlanTests
     [Fact]
     public void An_earlier_revision_is_taken_only_if_no_survivor_has_more()
     {
-        Sighting survivor = Running(1, 2, 5);
+        ProbeResult survivor = Running(1, 2, 5);
         survivor = survivor with { Report = survivor.Report! with { Revision = 3, Unapplied = 1 } };
 
         Refuses("may have more than revision 3", () => Plan([survivor], Archive(2, 9), new() { To = 3 }));
         Assert.Equal(4, Plan([survivor], Archive(2, 9), new() { To = 4 }).Order.To);
     }
 
-    private static RecoveryPlan Plan(Sighting[] members, ArchiveEnd? archive, RecoverOptions? choice = null) =>
+    private static RecoveryPlan Plan(ProbeResult[] members, ArchiveEnd? archive, RecoverOptions? choice = null) =>
         RecoveryPlan.Of(members, archive, choice ?? new(), newMember: 9);
 
     private static void Refuses(string why, Action plan) => Assert.Contains(why, Assert.Throws<RecoveryException>(plan).Message, StringComparison.Ordinal);
 
-    private static Sighting Silent(int id) => new($"m{id}", [], null);
+    private static ProbeResult Silent(int id) => new($"m{id}", [], null);
 
-    private static Sighting Empty(int id) => Silent(id) with { Report = new MemberReport(MemberState.Waiting) };
+    private static ProbeResult Empty(int id) => Silent(id) with { Report = new MemberReport(MemberState.Waiting) };
 
-    private static Sighting Running(int id, ulong term, ulong index, ulong[]? removed = null) => Silent(id) with
+    private static ProbeResult Running(int id, ulong term, ulong index, ulong[]? removed = null) => Silent(id) with
     {
         Report = new MemberReport(MemberState.Running)
         {
@@ -128,7 +128,7 @@ public sealed class RecoveryPlanTests
     private static ArchiveEnd Archive(ulong term, ulong index)
     {
         var timeline = new Timeline(
-            new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)), [new StateName(new LogIndex(index), (long)index, 1, new MemberId(1))], []);
+            new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)), [new FullStateName(new LogIndex(index), (long)index, 1, new MemberId(1))], []);
         return new ArchiveEnd(new Lineage(timeline.Name, [timeline]), timeline, new Term(term));
     }
 }

@@ -70,11 +70,11 @@ public sealed class CommittedTermsTests : IDisposable
         }
 
         static HistoryCheck CheckOf(ulong id, CommittedTerms terms) =>
-            new(new MemberId(id), terms, new ClusterState(clusterId: 1), static facts => Assert.Fail($"{facts}"), NullLogger.Instance);
+            new(new MemberId(id), terms, new ClusterState(clusterId: 1), static lifecycleFacts => Assert.Fail($"{lifecycleFacts}"), NullLogger.Instance);
     }
 
     [Fact]
-    public void A_file_that_is_damaged_or_ahead_of_the_log_proves_nothing_wrong()
+    public void A_file_that_is_corrupt_or_ahead_of_the_log_proves_nothing_wrong()
     {
         var random = new Random(1);
         Entry[] common = Continue([], random, 20);

@@ -34,7 +34,7 @@ public sealed class IncarnationsTests
     [Fact]
     public void An_announced_start_is_no_incarnation()
     {
-        Starts.Answer(new FirstStartQuestion(new MemberId(2), "abandoned"), isEmpty: true, isKnown: false);
+        Starts.Answer(new FirstStartRequest(new MemberId(2), "abandoned"), isEmpty: true, isKnown: false);
         Assert.True(Start().Admits("2=b"));
         Start().Learn("2=b");
         Assert.Equal("1=-,2=b", Start().Header);

@@ -109,7 +109,7 @@ public sealed class DowngradeTests
     }
 
     [Fact]
-    public async Task One_that_is_cancelled_leaves_the_version_as_it_was()
+    public async Task Downgrade_survives_a_restart_and_canceling_it_restores_the_version()
     {
         await using InProcessCluster cluster = await StartAsync(1);
         RunningMember member = cluster["m1"];

@@ -15,7 +15,7 @@ public sealed class ExportTests
     private const string Manifest = "/data/member/store/MANIFEST";
     private const string Segment = "/data/member/wal/0000000000000000-0000000000000000.wal";
 
-    private static readonly Found Whole = new(12433, 4145871619, 2575, 1, 2, "default 1");
+    private static readonly ObservedMemberState Whole = new(12433, 4145871619, 2575, 1, 2, "default 1");
 
     private readonly List<string> _told = [];
 
@@ -26,35 +26,35 @@ public sealed class ExportTests
     [InlineData("4a210bdd", 1000000115, 1726322636)]
     [InlineData("6b9eacd3", 28, 3154229121)]
     [InlineData("etcd-cut-3.7.1", 265, 2713075548)]
-    public void A_sound_folder_is_exported_whole_and_not_touched(string name, long revision, uint hash)
+    public void Intact_data_directory_is_exported_completely_and_left_unchanged(string name, long revision, uint hash)
     {
-        SimDisk disk = LeftFolder.Load(name);
-        Found found = Export(disk);
-        Assert.Equal((revision, hash), (found.Revision, found.Hash));
+        SimDisk disk = RecordedDataDirectory.Load(name);
+        ObservedMemberState memberState = Export(disk);
+        Assert.Equal((revision, hash), (memberState.Revision, memberState.Hash));
         Assert.Contains("no corruption found", Assert.Single(_told), StringComparison.Ordinal);
         Assert.Equal(["backup.db", "data"], disk.List("/"));
-        Assert.Equal(found, LeftFolder.Start(disk));
+        Assert.Equal(memberState, RecordedDataDirectory.Start(disk));
     }
 
     [Fact]
-    public void A_damaged_page_costs_its_records_which_are_named()
+    public void Corrupt_page_loses_only_its_records_which_are_reported()
     {
-        SimDisk disk = LeftFolder.Load("89f29ba");
+        SimDisk disk = RecordedDataDirectory.Load("89f29ba");
         disk.FlipBits(Records, 100_000, 1);
-        Found found = Export(disk);
+        ObservedMemberState memberState = Export(disk);
         int lost = _told.Count(line => line.Contains("corrupt: key \"k/0", StringComparison.Ordinal));
         Assert.InRange(lost, 1, 200);
-        Assert.Equal(Whole.Revision, found.Revision);
-        Assert.InRange(found.Keys, Whole.Keys - lost, Whole.Keys);
-        Assert.Equal((Whole.Leases, Whole.Users, Whole.Members), (found.Leases, found.Users, found.Members));
+        Assert.Equal(Whole.Revision, memberState.Revision);
+        Assert.InRange(memberState.Keys, Whole.Keys - lost, Whole.Keys);
+        Assert.Equal((Whole.Leases, Whole.Users, Whole.Members), (memberState.Leases, memberState.Users, memberState.Members));
     }
 
     [Theory]
     [InlineData(0)]
     [InlineData(-20)]
-    public void A_damaged_head_or_index_costs_nothing(int offset)
+    public void Corrupt_header_or_index_loses_no_data(int offset)
     {
-        SimDisk disk = LeftFolder.Load("89f29ba");
+        SimDisk disk = RecordedDataDirectory.Load("89f29ba");
         disk.FlipBits(Records, offset < 0 ? disk.ReadAll(Records).Length + offset : offset, 1);
         Assert.Equal(Whole, Export(disk));
         Assert.Equal(2, _told.Count);
@@ -63,33 +63,33 @@ public sealed class ExportTests
     [Fact]
     public void One_manifest_is_enough()
     {
-        SimDisk disk = LeftFolder.Load("89f29ba");
+        SimDisk disk = RecordedDataDirectory.Load("89f29ba");
         disk.FlipBits(Manifest, 100, 1);
         Assert.Equal(Whole, Export(disk));
     }
 
     [Fact]
-    public void A_damaged_log_counts_up_to_there()
+    public void Corrupt_log_is_exported_up_to_the_corruption()
     {
-        SimDisk disk = LeftFolder.Load("89f29ba");
+        SimDisk disk = RecordedDataDirectory.Load("89f29ba");
         disk.FlipBits(Segment, LogBytes.EndOfEntry(disk.ReadAll(Segment), 12_400) + 20, 1);
-        Found found = Export(disk);
-        Assert.InRange(found.Revision, 12_300, 12_432);
+        ObservedMemberState memberState = Export(disk);
+        Assert.InRange(memberState.Revision, 12_300, 12_432);
         Assert.Contains(_told, line => line.Contains("corrupt: the log after index 12400", StringComparison.Ordinal));
     }
 
     [Fact]
-    public void What_is_there_is_not_replaced()
+    public void Existing_output_is_not_overwritten()
     {
-        SimDisk disk = LeftFolder.Load("89f29ba");
+        SimDisk disk = RecordedDataDirectory.Load("89f29ba");
         disk.Place(File, [1]);
         Assert.Contains("exists", Assert.Throws<IOException>(() => Export(disk)).Message, StringComparison.Ordinal);
         Assert.Equal([1], disk.ReadAll(File));
     }
 
-    private Found Export(SimDisk disk)
+    private ObservedMemberState Export(SimDisk disk)
     {
         ExportCommand.Run(File, new ExportOptions { DataDir = "/data" }, disk, _told.Add);
-        return LeftFolder.Read(disk.ReadAll(File));
+        return RecordedDataDirectory.Read(disk.ReadAll(File));
     }
 }

@@ -26,9 +26,9 @@ public sealed class SnapshotRestoreTests
     [InlineData(CrashKind.EverythingUnsynced, true)]
     [InlineData(CrashKind.Torn, false)]
     [InlineData(CrashKind.Torn, true)]
-    public void A_crash_leaves_the_whole_or_what_does_not_start(CrashKind kind, bool forEtcd)
+    public void Crash_leaves_a_complete_restore_or_a_directory_that_does_not_start(CrashKind kind, bool forEtcd)
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Put("a", "b");
         byte[] backup = bench.Export();
         int refused = 0;

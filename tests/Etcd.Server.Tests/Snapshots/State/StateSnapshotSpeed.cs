@@ -16,7 +16,7 @@ public sealed class StateSnapshotSpeed(ITestOutputHelper output)
 
     [Fact]
     [Trait("Category", "Slow")]
-    public void A_million_keys()
+    public void Measure_export_and_import_of_a_million_keys()
     {
         string path = Path.Combine(Path.GetTempPath(), $"snapshot-{Environment.ProcessId}.db");
         try
@@ -31,7 +31,7 @@ public sealed class StateSnapshotSpeed(ITestOutputHelper output)
 
     private void Measure(string path)
     {
-        var source = new StateBench();
+        var source = new StateHarness();
         byte[] value = new byte[256];
         for (int i = 0; i < Keys;)
         {
@@ -70,7 +70,7 @@ public sealed class StateSnapshotSpeed(ITestOutputHelper output)
             pinned.Dispose();
 
             before = Settled();
-            var copy = new StateBench();
+            var copy = new StateHarness();
             began = Stopwatch.GetTimestamp();
             cpu = Environment.CpuUsage.TotalTime;
             using (IDataFile file = OsFileSystem.Instance.Open(path, FileOpenMode.Read))

@@ -27,8 +27,8 @@ public sealed class StateSnapshotTests
     [Trait("Category", "Random")]
     public void A_state_that_was_installed_behaves_as_the_one_that_was_exported() => Seeded.EachRandom(50, random =>
     {
-        var source = new StateBench();
-        var copy = new StateBench();
+        var source = new StateHarness();
+        var copy = new StateHarness();
         source.RandomCommands(random, random.Next(200));
         copy.RandomCommands(new Random(random.Next()), random.Next(50));
         for (int round = 0; round < 3; round++)
@@ -46,14 +46,14 @@ public sealed class StateSnapshotTests
             copy.RandomCommands(new Random(seed), count);
             source.Finish();
             copy.Finish();
-            StateBench.AssertSame(source, copy);
+            StateHarness.AssertSame(source, copy);
         }
     });
 
     [Fact]
-    public void What_is_written_after_the_pin_is_not_in_the_export()
+    public void Writes_after_the_pin_are_not_exported()
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Put("a", "1");
         bench.Put("b", "1");
         byte[] before = bench.Export();
@@ -63,13 +63,13 @@ public sealed class StateSnapshotTests
         bench.Put("c", "1");
         bench.Apply(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = 4 } });
         bench.Finish();
-        Assert.Equal(before, StateBench.Write(pinned));
+        Assert.Equal(before, StateHarness.Write(pinned));
     }
 
     [Fact]
     public void Empty_state_has_all_buckets()
     {
-        byte[] file = new StateBench().Export();
+        byte[] file = new StateHarness().Export();
         var reader = new BoltReader(new MemoryStream(file));
         Assert.Equal(
             ["alarm", "auth", "authRoles", "authUsers", "cluster", "key", "lease", "members", "members_removed", "meta"], reader.Buckets);
@@ -79,7 +79,7 @@ public sealed class StateSnapshotTests
     [Fact]
     public void Records_have_etcds_bytes()
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Apply(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 7, TTL = 60 } });
         bench.Apply(new InternalRaftRequest
         {
@@ -119,12 +119,12 @@ public sealed class StateSnapshotTests
 
     /// <summary>etcd would renew a lease only for the remaining time that is recorded.</summary>
     [Fact]
-    public void In_a_users_snapshot_leases_have_all_of_their_time()
+    public void Leases_in_a_user_snapshot_have_their_full_TTL()
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         GrantAndCheckpoint(bench);
-        using StateExport export = ((StateExport)bench.Pin()).WithWholeLeases();
-        Assert.Contains("lease 0000000000000007=080710E807", Describe(new BoltReader(new MemoryStream(StateBench.Write(export)))));
+        using StateExport export = ((StateExport)bench.Pin()).WithLeaseTtlsReset();
+        Assert.Contains("lease 0000000000000007=080710E807", Describe(new BoltReader(new MemoryStream(StateHarness.Write(export)))));
     }
 
     [Theory]
@@ -134,12 +134,12 @@ public sealed class StateSnapshotTests
     [InlineData("3.6.0", null, 30)]
     public void A_snapshot_that_may_reach_etcd_3_5_has_remaining_TTLs_only_on_request(string version, bool? featureGate, long remaining)
     {
-        StateBench sender = new(leases: new() { Checkpoints = featureGate }), receiver = new(leases: new() { Checkpoints = featureGate });
+        StateHarness sender = new(leases: new() { Checkpoints = featureGate }), receiver = new(leases: new() { Checkpoints = featureGate });
         sender.Apply(new InternalRaftRequest { ClusterVersionSet = new ClusterVersionSetRequest { Ver = version } });
         GrantAndCheckpoint(sender);
         using var sent = (StateExport)sender.Pin();
 
-        receiver.Machine.Install(new MemoryStream(StateBench.Write(sent)), sent.Index, sent.Term);
+        receiver.Machine.Install(new MemoryStream(StateHarness.Write(sent)), sent.Index, sent.Term);
 
         Assert.Equal(remaining, Assert.Single(receiver.Leases.Records()).RemainingSeconds);
         using var received = (StateExport)receiver.Pin();
@@ -149,7 +149,7 @@ public sealed class StateSnapshotTests
     [Fact]
     public void Below_3_6_the_store_says_no_version()
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Cluster.Put(new Member(new MemberId(0xab), ["http://h:2380"], IsLearner: false, "m0", []));
         bench.Apply(new InternalRaftRequest { ClusterVersionSet = new ClusterVersionSetRequest { Ver = "3.5.0" } });
         var reader = new BoltReader(new MemoryStream(bench.Export()));
@@ -160,9 +160,9 @@ public sealed class StateSnapshotTests
     [Fact]
     public void A_downgrade_is_part_of_the_state_while_it_goes_on_and_afterwards()
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Apply(new InternalRaftRequest { DowngradeInfoSet = new DowngradeInfoSetRequest { Enabled = true, Ver = "3.6.0" } });
-        var other = new StateBench();
+        var other = new StateHarness();
         other.Install(bench.Export());
         Assert.Equal("3.6.0", other.Cluster.Current.Downgrade!.Target);
         Assert.Contains("""cluster downgrade={"target-version":"3.6.0","enabled":true}""", Describe(new BoltReader(new MemoryStream(other.Export()))));
@@ -173,9 +173,9 @@ public sealed class StateSnapshotTests
     }
 
     [Fact]
-    public void What_no_room_holds_is_kept_and_written_again()
+    public void Unknown_data_is_preserved_and_exported_again()
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         byte[] user = new User { Name = ByteString.CopyFromUtf8("root") }.ToByteArray();
         byte[] file = Rewrite(bench.Export(), t =>
         {
@@ -186,7 +186,7 @@ public sealed class StateSnapshotTests
             t.Set("newBucket", "k", [8]);
         });
 
-        var other = new StateBench();
+        var other = new StateHarness();
         other.Install(file);
         other.Put("x", "y");
         var reader = new BoltReader(new MemoryStream(other.Export()));
@@ -201,7 +201,7 @@ public sealed class StateSnapshotTests
     [Fact]
     public void A_bumped_revision_is_history_without_a_key()
     {
-        var source = new StateBench();
+        var source = new StateHarness();
         source.Put("a", "1");
         byte[] bumped = Rewrite(source.Export(), t =>
         {
@@ -209,7 +209,7 @@ public sealed class StateSnapshotTests
             t.Set("meta", "scheduledCompactRev", StateBuckets.RevisionMark(10_000_000_000));
         });
 
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Install(bumped);
         bench.Finish();
         Assert.Equal(10_000_000_000, bench.Store.CurrentRevision);
@@ -227,7 +227,7 @@ public sealed class StateSnapshotTests
         // The mark goes through further compactions, exports and imports, and counts in the hash.
         bench.Apply(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = 10_000_000_001 } });
         bench.Finish();
-        var again = new StateBench();
+        var again = new StateHarness();
         again.Install(bench.Export());
         again.Finish();
         Assert.Equal(bench.Export(), again.Export());
@@ -236,16 +236,16 @@ public sealed class StateSnapshotTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void A_state_that_is_damaged_replaces_nothing() => InstallDamaged(seeds: 5);
+    public void Corrupt_state_replaces_nothing() => InstallDamaged(seeds: 5);
 
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "CI")]
-    public void Many_damaged_states_replace_nothing() => InstallDamaged(seeds: 40);
+    public void Many_corrupt_states_replace_nothing() => InstallDamaged(seeds: 40);
 
     private static void InstallDamaged(int seeds) => Seeded.EachRandom(seeds, random =>
     {
-        var source = new StateBench();
+        var source = new StateHarness();
         source.RandomCommands(random, 60);
         byte[] good = source.Export();
         for (int round = 0; round < 40; round++)
@@ -253,7 +253,7 @@ public sealed class StateSnapshotTests
             byte[] bad = [.. good];
             int page = random.Next(bad.Length / 4096);
             bad[(page * 4096) + random.Next(random.Next(2) == 0 ? 200 : 4096)] ^= (byte)(1 << random.Next(8));
-            var bench = new StateBench();
+            var bench = new StateHarness();
             bench.Put("mine", "stays");
             byte[] before = bench.Export();
             try
@@ -270,11 +270,11 @@ public sealed class StateSnapshotTests
     [Fact]
     public void Watches_go_on_in_the_installed_state_or_end_as_compacted()
     {
-        var source = new StateBench();
+        var source = new StateHarness();
         for (int i = 0; i < 8; i++)
             source.Put("a", $"{i}");
 
-        var bench = new StateBench();
+        var bench = new StateHarness();
         var hub = new WatchHub(bench.Store, new FakeTimeProvider(), static () => { });
         bench.Store.ConnectSink(hub);
         bench.Put("a", "0");
@@ -304,13 +304,13 @@ public sealed class StateSnapshotTests
     {
         byte[][] states = [.. ((string[])["x", "y"]).Select(value =>
         {
-            var source = new StateBench();
+            var source = new StateHarness();
             for (int i = 0; i < 300; i++)
                 source.Put($"k{i:d3}", value);
 
             return source.Export();
         })];
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Install(states[0]);
         bool done = false;
         long reads = 0;
@@ -338,12 +338,12 @@ public sealed class StateSnapshotTests
     [Fact]
     public void The_hash_of_a_compaction_that_began_elsewhere_is_not_kept()
     {
-        var source = new StateBench();
+        var source = new StateHarness();
         for (int i = 0; i < 5; i++)
             source.Put("a", $"{i}");
 
         source.Apply(new InternalRaftRequest { Compaction = new CompactionRequest { Revision = 4 } });
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Install(source.Export());
         Assert.True(bench.Machine.NeedsMaintenance);
         bench.Finish();
@@ -354,21 +354,21 @@ public sealed class StateSnapshotTests
     }
 
     [Fact]
-    public void A_length_that_is_believed_too_early_costs_nothing()
+    public void Snapshot_with_a_malformed_key_record_is_rejected()
     {
         // A value that says it is larger than its record, a key without end: the records are checked, not only the pages.
         foreach (byte[] record in (byte[][])[[0x0A, 200, 1, (byte)'a'], [0x0A, 1], [0x12, 1], [0x0A, 1, (byte)'a', 0x10, 0], [0x0A, 0x81, 0x00, (byte)'a'], [0xFF]])
         {
-            byte[] file = Rewrite(new StateBench().Export(), t => t.Set("key", RevisionKey(2), record));
-            InvalidDataException error = Assert.Throws<InvalidDataException>(() => new StateBench().Install(file));
+            byte[] file = Rewrite(new StateHarness().Export(), t => t.Set("key", RevisionKey(2), record));
+            InvalidDataException error = Assert.Throws<InvalidDataException>(() => new StateHarness().Install(file));
             Assert.Contains("bucket \"key\"", error.Message, StringComparison.Ordinal);
         }
     }
 
     [Fact]
-    public void Members_are_told_in_the_form_of_the_old_store()
+    public void Members_are_exported_in_the_v2_store_format()
     {
-        var bench = new StateBench();
+        var bench = new StateHarness();
         bench.Cluster.Put(new Member(new MemberId(0xab), ["http://h:2380"], IsLearner: false, "m0", ["http://h:2379"]));
         bench.Cluster.Put(new Member(new MemberId(0xef), ["http://j:2380"], IsLearner: true, "", []));
         bench.Cluster.Remove(new MemberId(0xcd));
@@ -467,7 +467,7 @@ public sealed class StateSnapshotTests
         return Encoding.ASCII.GetString(bytes);
     }
 
-    private static void GrantAndCheckpoint(StateBench bench)
+    private static void GrantAndCheckpoint(StateHarness bench)
     {
         bench.Apply(new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 7, TTL = 1000 } });
         bench.Apply(new InternalRaftRequest

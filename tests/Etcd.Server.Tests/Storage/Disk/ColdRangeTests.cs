@@ -39,7 +39,7 @@ public sealed class ColdRangeTests
     }
 
     [Fact]
-    public void What_was_put_is_read_at_both_revisions()
+    public void Written_values_are_read_at_both_revisions()
     {
         using var rig = new DiskRig(_disk);
         Check(rig.Store, _second, 0);
@@ -62,7 +62,7 @@ public sealed class ColdRangeTests
     }
 
     [Fact]
-    public void Neighbours_are_read_in_one_go()
+    public void Adjacent_records_are_read_together()
     {
         using var rig = new DiskRig(_disk);
         long before = _disk.Reads;
@@ -76,7 +76,7 @@ public sealed class ColdRangeTests
     }
 
     [Fact]
-    public void An_answer_takes_the_memory_of_its_records()
+    public void A_response_takes_the_memory_of_its_records()
     {
         using var rig = new DiskRig(_disk);
         var result = new RangeResult();
@@ -95,7 +95,7 @@ public sealed class ColdRangeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public void A_read_that_must_not_wait_answers_just_when_it_needs_no_disk(bool isCached)
+    public void Nonblocking_read_succeeds_only_without_disk_access(bool isCached)
     {
         using var rig = new DiskRig(_disk);
         _disk.IsCached = isCached;
@@ -122,7 +122,7 @@ public sealed class ColdRangeTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void A_read_that_must_not_wait_gives_the_answer_of_one_that_may() => Seeded.EachRandom(1, random =>
+    public void Nonblocking_read_matches_a_blocking_read() => Seeded.EachRandom(1, random =>
     {
         using var rig = new DiskRig(_disk);
         _disk.IsCached = true;
@@ -155,7 +155,7 @@ public sealed class ColdRangeTests
     });
 
     [Fact]
-    public void A_read_that_must_not_wait_leaves_a_damaged_page_to_one_that_may()
+    public void Nonblocking_read_leaves_a_corrupt_page_to_a_blocking_read()
     {
         _disk.FlipBits(FirstFile(), 100_000, 4);
         using var rig = new DiskRig(_disk);
@@ -180,7 +180,7 @@ public sealed class ColdRangeTests
     }
 
     [Fact]
-    public void A_damaged_page_is_found_by_a_long_range_and_named()
+    public void A_corrupt_page_is_found_by_a_long_range_and_named()
     {
         string path = FirstFile();
         _disk.FlipBits(path, 100_000, 4);

@@ -4,7 +4,7 @@ using Etcd.Server.Admission;
 using Etcd.Server.Io;
 using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
-using Etcd.Server.Storage.Damage;
+using Etcd.Server.Storage.Corruption;
 using Etcd.Server.Storage.Disk;
 
 namespace Etcd.Server.Tests.Storage.Disk;
@@ -49,7 +49,7 @@ internal sealed class DiskRig : IStoreEvents, IDisposable
 
     void IStoreEvents.OnCheckpoint(CheckpointMark mark) => Durable = mark.Index.Value;
 
-    void IStoreEvents.OnDamage(StoreDamage damage) => Damages.Add(damage);
+    void IStoreEvents.OnCorruption(StoreCorruption damage) => Damages.Add(damage);
 
     void IStoreEvents.OnHistoryReleased() => Releases++;
 
@@ -59,7 +59,7 @@ internal sealed class DiskRig : IStoreEvents, IDisposable
     public int Releases { get; private set; }
 
     /// <summary>What was found damaged.</summary>
-    public List<StoreDamage> Damages { get; } = [];
+    public List<StoreCorruption> Damages { get; } = [];
 
     /// <summary>The folder, taken.</summary>
     public StoreFolder Taken => _folder;

@@ -47,7 +47,7 @@ public sealed class ImportMergeTests
         long before = import.Index.Slabs.ReservedBytes;
         var merge = new ImportMerge(new MvccStore(), import);
         foreach (string key in keys)
-            merge.Erase(StoreHelp.Bytes(key));
+            merge.Erase(StoreTestExtensions.Bytes(key));
 
         Assert.Equal(before, import.Index.Slabs.ReservedBytes);
     }
@@ -106,9 +106,9 @@ public sealed class ImportMergeTests
             foreach (int key in Enumerable.Range(random.Next(80), random.Next(1, 4)))
             {
                 if (random.Next(5) == 0)
-                    txn.DeleteRange(StoreHelp.Bytes($"k{key}"), default);
+                    txn.DeleteRange(StoreTestExtensions.Bytes($"k{key}"), default);
                 else
-                    txn.Put(StoreHelp.Bytes($"k{key}"), StoreHelp.Bytes($"{seed} {i}".PadRight(valueBytes)), new LeaseId(random.Next(2)));
+                    txn.Put(StoreTestExtensions.Bytes($"k{key}"), StoreTestExtensions.Bytes($"{seed} {i}".PadRight(valueBytes)), new LeaseId(random.Next(2)));
             }
 
             txn.End();

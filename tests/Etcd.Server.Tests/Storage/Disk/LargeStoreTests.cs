@@ -55,7 +55,7 @@ public sealed class LargeStoreTests : IDisposable
     [InlineData(0)]
     [InlineData(20)]
     [Trait("Category", "CI")]
-    public void A_damaged_or_missing_trailer_is_bypassed(int offset)
+    public void A_corrupt_or_missing_trailer_is_bypassed(int offset)
     {
         ExtentPlace first = _rig.Taken.Current!.Extents[0].Place;
         ExtentPlace last = _rig.Taken.Current.Extents[^1].Place;
@@ -70,7 +70,7 @@ public sealed class LargeStoreTests : IDisposable
     }
 
     [Fact]
-    public void The_hash_that_a_client_requests_still_finds_damaged_values()
+    public void The_hash_that_a_client_requests_still_finds_corrupt_values()
     {
         _disk.FlipBits(File, 4000, 1);
 

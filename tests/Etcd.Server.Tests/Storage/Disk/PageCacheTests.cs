@@ -44,7 +44,7 @@ public sealed class PageCacheTests
     }
 
     [Fact]
-    public void A_page_that_is_read_again_much_later_gets_no_place()
+    public void Page_that_is_reread_much_later_is_not_cached()
     {
         ReadPages(0, 30);
         Assert.Equal(60, ReadsOf(() =>

@@ -51,10 +51,10 @@ public sealed class PinnedRecordsTests : IDisposable
     [Theory]
     [MemberData(nameof(Queries))]
     [Trait("Category", "CI")]
-    public void The_pieces_are_the_answer(string target, int limit, bool descends)
+    public void Chunks_add_up_to_the_full_response(string target, int limit, bool descends)
     {
         RangeResult whole = Read(long.MaxValue, Query());
-        RangeResult pinned = Read(PinnedRecords.PieceBytes, Query());
+        RangeResult pinned = Read(PinnedRecords.ChunkBytes, Query());
         Assert.Equal((whole.Count, whole.More, whole.Revision), (pinned.Count, pinned.More, pinned.Revision));
         Assert.True(pinned.Kvs.IsEmpty);
         Assert.Equal((whole.Kvs.Length, whole.KvBytes), (pinned.Pinned!.Count, pinned.Pinned.Bytes));
@@ -69,12 +69,12 @@ public sealed class PinnedRecordsTests : IDisposable
     }
 
     [Fact]
-    public void What_happens_meanwhile_changes_nothing_of_it()
+    public void Concurrent_changes_do_not_affect_a_pinned_response()
     {
         RangeResult whole = Read(long.MaxValue, All());
         byte[][] expected = [.. whole.Kvs.ToArray().Select(kv => kv.ToArray())];
         whole.Clear();
-        RangeResult pinned = Read(PinnedRecords.PieceBytes, All());
+        RangeResult pinned = Read(PinnedRecords.ChunkBytes, All());
         var piece = new RangeResult();
         int at = 0;
         for (int round = 0; pinned.Pinned!.ReadNext(piece); round++)
@@ -112,7 +112,7 @@ public sealed class PinnedRecordsTests : IDisposable
         foreach (int limit in new[] { 0, PinnedRecords.ItemsMax - 1, PinnedRecords.ItemsMax, PinnedRecords.ItemsMax + 1, More - 1, More, More + 1 })
         {
             RangeResult whole = Read(long.MaxValue, Small());
-            RangeResult bounded = Read(PinnedRecords.PieceBytes, Small());
+            RangeResult bounded = Read(PinnedRecords.ChunkBytes, Small());
             Assert.Null(bounded.Pinned);
             Assert.Equal(
                 (whole.Count, whole.More, whole.KvBytes, whole.Kvs.Length), (bounded.Count, bounded.More, bounded.KvBytes, bounded.Kvs.Length));
@@ -123,12 +123,12 @@ public sealed class PinnedRecordsTests : IDisposable
     }
 
     [Fact]
-    public void It_takes_the_memory_of_a_piece()
+    public void Pinned_response_needs_memory_for_only_one_chunk()
     {
-        RangeResult pinned = Read(PinnedRecords.PieceBytes, All());
+        RangeResult pinned = Read(PinnedRecords.ChunkBytes, All());
         var piece = new RangeResult();
         Assert.True(pinned.Pinned!.ReadNext(piece));
-        Assert.InRange(piece.KvBytes, PinnedRecords.PieceBytes * 0.95, PinnedRecords.PieceBytes);
+        Assert.InRange(piece.KvBytes, PinnedRecords.ChunkBytes * 0.95, PinnedRecords.ChunkBytes);
         pinned.Clear();
     }
 

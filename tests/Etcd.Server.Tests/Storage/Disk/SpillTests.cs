@@ -50,7 +50,7 @@ public sealed class SpillTests
     }
 
     [Fact]
-    public void On_a_full_disk_it_stays_in_memory_as_long_as_it_fits()
+    public void Transaction_stays_in_memory_on_a_full_disk_while_it_fits()
     {
         using var rig = new DiskRig(_disk, budget: Small);
         _disk.CapacityBytes = _disk.UsedBytes + 200_000;

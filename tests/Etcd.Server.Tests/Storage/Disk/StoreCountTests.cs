@@ -17,7 +17,7 @@ public sealed class StoreCountTests
 {
     [Fact]
     [Trait("Category", "Random")]
-    public void Few_keys() => Seeded.EachRandom(10, random =>
+    public void Counts_match_the_model_with_few_keys() => Seeded.EachRandom(10, random =>
     {
         using var life = new Life(random, keys: 30);
         life.Run(steps: 400);
@@ -25,7 +25,7 @@ public sealed class StoreCountTests
 
     [Fact]
     [Trait("Category", "Random")]
-    public void Keys_of_several_levels_of_the_tree() => Seeded.EachRandom(1, random =>
+    public void Counts_match_the_model_with_a_multilevel_tree() => Seeded.EachRandom(1, random =>
     {
         using var life = new Life(random, keys: 20_000);
         life.Run(steps: 30, changesMax: 900);

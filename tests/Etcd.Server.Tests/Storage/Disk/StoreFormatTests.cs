@@ -12,7 +12,7 @@ public sealed class StoreFormatTests
     private const string Manifest = "657463646E4D414E01000000BC9F34C9200000000000000007000000000000000300000000000000050102000101180C0ECE87C6E2020000";
 
     [Fact]
-    public void The_example_is_what_is_written()
+    public void Written_bytes_match_the_documented_example()
     {
         var disk = new SimDisk();
         using var folder = StoreFolder.Open(disk, "/s");

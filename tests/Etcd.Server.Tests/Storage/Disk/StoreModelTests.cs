@@ -16,12 +16,12 @@ public sealed class StoreModelTests
 {
     [Fact]
     [Trait("Category", "Random")]
-    public void Few_keys() => Seeded.EachRandom(25, random => Run(random, keys: 5, valueBytesMax: 40, batches: 120));
+    public void Disk_store_matches_the_model_with_few_keys() => Seeded.EachRandom(25, random => Run(random, keys: 5, valueBytesMax: 40, batches: 120));
 
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "CI")]
-    public void Many_keys_and_large_values() => Seeded.EachRandom(1, random => Run(random, keys: 200, valueBytesMax: 30_000, batches: 120));
+    public void Disk_store_matches_the_model_with_many_keys_and_large_values() => Seeded.EachRandom(1, random => Run(random, keys: 200, valueBytesMax: 30_000, batches: 120));
 
     [Fact]
     public void Keys_with_leases_are_found_without_reading_values()

@@ -63,7 +63,7 @@ public sealed class StoreRefusalTests
     });
 
     [Fact]
-    public void A_damaged_or_lost_manifest_is_replaced_by_its_copy()
+    public void A_corrupt_or_lost_manifest_is_replaced_by_its_copy()
     {
         string path = Path.Combine(DiskRig.Folder, "MANIFEST");
         byte[] whole = _disk.ReadAll(path);
@@ -79,17 +79,17 @@ public sealed class StoreRefusalTests
                 _disk.DeleteFile(path);
 
             using var rig = new DiskRig(_disk);
-            Assert.Equal((StoreError.Corrupt, path), (rig.Taken.ManifestDamage!.Error, rig.Taken.ManifestDamage.File));
+            Assert.Equal((StoreError.Corrupt, path), (rig.Taken.ManifestCorruption!.Error, rig.Taken.ManifestCorruption.File));
             Assert.True(rig.Store.TryGet("key7"u8, out _, out _));
             Assert.Equal(whole, _disk.ReadAll(path));
         }
 
         using var healthy = new DiskRig(_disk);
-        Assert.Null(healthy.Taken.ManifestDamage);
+        Assert.Null(healthy.Taken.ManifestCorruption);
     }
 
     [Fact]
-    public void Of_two_damaged_manifests_the_first_is_named()
+    public void Of_two_corrupt_manifests_the_first_is_named()
     {
         _disk.FlipBits(DiskRig.Folder + "/MANIFEST", 30, 1);
         _disk.FlipBits(DiskRig.Folder + "/MANIFEST.copy", 30, 1);
@@ -100,7 +100,7 @@ public sealed class StoreRefusalTests
     }
 
     [Fact]
-    public void A_damaged_record_is_named_with_file_and_offset()
+    public void A_corrupt_record_is_named_with_file_and_offset()
     {
         string path = Path.Combine(DiskRig.Folder, _disk.List(DiskRig.Folder).Single(n => n.EndsWith(".seg", StringComparison.Ordinal)));
         _disk.FlipBits(path, 5000, 1);
@@ -119,7 +119,7 @@ public sealed class StoreRefusalTests
 
     /// <summary>As damage, it can be repaired with the data of other members.</summary>
     [Fact]
-    public void Another_version_in_a_file_whose_manifest_is_known_is_damage()
+    public void Unexpected_file_version_under_a_known_manifest_is_corruption()
     {
         string path = Path.Combine(DiskRig.Folder, "0000000000000001.seg");
         _disk.FlipBits(path, 8, 4);
@@ -144,7 +144,7 @@ public sealed class StoreRefusalTests
     [Theory]
     [InlineData(8, 3)]
     [InlineData(7, 4)]
-    public void Another_owners_folder_is_refused_and_nothing_is_written(ulong cluster, ulong member)
+    public void Another_owners_directory_is_refused_and_nothing_is_written(ulong cluster, ulong member)
     {
         _disk.Place(DiskRig.Folder + "/00000000000000ff.seg", [1]);
         string before = Picture();
@@ -154,7 +154,7 @@ public sealed class StoreRefusalTests
     }
 
     [Fact]
-    public void A_second_one_finds_the_folder_in_use()
+    public void Second_store_finds_the_directory_in_use()
     {
         using var first = new DiskRig(_disk);
         Assert.Equal(StoreError.Locked, Assert.Throws<StoreException>(() => new DiskRig(_disk)).Error);
@@ -163,7 +163,7 @@ public sealed class StoreRefusalTests
     }
 
     [Fact]
-    public void A_checkpoint_that_is_written_between_the_look_and_the_lock_is_not_damaged()
+    public void A_checkpoint_that_is_written_between_the_look_and_the_lock_is_not_corrupt()
     {
         var ending = new DiskRig(_disk) { Applied = 2 };
         var folder = StoreFolder.Open(_disk, DiskRig.Folder);
@@ -178,7 +178,7 @@ public sealed class StoreRefusalTests
     }
 
     [Fact]
-    public void What_a_crash_left_unfinished_is_removed()
+    public void Incomplete_files_from_a_crash_are_removed()
     {
         _disk.Place(DiskRig.Folder + "/00000000000000ff.seg", [1]);
         _disk.Place(DiskRig.Folder + "/MANIFEST.tmp", [1]);

@@ -90,7 +90,7 @@ public sealed class StoreReplacementTests
     }
 
     [Fact]
-    public void An_installed_states_file_goes_when_it_was_copied()
+    public void File_of_an_installed_state_is_deleted_after_it_is_copied()
     {
         var rig = new DiskRig(_disk) { Applied = 1 };
         Install(rig, LargeRecords, 1_000_000);
@@ -108,7 +108,7 @@ public sealed class StoreReplacementTests
     }
 
     [Fact]
-    public void A_checkpoint_that_was_not_loaded_goes_with_the_next_one()
+    public void Unloaded_checkpoint_is_deleted_with_the_next_one()
     {
         var rig = new DiskRig(_disk) { Applied = 1 };
         Fill(rig);

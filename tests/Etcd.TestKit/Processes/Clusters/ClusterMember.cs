@@ -18,23 +18,23 @@ internal sealed class ClusterMember : IAsyncDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-cluster-");
     private CapturedProcess? _process;
 
-    internal ClusterMember(ServerProgram program, MemberPlace place, string initialCluster, IReadOnlyList<string> flags)
+    internal ClusterMember(ServerProgram program, MemberAddresses addresses, string initialCluster, IReadOnlyList<string> flags)
     {
         Program = program;
-        Place = place;
+        Addresses = addresses;
         InitialCluster = initialCluster;
         Flags = flags;
         Channel = GrpcChannel.ForAddress(
-            place.ClientUrl,
+            addresses.ClientUrl,
             new GrpcChannelOptions { InitialReconnectBackoff = ReconnectFirst, MaxReconnectBackoff = ReconnectMax });
     }
 
-    public MemberPlace Place { get; }
+    public MemberAddresses Addresses { get; }
 
     /// <summary>The program to run from the next start on.</summary>
     public ServerProgram Program { get; set; }
 
-    public string Name => Place.Name;
+    public string Name => Addresses.Name;
 
     /// <summary>--initial-cluster for a new member: name=URL, comma-separated.</summary>
     public string InitialCluster { get; set; }
@@ -69,7 +69,7 @@ internal sealed class ClusterMember : IAsyncDisposable
             await _process.DisposeAsync();
 
         IsPaused = false;
-        string[] command = Place.Network is null ? [Program.Executable] : ["ip", "netns", "exec", Place.Network, Program.Executable];
+        string[] command = Addresses.Network is null ? [Program.Executable] : ["ip", "netns", "exec", Addresses.Network, Program.Executable];
         _process = CapturedProcess.Start(
             command[0], [.. command[1..], .. PlaceFlags(), .. Flags.Select(Program.Flag)], folder: _folder.FullName);
     }
@@ -153,8 +153,8 @@ internal sealed class ClusterMember : IAsyncDisposable
     private string[] PlaceFlags() =>
     [
         "--name", Name, "--data-dir", DataFolder,
-        "--listen-client-urls", Place.ClientUrl, "--advertise-client-urls", Place.ClientUrl,
-        "--listen-peer-urls", Place.PeerUrl, "--initial-advertise-peer-urls", Place.PeerUrl,
+        "--listen-client-urls", Addresses.ClientUrl, "--advertise-client-urls", Addresses.ClientUrl,
+        "--listen-peer-urls", Addresses.PeerUrl, "--initial-advertise-peer-urls", Addresses.PeerUrl,
         "--initial-cluster", InitialCluster, "--initial-cluster-token", "test", "--initial-cluster-state", InitialClusterState,
     ];
 }

@@ -32,8 +32,8 @@ internal sealed class MemberNetwork : IAsyncDisposable
         _subnet = Environment.ProcessId % 250;
     }
 
-    public IReadOnlyList<MemberPlace> Places =>
-        [.. Enumerable.Range(0, _members).Select(i => new MemberPlace(
+    public IReadOnlyList<MemberAddresses> Places =>
+        [.. Enumerable.Range(0, _members).Select(i => new MemberAddresses(
             $"etcd-{i}", $"{Address(ClientNet, i)}:{ClientPort}", $"{Address(PeerNet, i)}:{PeerPort}", Namespace(i)))];
 
     /// <summary>If namespaces cannot be created, ends the calling test: skipped, or failed if ETCD_INTEROP is "required".</summary>

@@ -13,7 +13,7 @@ internal sealed class ServerCluster : IAsyncDisposable
     private readonly List<ClusterMember> _members;
     private readonly IReadOnlyList<string> _flags;
 
-    private ServerCluster(ServerProgram program, IReadOnlyList<MemberPlace> places, IReadOnlyList<string> flags)
+    private ServerCluster(ServerProgram program, IReadOnlyList<MemberAddresses> places, IReadOnlyList<string> flags)
     {
         Program = program;
         _flags = flags;
@@ -27,16 +27,16 @@ internal sealed class ServerCluster : IAsyncDisposable
     public IReadOnlyList<ClusterMember> Members => _members;
 
     /// <summary>All members, as a value for etcdctl's --endpoints.</summary>
-    public string Endpoints => string.Join(',', _members.Select(m => m.Place.Client));
+    public string Endpoints => string.Join(',', _members.Select(m => m.Addresses.Client));
 
     /// <summary>Prepares a cluster at the given places without starting it.</summary>
-    public static ServerCluster Create(ServerProgram program, IReadOnlyList<MemberPlace> places, params IReadOnlyList<string> flags) =>
+    public static ServerCluster Create(ServerProgram program, IReadOnlyList<MemberAddresses> places, params IReadOnlyList<string> flags) =>
         new(program, places, flags);
 
     /// <summary>Starts a cluster on loopback, without fsync, and waits until it has a leader.</summary>
     public static async Task<ServerCluster> StartAsync(ServerProgram program, int members, CancellationToken cancellation)
     {
-        ServerCluster cluster = Create(program, MemberPlace.OnLoopback(members), "--unsafe-no-fsync");
+        ServerCluster cluster = Create(program, MemberAddresses.OnLoopback(members), "--unsafe-no-fsync");
         try
         {
             await cluster.StartAsync(cancellation);
@@ -60,11 +60,11 @@ internal sealed class ServerCluster : IAsyncDisposable
     }
 
     /// <summary>Prepares one more member. Add it to the cluster's membership before it is started.</summary>
-    /// <param name="place">Its addresses.</param>
+    /// <param name="addresses">Its addresses.</param>
     /// <param name="program">Its program; null for that of the other members.</param>
-    public ClusterMember Add(MemberPlace place, ServerProgram? program = null)
+    public ClusterMember Add(MemberAddresses addresses, ServerProgram? program = null)
     {
-        var member = new ClusterMember(program ?? Program, place, $"{_members[0].InitialCluster},{place.Name}={place.PeerUrl}", _flags)
+        var member = new ClusterMember(program ?? Program, addresses, $"{_members[0].InitialCluster},{addresses.Name}={addresses.PeerUrl}", _flags)
         {
             InitialClusterState = "existing",
         };
@@ -155,7 +155,7 @@ internal sealed class ServerCluster : IAsyncDisposable
     {
         // etcd refuses to join a cluster that has no version yet.
         using var http = new HttpClient();
-        await WaitUntilAsync("a cluster version", () => ClusterVersion.IsAgreedAsync(http, new Uri(asked.Place.ClientUrl), cancellation), cancellation);
+        await WaitUntilAsync("a cluster version", () => ClusterVersion.IsAgreedAsync(http, new Uri(asked.Addresses.ClientUrl), cancellation), cancellation);
 
         var request = new MemberAddRequest { PeerURLs = { peerUrl }, IsLearner = isLearner };
         MemberListResponse list = await ChangeMembersAsync(
@@ -194,7 +194,7 @@ internal sealed class ServerCluster : IAsyncDisposable
         using var http = new HttpClient();
         await WaitUntilAsync("the cluster version to be the members'", async () =>
         {
-            string[] answers = await Task.WhenAll(_members.Select(m => http.GetStringAsync(new Uri(m.Place.ClientUrl + "/version"), cancellation)));
+            string[] answers = await Task.WhenAll(_members.Select(m => http.GetStringAsync(new Uri(m.Addresses.ClientUrl + "/version"), cancellation)));
             return answers.Select(a => JsonNode.Parse(a)!).All(v => MinorOf(v["etcdcluster"]) == MinorOf(v["etcdserver"]));
         }, cancellation);
 

@@ -57,7 +57,7 @@ internal sealed class ApplicationRun(RunningServer server, FaultOptions options,
 
     private async Task KillAsync()
     {
-        ServerMember leader = await LeaderAsync();
+        BenchMember leader = await LeaderAsync();
         await WhileForwardingAsync(leader, () =>
         {
             leader.Kill();
@@ -68,7 +68,7 @@ internal sealed class ApplicationRun(RunningServer server, FaultOptions options,
 
     private async Task PauseAsync(TimeSpan duration)
     {
-        ServerMember leader = await LeaderAsync();
+        BenchMember leader = await LeaderAsync();
         await WhileForwardingAsync(leader, () =>
         {
             leader.Pause();
@@ -84,7 +84,7 @@ internal sealed class ApplicationRun(RunningServer server, FaultOptions options,
 
     private async Task RestartAllAsync()
     {
-        foreach (ServerMember member in server.Members)
+        foreach (BenchMember member in server.Members)
         {
             member.RequestStop();
             await RestartAsync(member);
@@ -93,16 +93,16 @@ internal sealed class ApplicationRun(RunningServer server, FaultOptions options,
 
     private async Task TransferAsync()
     {
-        ServerMember leader = await LeaderAsync();
-        ServerMember next = FollowersOf(leader)[Random.Shared.Next(Members - 1)];
+        BenchMember leader = await LeaderAsync();
+        BenchMember next = FollowersOf(leader)[Random.Shared.Next(Members - 1)];
         var move = new MoveLeaderRequest { TargetID = (await StatusAsync(next))?.Id ?? 0 };
         await WhileForwardingAsync(leader, () => GrpcCall.SendAsync(leader.Port, "Maintenance/MoveLeader", move.ToByteArray(), cancellationToken));
     }
 
     /// <summary>Sends plain puts through the followers, from before the fault until they have a new leader.</summary>
-    private async Task WhileForwardingAsync(ServerMember leader, Func<Task> inject)
+    private async Task WhileForwardingAsync(BenchMember leader, Func<Task> inject)
     {
-        ServerMember[] followers = FollowersOf(leader);
+        BenchMember[] followers = FollowersOf(leader);
         ulong deposed = (await StatusAsync(leader) ?? throw server.Explain("the leader does not respond")).Id;
         using var stop = new CancellationTokenSource();
         var history = new RequestHistory();
@@ -132,14 +132,14 @@ internal sealed class ApplicationRun(RunningServer server, FaultOptions options,
         }
     }
 
-    private static async Task PutAsync(ServerMember member)
+    private static async Task PutAsync(BenchMember member)
     {
         using var deadline = new CancellationTokenSource(MemberClient.Deadline);
         if (!await GrpcCall.PutAsync(member.Port, FailoverRun.PutRequest(0), deadline.Token))
             throw new LoadFailedException($"a put through {member.Name} failed");
     }
 
-    private async Task RestartAsync(ServerMember member)
+    private async Task RestartAsync(BenchMember member)
     {
         Evidence.Require(await Polling.UntilAsync(() => Task.FromResult(member.HasExited), cancellationToken), "process still running");
         member.Restart();
@@ -152,11 +152,11 @@ internal sealed class ApplicationRun(RunningServer server, FaultOptions options,
         await Task.Delay(Settling, cancellationToken);
     }
 
-    private ServerMember[] FollowersOf(ServerMember leader) => [.. server.Members.Where(member => member != leader)];
+    private BenchMember[] FollowersOf(BenchMember leader) => [.. server.Members.Where(member => member != leader)];
 
-    private Task<ServerMember> LeaderAsync() => OffPoolAsync(() => server.WaitForLeader(cancellationToken));
+    private Task<BenchMember> LeaderAsync() => OffPoolAsync(() => server.WaitForLeader(cancellationToken));
 
-    private Task<MemberStatus?> StatusAsync(ServerMember member) => OffPoolAsync(() => GrpcCall.Status(member.Port, cancellationToken));
+    private Task<MemberStatus?> StatusAsync(BenchMember member) => OffPoolAsync(() => GrpcCall.Status(member.Port, cancellationToken));
 
     // A blocked pool thread would delay the measured calls.
     private Task<T> OffPoolAsync<T>(Func<T> blocking) =>

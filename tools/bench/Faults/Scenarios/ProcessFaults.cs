@@ -35,7 +35,7 @@ internal static class ProcessFaults
 
     private static async Task<string> PauseAsync(FaultCluster cluster, CancellationToken cancellationToken)
     {
-        ServerMember leader = cluster.Members[Fault.Leader];
+        BenchMember leader = cluster.Members[Fault.Leader];
         leader.Pause();
         await Task.Delay(Fault.Duration, cancellationToken);
         bool paused = leader.IsPaused;
@@ -45,7 +45,7 @@ internal static class ProcessFaults
 
     private static async Task<string> KillAsync(FaultCluster cluster, CancellationToken cancellationToken)
     {
-        ServerMember leader = cluster.Members[Fault.Leader];
+        BenchMember leader = cluster.Members[Fault.Leader];
         leader.Kill();
         await Task.Delay(Fault.Duration, cancellationToken);
         string evidence = Evidence.Require(leader.HasExited, leader.HasExited ? "process ended" : "process still running");
@@ -57,7 +57,7 @@ internal static class ProcessFaults
     {
         var minimum = Task.Delay(Fault.Duration, cancellationToken);
         var elapsed = Stopwatch.StartNew();
-        foreach (ServerMember member in cluster.Members)
+        foreach (BenchMember member in cluster.Members)
         {
             member.RequestStop();
             bool exited = await Polling.UntilAsync(() => Task.FromResult(member.HasExited), cancellationToken);

@@ -12,7 +12,7 @@ internal static class BackgroundPuts
 {
     public const int PerSecond = 200;
 
-    public static async Task<PutFigures> RunAsync(ServerMember member, int pods, CancellationToken stop)
+    public static async Task<PutFigures> RunAsync(BenchMember member, int pods, CancellationToken stop)
     {
         using var client = new StoreClient(member);
         ulong firstTerm = (await client.StatusAsync(CancellationToken.None)).RaftTerm;

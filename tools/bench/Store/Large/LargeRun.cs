@@ -48,8 +48,8 @@ internal sealed class LargeRun
 
     private async Task RunAsync(string step)
     {
-        ServerMember leader = _server.WaitForLeader(_stop);
-        ServerMember? follower = _server.Members.FirstOrDefault(member => member != leader);
+        BenchMember leader = _server.WaitForLeader(_stop);
+        BenchMember? follower = _server.Members.FirstOrDefault(member => member != leader);
         using var client = new StoreClient(leader);
         await (step switch
         {
@@ -68,7 +68,7 @@ internal sealed class LargeRun
         Task UnderLoad(Func<CancellationToken, Task> work) => _meter.MeasureAsync(step, leader, work);
     }
 
-    private async Task RestartAsync(ServerMember member, ServerMember? putTarget)
+    private async Task RestartAsync(BenchMember member, BenchMember? putTarget)
     {
         member.KillAndWait();
         SystemCache.Drop(member);
@@ -77,7 +77,7 @@ internal sealed class LargeRun
         await _meter.MeasureAsync("restart again", putTarget, token => StartAsync(member, [], token));
     }
 
-    private async Task ArchiveAsync(ServerMember member)
+    private async Task ArchiveAsync(BenchMember member)
     {
         string archive = Directory.CreateDirectory(member.Folder + "-archive").FullName;
         try
@@ -103,7 +103,7 @@ internal sealed class LargeRun
             metrics.Split('\n').Any(line => line.Split(' ') is ["etcd_server_archive_restorable_age_seconds", not ("0" or "+Inf")]);
     }
 
-    private async Task ReplaceAsync(StoreClient client, ServerMember leader, ServerMember follower)
+    private async Task ReplaceAsync(StoreClient client, BenchMember leader, BenchMember follower)
     {
         Member old = (await client.Cluster.MemberListAsync(new(), cancellationToken: _stop)).Members.Single(m => m.Name == follower.Name);
         follower.KillAndWait();
@@ -134,7 +134,7 @@ internal sealed class LargeRun
     }
 
     /// <summary>Starts a stopped member and waits for a linearizable read, which proves that it has caught up.</summary>
-    private async Task StartAsync(ServerMember member, string[] flags, CancellationToken token)
+    private async Task StartAsync(BenchMember member, string[] flags, CancellationToken token)
     {
         member.Restart(flags);
         while (!member.IsListening() || await GrpcCall.SendAsync(member.Port, "KV/Range", Protobuf.Bytes(1, "probe"u8), token) is null)

@@ -16,7 +16,7 @@ internal sealed class StepMeter(RunningServer server, int pods, CancellationToke
     /// <param name="step">The name in the report.</param>
     /// <param name="putTarget">The member that receives concurrent puts; null for no puts.</param>
     /// <param name="work">The step.</param>
-    public async Task MeasureAsync(string step, ServerMember? putTarget, Func<CancellationToken, Task> work)
+    public async Task MeasureAsync(string step, BenchMember? putTarget, Func<CancellationToken, Task> work)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
         ended.CancelAfter(StepTimeout);
@@ -63,7 +63,7 @@ internal sealed class StepMeter(RunningServer server, int pods, CancellationToke
         return peak;
     }
 
-    private static long PrivateBytes(ServerMember member)
+    private static long PrivateBytes(BenchMember member)
     {
         try
         {

@@ -8,7 +8,7 @@ using Grpc.Net.Client;
 namespace Etcd.Bench.Store.Large;
 
 /// <summary>One connection to a member, without retries, and the operations that span the whole store.</summary>
-internal sealed class StoreClient(ServerMember member) : IDisposable
+internal sealed class StoreClient(BenchMember member) : IDisposable
 {
     // The page size of kubectl and client-go.
     private const int PageKeys = 500;

@@ -1,0 +1,13 @@
+using Etcd.Configuration.Mapping;
+
+namespace Etcd.Configuration.Reloading;
+
+/// <summary>The options of a source that concern the core. Each has the meaning of the source's property of that name.</summary>
+internal sealed record LoadOptions(
+    IReadOnlyList<EtcdKeySelection> Selections, string KeyDelimiter, bool Optional, bool ReloadOnChange, TimeProvider TimeProvider, Func<string> User)
+{
+    public SelectedKeys[] Keys { get; } = [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];
+
+    /// <summary>The selected keys, for logs and metrics.</summary>
+    public string Name { get; } = string.Join(",", Selections.Select(static selection => selection.Name));
+}

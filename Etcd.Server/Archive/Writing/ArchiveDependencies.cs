@@ -1,0 +1,100 @@
+using Etcd.Server.Integrity;
+using Etcd.Server.Io;
+using Etcd.Server.Node;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+using Etcd.Server.Snapshots.State;
+using Etcd.Server.Storage;
+using Etcd.Server.Wal;
+using Microsoft.Extensions.Logging;
+
+namespace Etcd.Server.Archive.Writing;
+
+/// <summary>The dependencies of the archive writer: the archive, and the member that writes it.</summary>
+internal sealed record ArchiveDependencies
+{
+    public required ArchiveLocation Location { get; init; }
+
+    public required IArchiveTarget Target { get; init; }
+
+    public required ArchiveDeleter Deletes { get; init; }
+
+    public required ArchiveOptions Options { get; init; }
+
+    public required MemberNode Node { get; init; }
+
+    public required MvccStore Store { get; init; }
+
+    /// <summary>The member and its cluster.</summary>
+    public required MemberMetadata Owner { get; init; }
+
+    /// <summary>The IDs that founders would have at the cluster's peer URLs: the listed ones with --auto-bootstrap, otherwise the members'.</summary>
+    public required Func<MemberId[]> Founders { get; init; }
+
+    /// <summary>
+    /// The founder IDs that follow from this member's flags. The stored membership cannot be trusted for this, because a copy's
+    /// data has the original's URLs.
+    /// </summary>
+    public required IReadOnlyList<MemberId> ConfiguredFounders { get; init; }
+
+    /// <summary>Whether the flags are kept up to date, as with --auto-bootstrap. Otherwise <see cref="ConfiguredFounders"/> counts only after a forced start.</summary>
+    public required bool ListsAllMembers { get; init; }
+
+    /// <summary>How long a lineage must stay unchanged before it is considered to have no writer.</summary>
+    public required TimeSpan QuietTime { get; init; }
+
+    /// <summary>
+    /// Decides whether the member may serve despite unknown entries in the archive. False if the member has been stopped, or the
+    /// caller must ask again.
+    /// </summary>
+    public required Func<UnknownArchiveEntries, bool> MayServeDespite { get; init; }
+
+    /// <summary>Alerts the operator that the cluster is serving although its lineage has conflicting entries.</summary>
+    public required Action OnConflict { get; init; }
+
+    /// <summary>Whether an ID is or was that of a member of this cluster.</summary>
+    public required Func<MemberId, bool> Knows { get; init; }
+
+    /// <summary>Whether the member has applied all that it had committed before its start.</summary>
+    public required Func<bool> HasReplayed { get; init; }
+
+    /// <summary>
+    /// The member's newest committed terms, oldest first. Terms of earlier epochs are omitted, because a recovery has superseded
+    /// them.
+    /// </summary>
+    public required Func<TermSpan[]> Terms { get; init; }
+
+    /// <summary>The other members, and for how long each has been connected.</summary>
+    public required Func<IEnumerable<(MemberId Id, TimeSpan? ActiveFor)>> Others { get; init; }
+
+    /// <summary>The disk of the member's log.</summary>
+    public required IFileSystem Files { get; init; }
+
+    /// <summary>The folder of the member's log.</summary>
+    public required string LogFolder { get; init; }
+
+    public required ArchiveBookmark Bookmark { get; init; }
+
+    /// <summary>Exports the whole state.</summary>
+    public required Func<Task<StateExport>> Export { get; init; }
+
+    /// <summary>The hashes of all members.</summary>
+    public required IHashSource Hashes { get; init; }
+
+    public required TimeProvider Clock { get; init; }
+
+    public required ILogger Logger { get; init; }
+
+    /// <summary>Cancelled when the member begins to stop.</summary>
+    public required CancellationToken Stopping { get; init; }
+
+    /// <summary>Cancelled when a stopping member no longer waits for the archive.</summary>
+    public required CancellationToken Abandoned { get; init; }
+
+    public required ArchiveStatus Status { get; init; }
+
+    public required PinnedRestoreStates PinnedRestores { get; init; }
+
+    /// <summary>The member's wall clock, in Unix time.</summary>
+    public long Now => Clock.GetUtcNow().ToUnixTimeSeconds();
+}

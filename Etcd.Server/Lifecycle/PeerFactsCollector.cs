@@ -1,0 +1,166 @@
+using Etcd.Protocol.Errors;
+using Etcd.Server.Hosting.Flags;
+using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Membership;
+using Etcd.Server.Peers;
+using Etcd.Server.Primitives;
+using Etcd.Server.Raft;
+
+namespace Etcd.Server.Lifecycle;
+
+/// <summary>Gathers the <see cref="LifecycleFacts"/> that peers have about a member with data. It decides nothing, and throws only if cancelled.</summary>
+internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, ProcessStatus status, CancellationToken cancellation)
+{
+    /// <summary>A silent peer delays a start by this much.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    // A forced start proceeds if the peers are silent, so give a busy peer many chances to respond.
+    private const int ForcedRoundsMin = 10;
+
+    // A placeholder: the request needs an ID, and the member has not read its own yet.
+    private static readonly MemberId PlaceholderId = new(ulong.MaxValue);
+    private static readonly TimeSpan ForcedPause = TimeSpan.FromMilliseconds(200);
+
+    // Peers that know a URL dial it within this time, even if it was unreachable.
+    private static readonly TimeSpan NewFor = TimeSpan.FromSeconds(10);
+
+    private readonly long _began = dependencies.Clock.GetTimestamp();
+    private int _forcedRounds;
+
+    private Member[] Others => [.. status.Listed, .. status.Unlisted];
+
+    private IReadOnlyList<string> Advertised => InitialCluster.Advertised(dependencies.Options);
+
+    /// <summary>
+    /// Responds for a member that may be starting with --force-new-cluster, which it signals by reporting data but no cluster ID.
+    /// Its log is not open, so it cannot answer empty members.
+    /// </summary>
+    public static FirstStartResponse AnswerAsForced(FirstStartRequest question) =>
+        question.Member == PlaceholderId ? new(IsEmpty: false, HasTakenPart: false) : throw EtcdErrors.TimeoutWaitAppliedIndex.ToException();
+
+    /// <summary>
+    /// Queries the peers once more before a forced start. It does not ask the URLs in the member's own data, which may belong to
+    /// the original if this member is a copy.
+    /// </summary>
+    public async Task<UnopenedDataFacts> BeforeForcingAsync(UnopenedDataFacts facts)
+    {
+        if (!dependencies.Options.AutoBootstrap)
+            return facts with { Peers = await ProbeAsync(status.Listed), HasListened = true };
+
+        await Task.Delay(ForcedPause, dependencies.Clock, cancellation);
+        FirstStartReply[] replies = await AskAllAsync(PlaceholderId);
+        return facts with
+        {
+            WithData = [.. facts.WithData, .. replies.Where(static r => r.Response is { IsEmpty: false })],
+            Others = replies.Length,
+            HasListened = ++_forcedRounds >= ForcedRoundsMin && dependencies.Clock.GetElapsedTime(_began) >= AutoBootstrap.ListeningTime(dependencies.Options),
+        };
+    }
+
+    /// <summary>Gathers the facts for a member that has opened its data. It contacts no peer if the flags match the data.</summary>
+    /// <param name="own">The member.</param>
+    /// <param name="listen">Opens the peer port.</param>
+    public async Task<OpenedDataFacts> BeforeStartAsync(MemberReport own, Func<Task> listen)
+    {
+        // The flags of a cluster's first member may list only itself. Its peers make themselves known by dialing.
+        if (own.IsSoleVoter() && IsNew(own) && own.Spans().Count == 0)
+        {
+            await listen();
+            await Task.Delay(AutoBootstrap.ListeningTime(dependencies.Options), dependencies.Clock, cancellation);
+        }
+
+        bool asks = own.HasMember(own.Member) && (dependencies.Options.AutoBootstrap || own.IsSoleVoter());
+        Task<ProbeResult[]> strangers = ProbeAsync(asks ? (IsNew(own) ? Others : status.Listed).Where(m => !own.HasMemberAt(m.PeerUrls)) : []);
+        PeerUrlChange? peerUrlChange = await FindMoveAsync(own);
+        return new OpenedDataFacts(own, await strangers) { PeerUrlChange = peerUrlChange, IsNew = IsNew(own) };
+    }
+
+    /// <summary>
+    /// Gathers the facts for a running member. It contacts no peer while the member serves and is connected to all of them, because
+    /// peers compare their histories when they connect.
+    /// </summary>
+    public async Task<OpenedDataFacts> WhileRunningAsync(ServerMember member)
+    {
+        Member[] dialers = status.Dialers;
+        Member[] known = [.. member.Members.Where(m => m.Id != member.MemberId), .. dependencies.Options.AutoBootstrap ? status.Listed : [], .. dialers];
+        ILookup<bool, Member> byConnection = known.DistinctBy(static m => string.Join(',', m.PeerUrls)).ToLookup(peer =>
+            !member.Leader.IsNone && !member.AwaitsArchive
+            && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
+        bool isNew = IsNew(member.Stored) && dependencies.Clock.GetElapsedTime(_began) < NewFor;
+        ProbeResult[] peers = await ProbeAsync(byConnection[false]);
+        if (peers.Any(static s => s.Report?.Members is not null))
+            peers = [.. peers, .. await ProbeAsync(byConnection[true])];
+
+        // Keep asking an unknown peer that lists this URL as a member, however rarely it dials.
+        status.Forget(
+            dialers.Where(dialer => !peers.Any(s => UrlComparison.Overlap(s.Urls, dialer.PeerUrls) && s.Report?.HasMemberAt(Advertised) == true)));
+        MemberReport own = peers.Length == 0 ? new(MemberState.Running) : member.Describe();
+        return new OpenedDataFacts(own.Members is null && peers.Length > 0 ? member.Stored : own, peers)
+        {
+            HasServed = member.Started.IsCompletedSuccessfully,
+            IsNew = isNew,
+        };
+    }
+
+    /// <param name="before">The facts so far.</param>
+    /// <param name="known">
+    /// The peers in the member's data. They may belong to another deployment, so they are asked only without --auto-bootstrap, when
+    /// the list in the flags may be outdated.
+    /// </param>
+    public async Task<WithdrawnFacts> WhileWithdrawnAsync(WithdrawnFacts before, IEnumerable<Member> known)
+    {
+        HistoryVerdict historyVerdict = before.HistoryVerdict;
+        ProbeResult[] peers =
+            await ProbeAsync(dependencies.Options.AutoBootstrap ? Others : Others.Concat(known).DistinctBy(static m => string.Join(',', m.PeerUrls)));
+
+        // Decide retirement only once. A removed member that kept asking would rejoin when the others restart with the shorter
+        // list.
+        return before with
+        {
+            Serving = [.. peers.Select(static s => s.Report).OfType<MemberReport>().Where(static peer => peer.HasQuorum)],
+            IsRetired = historyVerdict.Fault != HistoryFault.Removed || before.IsRetired is not null ? before.IsRetired
+                : (await AskAllAsync(historyVerdict.Member)).Max(r => r.Response?.ClusterId == historyVerdict.Cluster ? r.Response.IsRetired : null),
+        };
+    }
+
+    /// <summary>The term of a new log, and of a restored snapshot, is 1 until the first election.</summary>
+    private static bool IsNew(MemberReport stored) => stored.Term == 1;
+
+    private Task<FirstStartReply[]> AskAllAsync(MemberId about) =>
+        Task.WhenAll(Others.Select(m => FirstStartReply.GetAsync(dependencies, m, new FirstStartRequest(about, ""), cancellation)));
+
+    private Task<ProbeResult[]> ProbeAsync(IEnumerable<Member> peers) =>
+        Task.WhenAll(peers.Select(m => new ProbeResult(m.Name, m.PeerUrls).ProbeAsync(dependencies, forRecovery: false, cancellation)));
+
+    /// <summary>The member does not serve its peers yet, so whatever responds at the URLs in its data is another process.</summary>
+    private async Task<PeerUrlChange?> FindMoveAsync(MemberReport own)
+    {
+        if (own.Members is not { Count: > 1 } members || members.FirstOrDefault(m => m.Id == own.Member)?.Urls is not { } from || UrlComparison.Overlap(from, Advertised))
+            return null;
+
+        bool isOccupied = dependencies.Starts.IsCopy || await MembersAtAsync(own.Cluster, from) is not null;
+        if (!isOccupied && !dependencies.Options.AutoBootstrap)
+            return new PeerUrlChange(from, IsOccupied: false, IsAlias: false, IsConfirmed: false);
+
+        Task<string?> difference = dependencies.WithTimeoutAsync(Timeout, limit => UrlComparison.OfSystem(dependencies.Log).DifferenceAsync(from, Advertised, limit), cancellation);
+        IReadOnlyList<Member>?[] lists = await Task.WhenAll(
+            members.SelectMany(static m => m.Urls).Union(status.Listed.SelectMany(static m => m.PeerUrls)).Select(url => MembersAtAsync(own.Cluster, [url])));
+        bool isConfirmed = lists.Any(list => list?.Any(m => m.Id.Value == own.Member && UrlComparison.Overlap(m.PeerUrls, Advertised)) == true);
+        return new PeerUrlChange(from, isOccupied, IsAlias: await difference is null, isConfirmed);
+    }
+
+    /// <returns>Null unless a member of the cluster responds.</returns>
+    private async Task<IReadOnlyList<Member>?> MembersAtAsync(ulong cluster, IReadOnlyList<string> urls)
+    {
+        try
+        {
+            PeerMembers found = await dependencies.WithTimeoutAsync(Timeout, limit => dependencies.Calls.MembersAsync(urls, limit), cancellation);
+            return found.ClusterId == cluster ? found.Members : null;
+        }
+        catch (Exception e) when (e is PeerCallException or OperationCanceledException)
+        {
+            cancellation.ThrowIfCancellationRequested();
+            return null;
+        }
+    }
+}
