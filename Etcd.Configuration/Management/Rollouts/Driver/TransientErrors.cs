@@ -21,7 +21,15 @@ internal static class TransientErrors
         new ResiliencePipelineBuilder { TimeProvider = clock }
             .AddRetry(new RetryStrategyOptions
             {
-                ShouldHandle = new PredicateBuilder().Handle<EtcdException>(e => Includes(e) && (mayRetry?.Invoke() ?? true)),
+                ShouldHandle = attempt =>
+                {
+                    if (attempt.Outcome.Exception is not EtcdException e || !Includes(e) || mayRetry?.Invoke() == false)
+                        return PredicateResult.False();
+
+                    // Polly before 8.5.2 would rethrow the transient error, which callers would report instead of the cancellation.
+                    attempt.Context.CancellationToken.ThrowIfCancellationRequested();
+                    return PredicateResult.True();
+                },
                 MaxRetryAttempts = int.MaxValue,
                 BackoffType = DelayBackoffType.Constant,
                 Delay = interval,
