@@ -29,6 +29,8 @@ internal sealed partial class ServerMember
         var events = new MemberEvents(_context, _storage, slowRequests);
         _state = new ReplicatedState(_context, _storage, Admission, events);
         events.Attach(_state);
+
+        // This loads the store and replays the WAL, which takes most of a start.
         _replication = new MemberReplication(_context, _storage, _state, bootstrap, Admission, events, OnRemovedByPeer);
         Node = _replication.Node;
         events.Attach(Node);
@@ -65,6 +67,7 @@ internal sealed partial class ServerMember
         _storage.ReleaseRecoveredEntries();
     }
 
+    // The transport needs this callback before _removal exists, so it cannot be given _removal's own method.
     private void OnRemovedByPeer() => _removal.OnRemovedByPeer();
 
     private MemberMetrics CreateMetrics(SlowRequestLogger slowRequests) => new()

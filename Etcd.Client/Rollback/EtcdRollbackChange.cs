@@ -13,7 +13,7 @@ public sealed record EtcdRollbackChange(EtcdRollbackAction Action, EtcdKeyValue?
 /// <summary>What a rollback does with a key.</summary>
 public enum EtcdRollbackAction
 {
-    /// <summary>Restore the key's earlier value.</summary>
+    /// <summary>Restore the key's earlier value and lease.</summary>
     Restore,
 
     /// <summary>Delete the key, because it did not exist at the target.</summary>

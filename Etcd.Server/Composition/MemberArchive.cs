@@ -33,10 +33,10 @@ internal sealed class MemberArchive
     // In Unix milliseconds; negative while the peers are first being asked.
     private long _peersServedUntil;
 
-    public MemberArchive(MemberContext context, MemberStorage storage, ReplicatedState state, MemberReplication replication, BackgroundMaintenance upkeep)
+    public MemberArchive(MemberContext context, MemberStorage storage, ReplicatedState state, MemberReplication replication, BackgroundMaintenance maintenance)
     {
         (_context, _storage, _state, _replication) = (context, storage, state, replication);
-        Writer = OpenWriter(upkeep);
+        Writer = OpenWriter(maintenance);
     }
 
     /// <summary>Null without --archive.</summary>
@@ -86,7 +86,7 @@ internal sealed class MemberArchive
         while (!writer.Checked.IsCompleted && writer.IsWatching);
     }
 
-    private ArchiveWriter? OpenWriter(BackgroundMaintenance upkeep)
+    private ArchiveWriter? OpenWriter(BackgroundMaintenance maintenance)
     {
         (MemberSettings settings, ServerOptions options, IFileSystem files) = (_context.Settings, _context.Options, _context.Host.Files);
         (TimeProvider clock, MemberId self, ClusterState cluster) = (_context.Clock, _storage.MemberId, _state.Cluster);
@@ -132,7 +132,7 @@ internal sealed class MemberArchive
             LogFolder = _storage.Recovered.Wal.Directory,
             Bookmark = bookmark,
             Export = _replication.ExportAsync,
-            Hashes = upkeep.Hashes,
+            Hashes = maintenance.Hashes,
             Clock = clock,
             Logger = _context.Logger,
             Stopping = _context.Stopping,

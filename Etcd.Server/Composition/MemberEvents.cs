@@ -28,7 +28,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
     private SpaceQuota _quota = null!;
     private LogRetention _release = null!;
     private MemberNode? _node;
-    private BackgroundMaintenance? _upkeep;
+    private BackgroundMaintenance? _maintenance;
 
     private string Self => storage.MemberId.ToString();
 
@@ -41,7 +41,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
         _node = node;
     }
 
-    public void Attach(BackgroundMaintenance upkeep) => _upkeep = upkeep;
+    public void Attach(BackgroundMaintenance maintenance) => _maintenance = maintenance;
 
     void IMemberEvents.OnLogWork() => _host.Wake(MemberStep.Log);
 
@@ -51,7 +51,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
 
     void IStoreEvents.OnHistoryReleased() => _node?.ExpectMaintenance();
 
-    void IStoreEvents.OnCorruption(StoreCorruption damage) => _upkeep?.OnCorruption(damage);
+    void IStoreEvents.OnCorruption(StoreCorruption damage) => _maintenance?.OnCorruption(damage);
 
     // A restart cannot read the terms of the entries that a checkpoint or a snapshot has replaced, so they are saved first.
     void IStoreEvents.BeforeCheckpoint() => storage.SaveTerms();

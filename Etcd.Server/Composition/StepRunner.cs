@@ -7,7 +7,7 @@ namespace Etcd.Server.Composition;
 
 /// <summary>Runs a member's blocking steps for the host's threads, and stops the member if the store's or the watch hub's step fails.</summary>
 internal sealed class StepRunner(
-    ServerOptions options, DirectoryGuard directory, ReplicatedState state, MemberNode node, BackgroundMaintenance upkeep, ArchiveWriter? archive)
+    ServerOptions options, DirectoryGuard directory, ReplicatedState state, MemberNode node, BackgroundMaintenance maintenance, ArchiveWriter? archive)
 {
     // Only the thread of the store's step uses it.
     private Exception? _storeFailure;
@@ -37,7 +37,7 @@ internal sealed class StepRunner(
 
         try
         {
-            return state.Store.RunDiskOnce() ? TimeSpan.Zero : upkeep.Scrub.RunOnce();
+            return state.Store.RunDiskOnce() ? TimeSpan.Zero : maintenance.Scrub.RunOnce();
         }
         catch (Exception e)
         {

@@ -24,12 +24,12 @@ internal class LargeArrayAllocator
     public static void Expect(long bytes)
     {
         if (bytes >= LargeBytes)
-            Current.MakeRoom();
+            Current.CollectIfNeeded();
     }
 
     protected virtual byte[] Allocate(int length) => new byte[length];
 
-    protected virtual void MakeRoom()
+    protected virtual void CollectIfNeeded()
     {
     }
 }

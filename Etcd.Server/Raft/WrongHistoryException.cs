@@ -17,7 +17,7 @@ internal enum HistoryFault
 }
 
 /// <summary>
-/// Thrown when a member has evidence that its data conflicts with its cluster's history. The member must stop, and keep that
+/// Thrown when a member has proof that its data conflicts with its cluster's history. The member must stop, and keep that
 /// data.
 /// </summary>
 /// <param name="fault">The kind of conflict.</param>

@@ -113,7 +113,7 @@ internal sealed class RangeResult
 
     internal Span<RangeItem> ItemSpan() => CollectionsMarshal.AsSpan(Items);
 
-    // Chunks never move, so returned records stay valid while the result grows.
+    // Scratch buffers never move, so returned records stay valid while the result grows.
     private Memory<byte> Scratch(int size)
     {
         while (_scratchAt < _scratch.Count && _scratchUsed + size > _scratch[_scratchAt].Length)

@@ -18,7 +18,7 @@ public static class ExitCodes
     /// <summary>An option has a value that is not supported, such as a format.</summary>
     public const int BadFeature = 4;
 
-    /// <summary>The command was interrupted.</summary>
+    /// <summary>The command ended early: it was interrupted, a snapshot could not be saved, or the server cancelled a watch.</summary>
     public const int Interrupted = 5;
 
     /// <summary>A file cannot be read or written.</summary>

@@ -24,6 +24,8 @@ internal sealed partial class SchedulePlanner(Timetable timetable, EtcdScheduleO
 
         DateTimeOffset agreed = AgreedTime(facts.Keys.Members, facts.Now);
         string effective = EffectiveTimetable(facts.Keys.Members, stored);
+
+        // The memory keeps this time only while the instance continues to yield.
         TimeSpan yieldingSince = facts.Memory.YieldingSince ?? facts.Uptime;
         facts = facts with { Memory = TrackMissed(facts, stored, agreed) };
         string? concern = FindConcern(facts, stored, effective, agreed);

@@ -1,6 +1,6 @@
 using System.Numerics;
 using Etcd.Configuration.Formats;
-using Window = Etcd.Configuration.Rollouts.RouteSignals.RouteWindow;
+using RouteWindow = Etcd.Configuration.Rollouts.RouteSignals.RouteWindow;
 
 namespace Etcd.Configuration.Rollouts;
 

@@ -126,7 +126,7 @@ internal sealed class SequenceRun
         bool isCompacted = step.Request.StartRevision != 0 && start < _session.Compacted;
         Stream stream = StreamOf(isFuture || isCompacted ? OddStreams + step.Stream : step.Stream);
         long revision = _session.Revision;
-        await stream.Stream.CreateAsync(step.Request);
+        await stream.Call.CreateAsync(step.Request);
         WatchResponse created = await stream.NextAsync(r => r.Created);
         said.Add(Text.Line(created));
         if (created.Canceled)
@@ -144,7 +144,7 @@ internal sealed class SequenceRun
         if (!_streams.TryGetValue(step.Stream, out Stream? stream))
             return;
 
-        await stream.Stream.CancelAsync(step.Id);
+        await stream.Call.CancelAsync(step.Id);
         if (stream.Watches.Remove(step.Id))
             said.Add(Text.Line(await stream.NextAsync(r => r.Canceled)));
     }
@@ -187,9 +187,9 @@ internal sealed class SequenceRun
     {
         while (true)
         {
-            await stream.Stream.AskProgressAsync();
+            await stream.Call.AskProgressAsync();
             // Answers to questions that were asked again are still on their way: only one with this revision counts.
-            while (await stream.Stream.NextAsync(AskAgain) is { } response)
+            while (await stream.Call.NextAsync(AskAgain) is { } response)
             {
                 if (response.WatchId == -1 && response.Header.Revision - RelativeRevisions.Origin >= _session.Revision)
                 {
@@ -212,7 +212,7 @@ internal sealed class SequenceRun
 
     private sealed class Stream(CheckedWatchStream stream)
     {
-        public CheckedWatchStream Stream => stream;
+        public CheckedWatchStream Call => stream;
 
         public Dictionary<long, Watch> Watches { get; } = [];
 
