@@ -1,5 +1,13 @@
 using Etcd.Interop.Tests;
+using Etcd.TestKit;
 
-// See Alone.
-[assembly: CollectionBehavior(MaxParallelThreads = 4)]
+// These tests mostly wait for processes.
+[assembly: CollectionBehavior(MaxParallelThreads = 3)]
 [assembly: TestCollectionOrderer(typeof(ClustersFirst))]
+
+namespace Etcd.Interop.Tests;
+
+/// <summary>See <see cref="LongestFirst"/>.</summary>
+public sealed class ClustersFirst() : LongestFirst(
+    ClusterQueues.Main, ClusterQueues.Transcripts,
+    nameof(Comparison.OwnEtcdctlTranscriptTests), nameof(Comparison.OwnTranscriptTests), nameof(Comparison.OwnDocumentedTranscriptTests));

@@ -16,7 +16,7 @@ namespace Etcd.CommandLine.Tests.Restores;
 
 /// <summary>
 /// Goal: <c>etcdctl restore</c> gives a running member the keys of a file or of its archive, keeps what was there, and changes nothing after a mistake.
-/// tests/Etcd.Interop.Tests has a cluster.
+/// tests/Etcd.Cluster.Tests has a cluster.
 /// </summary>
 public sealed class RestoreCommandTests : IAsyncLifetime
 {

@@ -109,7 +109,7 @@ public sealed class OwnDocumentedTranscriptTests : TranscriptTests
 
 /// <summary>Clusters of this project's server.</summary>
 [Trait("Category", "CI")]
-[Collection(SerialClusterCollection.Transcripts)]
+[Collection(ClusterQueues.Transcripts)]
 public sealed class OwnClusterTranscriptTests : TranscriptTests
 {
     public static TheoryData<string> OfClusters => [.. Transcript.Names.Where(n => Transcript.Read(n).Members > 1)];
@@ -138,7 +138,7 @@ public sealed class OwnEtcdctlTranscriptTests : TranscriptTests
 
 /// <summary>This project's etcdctl, which asks clusters of this project's server.</summary>
 [Trait("Category", "Slow")]
-[Collection(SerialClusterCollection.Transcripts)]
+[Collection(ClusterQueues.Transcripts)]
 public sealed class OwnEtcdctlClusterTranscriptTests : TranscriptTests
 {
     [Theory]
@@ -176,7 +176,7 @@ public sealed class OwnEtcdctlOfOriginalTranscriptTests : TranscriptTests
 
 /// <summary>This project's etcdctl, which asks clusters of the original.</summary>
 [Trait("Category", "Slow")]
-[Collection(SerialClusterCollection.Transcripts)]
+[Collection(ClusterQueues.Transcripts)]
 public sealed class OwnEtcdctlOfOriginalClusterTranscriptTests : TranscriptTests
 {
     public static IEnumerable<TheoryDataRow<string>> OfClusters => OwnEtcdctlOfOriginalTranscriptTests.Rows(static t => t.Members > 1);

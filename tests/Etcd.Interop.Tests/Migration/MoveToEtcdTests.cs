@@ -1,4 +1,3 @@
-using Etcd.Interop.Tests.Clusters;
 using Etcd.Interop.Tests.Snapshots;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
@@ -11,7 +10,7 @@ namespace Etcd.Interop.Tests.Migration;
 /// Goal: whoever tried this server can go back to etcd with everything. Method: members of this server are stopped, <c>etcdutl migrate</c> makes
 /// folders of theirs, and etcd 3.5.16 is started on them; it must say the same as they did.
 /// </summary>
-[Collection(SerialClusterCollection.Restarts)]
+[Collection(ClusterQueues.Restarts)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MoveToEtcdTests

@@ -17,7 +17,7 @@ namespace Etcd.Interop.Tests.Peers;
 /// Goal: members of the real etcd and this server's room of peers understand each other. Method: what real members send each
 /// other is recorded, read and written again; this server's transport takes a real member's place; its calls ask real members.
 /// </summary>
-[Collection(SerialClusterCollection.Name)]
+[Collection(ClusterQueues.Main)]
 [Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RealPeersTests

@@ -1,5 +1,3 @@
-using Etcd.Interop.Tests.Comparison;
-using Etcd.Interop.Tests.Migration;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Snapshots;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.Json;
-using Etcd.Interop.Tests.Migration;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Interop.Tests.Snapshots;

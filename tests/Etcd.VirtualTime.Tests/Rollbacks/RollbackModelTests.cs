@@ -5,7 +5,7 @@ namespace Etcd.VirtualTime.Tests.Rollbacks;
 
 /// <summary>
 /// Goal: a rollback gives exactly the earlier keys and moves no lock. Method: <see cref="RollbackModel"/>, with compactions and restarts.
-/// Etcd.Interop.Tests runs it on a cluster whose members are killed.
+/// Etcd.Cluster.Tests runs it on a cluster whose members are killed.
 /// </summary>
 public sealed class RollbackModelTests() : ModelSuite(RunAsync, quickSeeds: 6, new() { [Effective] = 7000 })
 {

@@ -16,7 +16,7 @@ namespace Etcd.Server.Tests.Diagnostics.ConnectionErrors;
 
 /// <summary>
 /// Goal: where a connection fails, the log says why, in etcd's words. Method: a member over loopback; clients that it turns away, and others that it does not
-/// reach. That these are etcd's words is shown beside the original (Etcd.Interop.Tests).
+/// reach. That these are etcd's words is shown beside the original (Etcd.Executable.Tests).
 /// </summary>
 [Trait("Category", "CI")]
 public sealed partial class ConnectionErrorTextTests : IDisposable

@@ -1,0 +1,171 @@
+using Etcd.TestKit.Processes;
+
+namespace Etcd.Cluster.Tests.DisasterRecovery;
+
+/// <summary>
+/// Goal: a cluster that has less data than its archive never looks healthy, and the remedies work. Method: processes, whose volumes an
+/// operator restores or deletes all together.
+/// </summary>
+[Collection(ClusterQueues.Recoveries)]
+[Trait("Category", "CI")]
+public sealed class ArchiveEvidenceTests : IAsyncDisposable
+{
+    private const int LateKeys = 20;
+
+    private readonly Deployment _cluster = new();
+
+    public ArchiveEvidenceTests() => _cluster.Flags = ["--auto-bootstrap", "--auto-restore", Archive];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    private string Archive => $"--archive={_cluster.Volume(0)}.archive";
+
+    public ValueTask DisposeAsync() => _cluster.DisposeAsync();
+
+    [Theory]
+    [InlineData("etcd recover", LateKeys)]
+    [InlineData("etcd recover --without-archive", 0)]
+    public async Task Members_that_were_all_rolled_back_withdraw_until_they_are_recovered(string remedy, int lateKeys)
+    {
+        await RollBackAsync(Deployment.All);
+
+        // They open their ports before they have a leader, as members do that start one after the other.
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i, "--wait-cluster-ready-timeout=100ms"));
+        await _cluster.RequireMostWithdrawAsync("rolled_back");
+        Assert.Equal(["etcd recover"], (await _cluster.DiagnoseAsync()).Commands("wrong-history"));
+        string archive = Archive.Split('=', 2)[1];
+        Directory.Move(archive, archive + ".unmounted");
+        await _cluster.WaitUntilAsync("a refusal", async () => $"{await _cluster.RecoverAsync("--yes")}".Contains("lacks the lineage", StringComparison.Ordinal));
+        Directory.Move(archive + ".unmounted", archive);
+        await _cluster.RequireRecoveryAsync(remedy.Split(' ')[2..]);
+
+        await _cluster.UntilReadyAsync(Deployment.All);
+        await _cluster.UntilMetricAsync(0, "etcd_cluster_voters 3");
+        foreach (int i in Deployment.All)
+            Assert.Equal((3, lateKeys), (await _cluster.CountAsync(i, "early"), await _cluster.CountAsync(i, "late")));
+
+        await _cluster.PutAsync(0, "recovered", 1);
+        await _cluster.WaitUntilAsync("the recovered cluster's full copy", () => new(
+            Directory.GetDirectories(archive).Order(StringComparer.Ordinal).ToArray() is [_, .., var newest]
+            && Directory.Exists($"{newest}/state") && Directory.GetFiles($"{newest}/state", "*.json").Length > 0));
+        await _cluster.StopAsync(Deployment.All);
+        _cluster.RestoreVolumes(1);
+        _cluster.Launch(1);
+        await _cluster.RequireWithdrawalAsync("removed", 1);
+    }
+
+    [Fact]
+    public async Task An_empty_member_does_not_join_and_serve_for_a_majority_that_was_rolled_back()
+    {
+        await RollBackAsync(Deployment.All);
+        _cluster.DeleteVolumes(2);
+
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+
+        await _cluster.RequireWithdrawalAsync("rolled_back", 0, 1);
+        await _cluster.UntilStateAsync(2, "waiting");
+    }
+
+    [Theory]
+    [InlineData("--force-new-cluster")]
+    [InlineData("--force-new-cluster --archive=")]
+    public async Task A_rolled_back_sole_member_exits_until_it_is_forced(string force)
+    {
+        _cluster.Flags = [$"--initial-cluster=m0={_cluster.PeerUrl(0)}", Archive];
+        await RollBackAsync(0);
+
+        CapturedProcess refusing = _cluster.Launch(0);
+        await refusing.WaitUntilAsync("its exit", async () =>
+        {
+            await _cluster.RequireNoWriteAsync(0);
+            return refusing.HasExited;
+        }, Cancel);
+        Assert.Equal(1, (await refusing.WaitForExitAsync(Cancel)).ExitCode);
+        await _cluster.KillAsync(0);
+
+        Assert.Equal(1, (await _cluster.Launch(0, Archive + "-mistyped").WaitForExitAsync(Cancel)).ExitCode);
+        await _cluster.KillAsync(0);
+
+        _cluster.Launch(0, force.Split(' '));
+        await _cluster.PutAsync(0, "other", 1);
+        await _cluster.StopAsync(0);
+
+        // The loss stays accepted without --force-new-cluster.
+        _cluster.Launch(0);
+        Assert.Equal((3, 0, 1), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
+    }
+
+    [Fact]
+    public async Task A_recovery_counts_the_writes_of_a_rolled_back_member_and_of_the_archive_and_needs_a_choice()
+    {
+        _cluster.Flags = [.. _cluster.Flags, _cluster.ListOf(1)];
+        await RollBackAsync(0);
+        string archive = Archive.Split('=', 2)[1];
+        Directory.Move(archive, archive + ".unmounted");
+        await _cluster.StartAsync(0);
+        await _cluster.PutAsync(0, "other", 30);
+        await _cluster.KillAsync(0);
+        Directory.Move(archive + ".unmounted", archive);
+
+        // Release 0.3.0 withdrew at this point, and has stored this verdict.
+        string starts = Path.Combine(_cluster.Volume(0), "member", "STARTS");
+        await File.AppendAllTextAsync(starts, "history Diverged BehindArchive:1:1 the archive has committed entries that member 1 lacks\n", Cancel);
+        _cluster.Launch(0);
+        await _cluster.UntilStateAsync(0, "rolled_back");
+        CommandResult refused = await _cluster.RecoverAsync("--yes");
+
+        Assert.Equal(1, refused.ExitCode);
+        Assert.Matches($"--keep m0: revision 34.*, last write at 20.* Loses up to {LateKeys} revisions that only the archive has", refused.Output);
+        Assert.Matches("--keep-archive: revision 24, last write at 20.* Loses up to 30 revisions that only m0 has", refused.Output);
+        await _cluster.RequireRecoveryAsync("--keep=m0");
+        Assert.Equal((0, 30), (await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
+    }
+
+    [Fact]
+    public async Task An_empty_cluster_beside_the_archive_of_another_is_reported()
+    {
+        await ArchiveAndStopAsync(Deployment.All);
+        await using var moved = new Deployment { Flags = _cluster.Flags };
+
+        await moved.StartAsync(Deployment.All);
+
+        Assert.Equal(0, await moved.CountAsync(0, "early"));
+        Assert.Contains("empty-beside-archive", (await moved.DiagnoseAsync()).Codes);
+        Assert.Contains(
+            Deployment.All.SelectMany(i => moved[i].Lines),
+            static line => line.Contains("the archive has data of other clusters only", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task An_automatic_restore_is_reported()
+    {
+        await ArchiveAndStopAsync(Deployment.All);
+        _cluster.DeleteVolumes(Deployment.All);
+
+        await _cluster.StartAsync(Deployment.All);
+
+        Assert.Equal(3, await _cluster.CountAsync(0, "early"));
+        Report report = await _cluster.DiagnoseAsync();
+        Assert.Contains("auto-restored", report.Codes);
+        Assert.DoesNotContain("empty-beside-archive", report.Codes);
+    }
+
+    private async Task ArchiveAndStopAsync(params int[] members)
+    {
+        await _cluster.StartAsync(members);
+        await _cluster.PutAsync(0, "early", 3);
+        await _cluster.UntilArchivedAsync(members);
+        await _cluster.StopAsync(members);
+    }
+
+    /// <summary>Leaves the members down, and the late keys only in the archive: members that stop cleanly archive their last writes.</summary>
+    private async Task RollBackAsync(params int[] members)
+    {
+        await ArchiveAndStopAsync(members);
+        _cluster.SaveVolumes(members);
+        await _cluster.StartAsync(members);
+        await _cluster.PutAsync(0, "late", LateKeys);
+        await _cluster.StopAsync(members);
+        _cluster.RestoreVolumes(members);
+    }
+}
