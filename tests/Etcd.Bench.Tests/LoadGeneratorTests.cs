@@ -37,7 +37,6 @@ public sealed class LoadGeneratorTests
     }
 
     [Fact(Skip = "the bench needs Linux", SkipUnless = nameof(IsLinux))]
-    [Trait("Category", "CI")]
     public async Task A_number_of_calls_of_which_some_fail_ends_with_their_error()
     {
         await using EtcdTestServer server = await EtcdTestServer.StartAsync(cancellationToken: TestContext.Current.CancellationToken);

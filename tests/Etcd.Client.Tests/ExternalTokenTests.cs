@@ -133,6 +133,7 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task One_members_refusal_does_not_make_a_valid_token_wait_for_a_silent_provider()
     {
         await _root.Auth.EnableAsync(null, Cancel);

@@ -148,6 +148,7 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
     [Theory]
     [InlineData(0)]
     [InlineData(5)]
+    [Trait("Category", "CI")]
     public async Task A_lock_is_lost_when_the_cluster_is_replaced(int writes)
     {
         InProcessMember other = Keep(await InProcessMember.StartAsync());

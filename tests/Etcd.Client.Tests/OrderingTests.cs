@@ -64,6 +64,7 @@ public sealed class OrderingTests : ClientSuite, IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_read_that_is_outdated_at_the_nearest_member_is_repeated_at_a_far_one()
     {
         FaultProxy far = Keep(FaultProxy.Start(_ahead!.Url));

@@ -68,6 +68,7 @@ public sealed class TlsTests : ClientSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task A_client_whose_certificate_is_refused_is_told_where_to_look(bool hasCertificate)
     {
         using var other = new TestCa();

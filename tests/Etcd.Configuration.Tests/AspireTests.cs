@@ -124,6 +124,7 @@ public sealed class AspireTests(ConfigurationServerFixture etcd) : Configuration
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Disabled_health_checks_tracing_and_metrics_are_not_registered()
     {
         HostApplicationBuilder builder = NewHost(("ConnectionStrings:etcd", Url));

@@ -40,6 +40,7 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_plain_provider_interrupts_no_listener()
     {
         TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously), release = new();

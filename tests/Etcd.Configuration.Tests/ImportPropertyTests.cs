@@ -31,6 +31,7 @@ public sealed class ImportPropertyTests(ConfigurationServerFixture etcd) : Confi
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public async Task An_import_equals_the_file_and_an_export_round_trips()
     {
         Random random = Seeded.NewRandom();

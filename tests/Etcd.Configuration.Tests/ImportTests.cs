@@ -34,6 +34,7 @@ public sealed class ImportTests(ConfigurationServerFixture etcd) : Configuration
     [InlineData("""{"Beta":true}""", """{"Beta":{"EnabledFor":[{"Name":"AlwaysOn"}]}}""")]
     [InlineData("""{"Beta":{"RequirementType":"All","EnabledFor":[{"Name":"AlwaysOn"}]}}""", """{"Beta":false}""")]
     [InlineData("""{"cart":{"FeatureManagement":{"B":true}}}""", """{"cart":{"FeatureManagement":{"B":{"enabled":false}}}}""")]
+    [Trait("Category", "CI")]
     public async Task A_list_or_flag_is_replaced_whole(string first, string second)
     {
         await ImportAsync(first);

@@ -75,6 +75,7 @@ public sealed class SecretsTests
     [InlineData("pass phrase, pass code, pass key, pin, pin code, secret, client secret, credentials, creds, cred")]
     [InlineData("key, api key, private key, token, auth token, access token, pat, sas, psk, hmac, salt, pepper, signature, sig")]
     [InlineData("connection string, conn string, conn str, dsn, mnemonic, totp seed")]
+    [Trait("Category", "CI")]
     public void A_secret_is_masked_in_every_spelling(string names) => Assert.Empty(
         from name in names.Split(", ")
         from owner in (string[])["", "db ", "smtp ", "my sql ", "admin ", "standby "]

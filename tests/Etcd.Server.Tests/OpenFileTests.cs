@@ -30,6 +30,7 @@ public sealed class OpenFileTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task No_file_stays_open_after_archiving_a_defragmentation_and_a_live_restore(bool switches)
     {
         using var folder = new TempFolder();
@@ -52,6 +53,7 @@ public sealed class OpenFileTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_export_that_outlasts_its_member_holds_no_file_and_finds_no_corruption()
     {
         StateExport export;

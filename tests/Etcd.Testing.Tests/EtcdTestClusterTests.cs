@@ -29,6 +29,7 @@ public sealed class EtcdTestClusterTests
         Assert.Equal(0, await root.Kv.CountAsync(EtcdRange.All, null, Cancel));
     }
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Cluster_with_a_data_directory_keeps_its_data_across_starts()
     {
         string folder = Directory.CreateTempSubdirectory("etcd-test-").FullName;

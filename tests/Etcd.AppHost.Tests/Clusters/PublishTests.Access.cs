@@ -104,6 +104,7 @@ public sealed partial class PublishTests
     [InlineData("*", "not a service's name")]
     [InlineData("cart", "in case from the service 'Cart'")]
     [InlineData("eu", "settings of the service 'Cart'")]
+    [Trait("Category", "CI")]
     public async Task A_team_that_would_get_other_keys_is_not_published(string service, string error) => Assert.Contains(
         error, (await Assert.ThrowsAnyAsync<Exception>(() => PublishAsync(b => AddTeam(b, service)))).Message, StringComparison.Ordinal);
 

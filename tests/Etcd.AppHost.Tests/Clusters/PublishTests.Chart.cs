@@ -153,6 +153,7 @@ public sealed partial class PublishTests
     [Theory]
     [InlineData("Header__Name=X-Api-Key\nHeader__Value=hunter")]
     [InlineData("Args__0=--password\nArgs__1=hunter")]
+    [Trait("Category", "CI")]
     public async Task A_value_whose_label_names_a_secret_is_not_published(string settings)
     {
         Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(

@@ -86,6 +86,7 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("p;w\"x=1", "RawPassword")]
     [InlineData("'quoted'", "RawPassword")]
     [InlineData(" padded ", "RawPassword")]
+    [Trait("Category", "CI")]
     public async Task A_known_password_survives_substitution_and_is_raw_only_if_it_must_be(string password, string key)
     {
         string manifest = await PublishAsync(builder => builder.AddEtcd("etcd", password: builder.AddParameter("password", password, secret: true)));
@@ -133,6 +134,7 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("pvc", false, "CANNOT CANNOT")]
     [InlineData("emptyDir", true, "writes needs")]
     [InlineData("compose", false, "writes needs")]
+    [Trait("Category", "CI")]
     public async Task On_Kubernetes_an_archive_directory_and_certificates_need_bound_volumes(string target, bool isBound, string expected)
     {
         await PublishAsync(builder => AddCluster(builder, target).WithArchive("archive").WithTls().ConfigureMembers(member =>
@@ -225,6 +227,7 @@ public sealed partial class PublishTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_tag_of_the_built_image_follows_the_server_unless_the_AppHost_sets_one()
     {
         string first = await TagAsync(static _ => { });

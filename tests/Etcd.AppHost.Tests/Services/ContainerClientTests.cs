@@ -17,6 +17,7 @@ public sealed class ContainerClientTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Category", "CI")]
     public async Task A_container_gets_the_tunnels_address_of_every_member_and_no_path_of_the_host(bool hasOwnUser)
     {
         IResourceBuilder<EtcdClusterResource> etcd = _builder.AddEtcd("etcd", password: _builder.AddParameter("root", "secret")).WithMembers(3).WithTls();

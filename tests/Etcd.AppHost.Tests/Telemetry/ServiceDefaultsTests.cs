@@ -136,6 +136,7 @@ public sealed partial class ServiceDefaultsTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Transient_request_failure_is_retried()
     {
         int requests = 0;

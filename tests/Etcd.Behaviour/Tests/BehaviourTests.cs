@@ -21,7 +21,6 @@ public abstract class BehaviourTests(Runner runner)
 
     [Theory]
     [MemberData(nameof(Names))]
-    [Trait("Category", "CI")]
     public async Task Responses_match_the_golden_files(string name)
     {
         Case it = AllCases.List.Single(c => c.Name == name);
@@ -79,7 +78,6 @@ public sealed class OneMemberTests(OneMember runner) : BehaviourTests(runner), I
             $"changed since the original was asked: {string.Join(", ", Golden.GoldenConfirmations.Missing())}; docs/internals/testing.md has the command that asks it");
 }
 
-[Trait("Category", "CI")]
 public sealed class ThreeMemberTests(ThreeMembers runner) : BehaviourTests(runner), IClassFixture<ThreeMembers>;
 
 [Trait("Category", "Slow")]

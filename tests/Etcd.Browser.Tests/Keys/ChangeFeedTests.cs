@@ -12,6 +12,7 @@ public sealed class ChangeFeedTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Flood_of_changes_triggers_a_reload_and_the_feed_continues()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);

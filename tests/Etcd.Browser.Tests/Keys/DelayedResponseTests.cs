@@ -38,6 +38,7 @@ public sealed class DelayedResponseTests : IAsyncLifetime
     [InlineData("read")]
     [InlineData("read again")]
     [InlineData("open a folder")]
+    [Trait("Category", "CI")]
     public async Task A_tree_shows_what_is_there(string act)
     {
         int late = 0;

@@ -95,6 +95,7 @@ public sealed class SettingsTests : IAsyncLifetime
     [InlineData("c/FeatureManagement/PasswordReset", "on", false)]
     [InlineData("c/Mail.json", """{"Host": "smtp"}""", false)]
     [InlineData("c/Template", "{Timestamp} {Message}", false)]
+    [Trait("Category", "CI")]
     public async Task The_table_and_the_diff_mask_the_same_values(string key, string text, bool isSecret)
     {
         await _client.Kv.PutAsync(key, text, null, Cancel);

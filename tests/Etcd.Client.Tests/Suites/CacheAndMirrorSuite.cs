@@ -38,6 +38,7 @@ public abstract class CacheAndMirrorSuite : CoordinationSuite
 
     /// <summary>Pairs of keys are written together; a view that has two halves of different pairs would be a mixture.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Each_view_is_one_revision_while_the_connection_is_cut()
     {
         const int Writes = 300;

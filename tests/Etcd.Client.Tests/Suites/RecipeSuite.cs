@@ -65,6 +65,7 @@ public abstract class RecipeSuite : CoordinationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_double_barrier_may_be_used_again_and_again()
     {
         const int Participants = 3;

@@ -16,7 +16,6 @@ namespace Etcd.Cluster.Tests.Alarms;
 /// one, in whose copy a value was changed.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class IntegrityTests : IDisposable
 {
     private const string Inconsistent = "found data inconsistency with peers";

@@ -10,7 +10,6 @@ namespace Etcd.Cluster.Tests.Alarms;
 /// Goal: an operator gets a member with a used-up quota going again as the manual of etcd says: compact, defragment, disarm. Method: a
 /// member with a small quota is filled, and etcdctl is used on it.
 /// </summary>
-[Trait("Category", "CI")]
 public sealed class QuotaTests
 {
     private const string NoSpace = "etcdserver: mvcc: database space exceeded";

@@ -6,7 +6,6 @@ namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose works with TLS and users, notices wrong endpoints and credentials, and leaks nothing. Method: processes.</summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class AccessFindingTests
 {
     private const string Password = "s3cret-password";

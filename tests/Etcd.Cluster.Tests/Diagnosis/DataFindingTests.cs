@@ -16,7 +16,6 @@ public sealed class DataFindingTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task A_member_with_other_data_is_found_before_and_after_the_alarm_and_is_replaced()
     {
         await using var cluster = new DiagnosedCluster(
@@ -55,7 +54,6 @@ public sealed class DataFindingTests
     }
 
     [Theory]
-    [Trait("Category", "CI")]
     [InlineData("put k later", "is at revision 4, but etcd-0 at 3")]
     [InlineData("compact --physical 2", "is compacted to revision 2, but etcd-0 to 0")]
     public async Task Members_from_an_earlier_and_a_later_snapshot_are_found_and_restored_again(string change, string difference)
@@ -81,7 +79,6 @@ public sealed class DataFindingTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Diagnose_reports_an_archive_that_denies_all_access_and_a_member_without_one()
     {
         await using FakeS3 bucket = await FakeS3.StartAsync();
@@ -105,7 +102,6 @@ public sealed class DataFindingTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Diagnose_reports_an_archive_that_denies_deletes()
     {
         await using FakeS3 bucket = await FakeS3.StartAsync();
@@ -138,7 +134,6 @@ public sealed class DataFindingTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task One_application_rejects_a_change_and_another_fails_with_it_until_it_is_reverted()
     {
         await using var cluster = new DiagnosedCluster(1);

@@ -5,7 +5,6 @@ namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose finds the reserve and reported limits, and refusals leave the members' data equal. Method: processes that are filled.</summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class FairShareFindingTests
 {
     private const string Quota = "--quota-backend-bytes=4194304";

@@ -1,7 +1,6 @@
 namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: of two histories, diagnose takes the one that serves as the truth. Method: a member is restored with a higher revision.</summary>
-[Trait("Category", "CI")]
 [Collection(ClusterQueues.Restarts)]
 public sealed class HistoryFindingTests
 {

@@ -4,7 +4,6 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose names a data directory that has vanished under a running member, and its advice works. Method: real processes.</summary>
-[Trait("Category", "CI")]
 public sealed class LostDirectoryTests
 {
     private const string Code = "data-directory-lost";

@@ -7,7 +7,6 @@ namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose finds members that do not take part, and its advice brings them back. Method: processes.</summary>
 [Collection(ClusterQueues.Recoveries)]
-[Trait("Category", "CI")]
 public sealed class MemberFindingTests
 {
     private const string Lenient = "--strict-reconfig-check=false";

@@ -4,7 +4,6 @@ using Etcd.TestKit.Members;
 namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose warns of a cluster's origin for a day, and its advice works. Method: members in process, with a given origin.</summary>
-[Trait("Category", "CI")]
 public sealed class OriginFindingTests
 {
     [Fact]

@@ -4,7 +4,6 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose finds a lack of space, memory or speed, and its advice ends it. Method: one member that is filled or slowed down.</summary>
-[Trait("Category", "CI")]
 public sealed class ResourceFindingTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

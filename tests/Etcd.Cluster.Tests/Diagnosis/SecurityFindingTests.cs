@@ -6,7 +6,6 @@ namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose --security names what is exposed, and passes only a cluster that it has seen whole. Method: processes.</summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class SecurityFindingTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

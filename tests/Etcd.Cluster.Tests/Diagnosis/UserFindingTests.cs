@@ -7,7 +7,6 @@ namespace Etcd.Cluster.Tests.Diagnosis;
 
 /// <summary>Goal: diagnose follows managed users through revocations and a rotation, also beside etcd, and its advice works. Method: processes.</summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class UserFindingTests
 {
     [Fact]

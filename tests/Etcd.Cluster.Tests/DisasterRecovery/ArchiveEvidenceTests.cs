@@ -7,7 +7,6 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 /// operator restores or deletes all together.
 /// </summary>
 [Collection(ClusterQueues.Recoveries)]
-[Trait("Category", "CI")]
 public sealed class ArchiveEvidenceTests : IAsyncDisposable
 {
     private const int LateKeys = 20;

@@ -11,7 +11,6 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 /// member but that one, and that can grow again (etcd 3.6.11: its learners stayed). Method: processes, and the real etcdctl.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class ForceNewClusterTests
 {
     private const int Keys = 200;

@@ -8,7 +8,6 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 /// names remedies that work. Method: processes; the survivor's log and state are compared before and after.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class LateSurvivorTests : IAsyncLifetime
 {
     private const int Keys = 20;

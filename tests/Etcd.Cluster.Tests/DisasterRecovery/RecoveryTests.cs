@@ -9,7 +9,6 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 /// data that it could have had. Method: processes with an archive, whose volumes an operator deletes.
 /// </summary>
 [Collection(ClusterQueues.Recoveries)]
-[Trait("Category", "CI")]
 public sealed class RecoveryTests : IAsyncLifetime
 {
     private const long Margin = 1_000_000_000;

@@ -4,7 +4,6 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 
 /// <summary>Goal: a copy that keeps production's --archive harms neither production nor its backup. Method: a member and its copy, as processes.</summary>
 [Collection(ClusterQueues.Recoveries)]
-[Trait("Category", "CI")]
 public sealed class RestoreDrillTests : IAsyncLifetime
 {
     private readonly Deployment _production = new();

@@ -7,7 +7,6 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 /// so that only peers have proof.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class SplitBrainTests : IAsyncDisposable
 {
     private readonly Deployment _cluster = new();

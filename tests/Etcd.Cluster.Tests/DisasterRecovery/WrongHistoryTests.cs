@@ -7,7 +7,6 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 /// names works. Method: processes, whose volumes an operator copies while they are down.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class WrongHistoryTests : IAsyncLifetime
 {
     private const string Withdrawn = "does not fit its cluster";

@@ -18,7 +18,6 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task A_member_that_shrink_removes_stays_alive_but_not_ready()
     {
         using var authority = new TestCa();
@@ -43,7 +42,6 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task A_member_is_not_ready_while_it_creates_its_users()
     {
         // At this cost, a hash takes days.

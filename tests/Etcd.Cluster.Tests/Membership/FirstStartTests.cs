@@ -9,7 +9,6 @@ namespace Etcd.Cluster.Tests.Membership;
 
 /// <summary>Goal: the members of a new cluster can be started in every way that works with etcd. Method: processes.</summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class FirstStartTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

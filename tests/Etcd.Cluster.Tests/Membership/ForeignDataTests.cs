@@ -5,7 +5,6 @@ namespace Etcd.Cluster.Tests.Membership;
 /// in a deployment that has been recovered or has grown, so that its members know those IDs.
 /// </summary>
 [Collection(ClusterQueues.Recoveries)]
-[Trait("Category", "CI")]
 public sealed class ForeignDataTests : IAsyncDisposable
 {
     private readonly Deployment _cluster = new();

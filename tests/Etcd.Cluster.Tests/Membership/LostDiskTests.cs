@@ -8,7 +8,6 @@ namespace Etcd.Cluster.Tests.Membership;
 /// that trust each other's certificates only, and users that must sign in; the real etcdctl.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class LostDiskTests : IDisposable
 {

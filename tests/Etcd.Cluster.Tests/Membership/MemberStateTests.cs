@@ -2,7 +2,6 @@ namespace Etcd.Cluster.Tests.Membership;
 
 /// <summary>Goal: a process that is alive but takes no part says so on /metrics, and its peers do not count it. Method: processes.</summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class MemberStateTests : IAsyncDisposable
 {
     private readonly Deployment _cluster = new() { Flags = ["--auto-bootstrap", "--wait-cluster-ready-timeout=100ms"] };

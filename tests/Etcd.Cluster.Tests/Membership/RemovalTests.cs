@@ -7,7 +7,6 @@ namespace Etcd.Cluster.Tests.Membership;
 
 /// <summary>Goal: a leader that removes itself ends by itself, saying why, and leaves a cluster that works. Method: processes.</summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class RemovalTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -8,7 +8,6 @@ namespace Etcd.Cluster.Tests.Network;
 
 /// <summary>Goal: what clients were told stays true through the outages that clusters have. Method: one outage each, on processes.</summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class OutageTests
 {
     private const int Keys = 2_000;

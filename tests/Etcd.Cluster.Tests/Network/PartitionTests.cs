@@ -13,7 +13,6 @@ namespace Etcd.Cluster.Tests.Network;
 /// on to reach it, and all that they do is recorded. ETCD_PARTITION_SECONDS says how long it stays out.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Needs("ip")]
 [Trait("Category", "Random")]
 public sealed class PartitionTests

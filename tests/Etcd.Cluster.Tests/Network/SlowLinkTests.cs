@@ -4,7 +4,6 @@ namespace Etcd.Cluster.Tests.Network;
 
 /// <summary>Goal: a restarted member is not taken for a copy of itself. Method: processes, and a proxy at the leader's peer URL.</summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class SlowLinkTests
 {
     [Fact]

@@ -10,7 +10,6 @@ namespace Etcd.Cluster.Tests.Restores;
 /// members that write to an archive, and etcdctl as a program.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class ArchivedRestoreTests : IDisposable
 {
     private const string BackWith = "to go back: ";

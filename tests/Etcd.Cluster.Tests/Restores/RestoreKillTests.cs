@@ -12,7 +12,6 @@ namespace Etcd.Cluster.Tests.Restores;
 /// the preparation and of the switch. Afterwards all members have the old keys, or all the new ones. ETCD_PROOF=full makes it longer.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Trait("Category", "Random")]
 public sealed class RestoreKillTests
 {

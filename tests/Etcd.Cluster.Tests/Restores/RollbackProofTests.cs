@@ -19,7 +19,6 @@ public sealed class RollbackProofTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Trait("Category", "CI")]
     public Task Rollback_matches_the_model_under_kills() => Seeded.EachAsync(1, seed => RunAsync(60, seed));
 
     [Fact]

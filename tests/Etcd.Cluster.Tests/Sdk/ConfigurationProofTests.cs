@@ -20,7 +20,6 @@ namespace Etcd.Cluster.Tests.Sdk;
 /// that applications have. ETCD_PROOF=full makes it longer.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Trait("Category", "Random")]
 public sealed class ConfigurationProofTests : ConfigurationSuite
 {

@@ -12,7 +12,6 @@ namespace Etcd.Cluster.Tests.Sdk;
 /// revisions are numbers without a gap. A serializable read shows that the member is behind.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class LaggingMemberTests : ClientSuite
 {
     private const int Writes = 10;

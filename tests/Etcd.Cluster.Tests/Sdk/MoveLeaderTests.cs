@@ -13,7 +13,6 @@ public sealed class MoveLeaderTests : ClientSuite
     protected override string Url => throw new NotSupportedException();
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task The_leader_is_found_among_the_endpoints()
     {
         await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Ours, 3, Token);

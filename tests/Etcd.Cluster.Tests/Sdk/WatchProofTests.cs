@@ -13,7 +13,6 @@ namespace Etcd.Cluster.Tests.Sdk;
 /// it goes on, and leaders are killed. ETCD_PROOF=full makes it 100,000 events.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Trait("Category", "Random")]
 public sealed class WatchProofTests : ClientSuite
 {

@@ -8,7 +8,6 @@ namespace Etcd.Cluster.Tests.Snapshots;
 /// no LOG-END, so only the log's commit index can prove the write.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class CleanStopTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

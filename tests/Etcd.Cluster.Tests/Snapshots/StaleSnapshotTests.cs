@@ -5,7 +5,6 @@ namespace Etcd.Cluster.Tests.Snapshots;
 
 /// <summary>Goal: a member without a quorum can be backed up, but the snapshot does not pass as current.</summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 public sealed class StaleSnapshotTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

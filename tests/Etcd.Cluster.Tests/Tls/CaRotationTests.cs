@@ -6,7 +6,6 @@ namespace Etcd.Cluster.Tests.Tls;
 
 /// <summary>Goal: clients notice nothing when the issuing CA is rotated as docs/tls.md says. Method: processes.</summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class CaRotationTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -9,7 +9,6 @@ namespace Etcd.Cluster.Tests.Tls;
 /// certificates of one authority; strangers knock with an HTTP client.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 public sealed class PeerTlsTests : IDisposable
 {
     private const string Rejected = "rejected connection on peer endpoint";

@@ -135,6 +135,7 @@ public sealed class TeamTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_partial_view_of_a_shared_layer_is_not_taken_for_no_readers()
     {
         EtcdClient viewer = Connect("viewer");

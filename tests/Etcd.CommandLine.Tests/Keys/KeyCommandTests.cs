@@ -22,6 +22,7 @@ public sealed class KeyCommandTests : IAsyncLifetime
     [InlineData("fields")]
     [InlineData("json")]
     [InlineData("protobuf")]
+    [Trait("Category", "CI")]
     public async Task A_range_reads_the_same_in_parts(string format)
     {
         foreach (int i in Enumerable.Range(0, 20))

@@ -135,6 +135,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task After_a_lost_response_the_advice_brings_the_last_writes_back_from_the_archive()
     {
         string advice = await LoseResponseAfterLateWriteAsync();
@@ -145,6 +146,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task After_a_lost_response_the_file_is_not_claimed_to_be_complete() => Assert.EndsWith(
         "\nthat file may lack writes after revision 4\n",
         await LoseResponseAfterLateWriteAsync("--backup", _temp.File("saved.db")),
@@ -173,6 +175,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_archive_brings_a_revision_back_and_keeps_the_one_before()
     {
         string[] restore = ["restore", "--archive", Archive, "--scratch-dir", _temp.Path, "--to"];
@@ -199,6 +202,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
     [Theory]
     [InlineData("--scratch-dir", "old.db")]
     [InlineData("--backup", "blocked.db")]
+    [Trait("Category", "CI")]
     public async Task An_unwritable_location_names_the_flag_that_changes_it(string flag, string name)
     {
         // Permissions would not stop root, so a file blocks the directory and a directory blocks the file.

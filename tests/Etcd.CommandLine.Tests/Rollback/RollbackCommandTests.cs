@@ -70,6 +70,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     [InlineData("Error: range_end must come after the key", "other", "config/", "--to", "4")]
     [InlineData("Error: fields not supported as output format", "--all", "--to", "4", "-w", "fields")]
     [InlineData("Error: Times are known back to 2020-01-01 00:00:01Z, not to 2019-12-31 00:25:00Z.", "--all", "--to", "24h")]
+    [Trait("Category", "CI")]
     public async Task A_mistake_is_named_and_changes_nothing(string cause, params string[] arguments)
     {
         CommandResult result = await RunAsync(["rollback", .. arguments]);

@@ -7,6 +7,7 @@ namespace Etcd.CommandLine.Tests.Users;
 public sealed class DeniedLoadTests
 {
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Denied_writes_are_one_error()
     {
         await using CtlTestMember member = await CtlTestMember.StartAsync();

@@ -62,6 +62,7 @@ public sealed class TokenUserTests : IAsyncLifetime
     [InlineData("billing.eu", true)]
     [InlineData("root", false)]
     [InlineData("missing", false)]
+    [Trait("Category", "CI")]
     public async Task A_client_acts_only_as_a_user_that_a_matching_rule_names(string user, bool isAccepted)
     {
         string token = _issuer.Token("ann");

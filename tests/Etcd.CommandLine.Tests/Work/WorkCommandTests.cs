@@ -52,6 +52,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
     [InlineData("locks evict", 1)]
     [InlineData("locks list", 0)]
     [InlineData("get", 0)]
+    [Trait("Category", "CI")]
     public async Task The_placeholder_for_a_service_is_not_ignored_silently(string command, int exitCode)
     {
         CommandResult result = await _member.RunAsync([.. command.Split(' '), "[service]/a"]);
@@ -106,6 +107,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_restore_keeps_the_schedules_of_all_namespaces_and_warns_of_one_that_it_brings_back()
     {
         using var folder = new TempFolder();
@@ -213,6 +215,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Every_list_reports_a_clash_in_every_format()
     {
         await _member.AskAsync("put", "schedules/a/state", State);
@@ -251,6 +254,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
     [InlineData("schedule", "table")]
     [InlineData("partition", "simple")]
     [InlineData("partition", "table")]
+    [Trait("Category", "CI")]
     public async Task Stored_text_cannot_control_the_terminal(string command, string format)
     {
         string lease = "--lease=" + (await _member.AskAsync("lease", "grant", "3600")).Split(' ')[1];

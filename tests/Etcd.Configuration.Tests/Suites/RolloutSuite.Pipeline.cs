@@ -16,6 +16,7 @@ public abstract partial class RolloutSuite
     [InlineData("revert", "Color=blue")]
     [InlineData("parent", "Color=blue")]
     [InlineData("child", "Hat__Size=2")]
+    [Trait("Category", "CI")]
     public async Task Storing_the_previous_values_ends_the_rollout(string how, string candidate)
     {
         var shop = new EtcdSettingsStore(Client, Prefix + "Shop/", Time);

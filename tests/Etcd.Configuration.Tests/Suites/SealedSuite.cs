@@ -107,6 +107,7 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task An_overridden_value_may_be_stored_but_not_uncovered()
     {
         await PutAsync("orders/Db", "own");
@@ -141,6 +142,7 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_reader_of_the_whole_prefix_stops_the_sealed_value_of_another_service()
     {
         var layer = new EtcdSettingsStore(Client, Prefix + "cart@Production/", Time);
@@ -172,6 +174,7 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_vault_is_asked_once_per_value_and_again_after_its_outage()
     {
         using var vault = new Vault();

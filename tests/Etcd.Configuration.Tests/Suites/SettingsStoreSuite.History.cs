@@ -108,6 +108,7 @@ public abstract partial class SettingsStoreSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_history_needs_its_own_permission_and_grants_none_on_the_settings()
     {
         await ImportAsync("A=1");

@@ -37,6 +37,7 @@ public abstract partial class SettingsStoreSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Providers_report_a_rejected_import_and_its_revert()
     {
         await ImportAsync("Limit=1");

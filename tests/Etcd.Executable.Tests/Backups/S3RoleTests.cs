@@ -9,7 +9,6 @@ namespace Etcd.Executable.Tests.Backups;
 /// Goal: the server, etcdctl and etcdutl reach S3 through IAM roles and SSO. Method: their programs (in CI, the native server) against a local mock
 /// of S3, STS and SSO. The mock issues an access key named after the role, and S3 accepts only the role "key".
 /// </summary>
-[Trait("Category", "CI")]
 public sealed class S3RoleTests : IAsyncLifetime
 {
     private const string Role = "arn:aws:iam::123456789012:role/";

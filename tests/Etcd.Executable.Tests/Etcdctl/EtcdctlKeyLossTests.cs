@@ -17,7 +17,6 @@ public sealed class EtcdctlKeyLossTests : CoordinationSuite, IAsyncLifetime
     [Theory]
     [InlineData("lock job")]
     [InlineData("elect job me")]
-    [Trait("Category", "CI")]
     public async Task A_holder_fails_when_its_key_is_deleted(string command) => await RequireFailureAsync(await EvictAsync(command.Split(' ')));
 
     [Theory]

@@ -6,7 +6,6 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Executable.Tests.Etcdctl;
 
 /// <summary>Goal: a running etcdctl follows the rotation of its token file.</summary>
-[Trait("Category", "CI")]
 public sealed class ExternalTokenToolTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

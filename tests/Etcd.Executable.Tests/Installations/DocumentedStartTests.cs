@@ -6,7 +6,6 @@ namespace Etcd.Executable.Tests.Installations;
 /// Goal: whoever started etcd as the documentation of Kubernetes, Patroni, APISIX, Milvus and Debian says swaps the program and keeps the rest.
 /// Method: each start as it stands there, with ports, folders and certificates of the test's own; what cannot work says why.
 /// </summary>
-[Trait("Category", "CI")]
 public sealed class DocumentedStartTests : IDisposable
 {
     private const int Members = 3;

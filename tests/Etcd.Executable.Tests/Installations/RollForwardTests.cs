@@ -10,7 +10,6 @@ public sealed partial class RollForwardTests
     [InlineData("Etcd.Server", "Etcd.Server")]
     [InlineData("packages/Etcd.Ctl", "etcdctl")]
     [InlineData("packages/Etcd.Utl", "etcdutl")]
-    [Trait("Category", "CI")]
     public async Task A_program_runs_on_the_next_major_version(string project, string name)
     {
         CancellationToken token = TestContext.Current.CancellationToken;

@@ -15,7 +15,6 @@ public sealed class ClosedConnectionTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Trait("Category", "CI")]
     public Task Half_closed_connection_is_closed_without_a_reset() => CloseAsync(ServerProgram.Ours);
 
     [Fact]

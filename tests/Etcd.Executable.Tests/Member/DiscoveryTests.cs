@@ -3,7 +3,6 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Executable.Tests.Member;
 
 /// <summary>Goal: the first members of a cluster find each other by the keys of another etcd, the original or this server.</summary>
-[Trait("Category", "CI")]
 public sealed class DiscoveryTests
 {
     private const string Root = "/_etcd/registry/t1/";

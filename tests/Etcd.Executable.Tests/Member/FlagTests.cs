@@ -25,7 +25,6 @@ public sealed class FlagTests
 
     [Theory]
     [MemberData(nameof(WrongCommandLines))]
-    [Trait("Category", "CI")]
     public async Task A_wrong_command_line_is_refused_with_the_reason(string[] arguments, string reason, int exitCode)
     {
         CommandResult result = await RunInEmptyFolderAsync(arguments, []);
@@ -47,7 +46,6 @@ public sealed class FlagTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task A_bad_environment_variable_is_refused_by_name()
     {
         CommandResult result = await RunInEmptyFolderAsync([], new() { ["ETCD_HEARTBEAT_INTERVAL"] = "x" });
@@ -80,7 +78,6 @@ public sealed class FlagTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Member_without_flags_uses_etcds_default_name_IDs_and_ports()
     {
         Assert.SkipUnless(

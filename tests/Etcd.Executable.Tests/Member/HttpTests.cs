@@ -9,7 +9,6 @@ public sealed class HttpTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Health_and_version_are_etcds_JSON()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);

@@ -11,7 +11,6 @@ namespace Etcd.Executable.Tests.Member;
 /// Goal: RangeStream, which 3.5 does not have, gives in pieces what Range gives at once; checked against Range of the same
 /// member, which the comparison checks against etcd.
 /// </summary>
-[Trait("Category", "CI")]
 public sealed class RangeStreamTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

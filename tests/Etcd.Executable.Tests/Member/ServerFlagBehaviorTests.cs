@@ -15,7 +15,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task The_log_has_the_words_that_scripts_for_etcd_wait_for()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(
@@ -35,7 +34,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task HTTP_may_have_ports_of_its_own()
     {
         string http = $"http://127.0.0.1:{FreePorts.Take()}";
@@ -63,7 +61,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
 
     /// <summary>Both members listen on one port; which of them answers is the system's choice.</summary>
     [Fact]
-    [Trait("Category", "CI")]
     public async Task A_port_may_be_shared_with_other_processes()
     {
         Assert.SkipWhen(OperatingSystem.IsWindows(), "Windows has no such ports.");
@@ -78,7 +75,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
 
     /// <summary>A volume of its own for the log has a lost+found, and the server runs as somebody who may not delete it.</summary>
     [Fact]
-    [Trait("Category", "CI")]
     public async Task WAL_can_be_on_a_separate_volume()
     {
         string wal = _folder.File("wal");
@@ -92,7 +88,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Peers_and_clients_may_use_a_socket_without_a_host()
     {
         string socket = _folder.File("p");
@@ -112,7 +107,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
     [Theory]
     [InlineData("the log output /no/such/folder/x.log cannot be opened", "--log-outputs=/no/such/folder/x.log")]
     [InlineData("the path is too long for a socket", "--listen-peer-urls=unix:///LONG")]
-    [Trait("Category", "CI")]
     public async Task Startup_error_names_the_resource_that_cannot_be_opened(string reason, string flag)
     {
         CommandResult result = await RunAsync(flag.Replace("LONG", new string('x', 200), StringComparison.Ordinal));
@@ -122,7 +116,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Startup_log_lists_effective_settings_and_reports_ignored_flags_once()
     {
         string log = _folder.File("etcd.log");
@@ -140,7 +133,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
 
     /// <summary>As in grpc-go, which etcd serves with: the third ping that comes too soon is one too many.</summary>
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Client_that_pings_too_often_is_notified_and_disconnected()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, ["--grpc-keepalive-min-time=1m"], Token);
@@ -176,7 +168,6 @@ public sealed class ServerFlagBehaviorTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Debug_variables_are_published_in_Go_expvar_format()
     {
         await using ServerProcess server = await ServerProcess.StartAsync(ServerProgram.Ours, [], Token);

@@ -26,7 +26,6 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Every_line_of_the_log_is_a_JSON_object_and_none_is_an_error()
     {
         await using ServerProcess server = await StartAsync("--log-level", "debug");
@@ -50,7 +49,6 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Each_start_logs_readiness_and_keeps_IDs_and_data()
     {
         await using ServerProcess server = await StartAsync();
@@ -74,7 +72,6 @@ public sealed partial class StartAndStopTests
 
     /// <summary>Nothing is wrong with its data, and it must not say so.</summary>
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Member_older_than_its_cluster_refuses_to_start_and_reports_why()
     {
         await using ServerProcess server = await StartAsync();
@@ -90,7 +87,6 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task A_stop_ends_open_streams_and_the_process_in_time()
     {
         // The limit is what the users of such a process wait. It is taken from its own log, and the best of some stops counts, so that the
@@ -126,7 +122,6 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Paused_process_serves_again_after_resuming()
     {
         await using ServerProcess server = await StartAsync();
@@ -142,7 +137,6 @@ public sealed partial class StartAndStopTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Second_process_on_the_same_data_directory_is_refused()
     {
         await using ServerProcess server = await StartAsync();
@@ -164,7 +158,6 @@ public sealed partial class StartAndStopTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Trait("Category", "CI")]
     public async Task A_port_in_use_is_named(bool client)
     {
         await using ServerProcess first = await StartAsync();

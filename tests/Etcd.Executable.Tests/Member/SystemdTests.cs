@@ -6,7 +6,6 @@ using Grpc.Net.Client;
 namespace Etcd.Executable.Tests.Member;
 
 /// <summary>Goal: etcd's unit for systemd, which is of Type=notify, works with this program. Method: a socket in the place of systemd's.</summary>
-[Trait("Category", "CI")]
 public sealed class SystemdTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -11,7 +11,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 namespace Etcd.Executable.Tests.Member;
 
 /// <summary>Goal: what a member does can be seen wherever OpenTelemetry's environment variables say; its own /health stays etcd's.</summary>
-[Trait("Category", "CI")]
 public sealed class TelemetryTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

@@ -53,7 +53,6 @@ public sealed class TlsTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task An_https_URL_without_certificate_is_refused()
     {
         using var folder = new TempFolder();

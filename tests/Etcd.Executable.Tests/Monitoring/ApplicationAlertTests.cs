@@ -31,7 +31,6 @@ public sealed class ApplicationAlertTests
         Assert.Equal(Find(Rules, @"- alert: (\w+)"), Find(Read(file), pattern));
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task The_rules_use_what_an_application_exports()
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), Token);

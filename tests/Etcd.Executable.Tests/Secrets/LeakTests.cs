@@ -20,7 +20,6 @@ namespace Etcd.Executable.Tests.Secrets;
 /// Goal: no program or library shows a secret. Method: give each secret in <see cref="OptionDeclarations"/> a marker, use it correctly and
 /// with mistakes, and search all output.
 /// </summary>
-[Trait("Category", "CI")]
 public sealed partial class LeakTests : IDisposable
 {
     private const string Nowhere = "--endpoints=http://127.0.0.1:1";

@@ -28,7 +28,6 @@ public sealed partial class SealingTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Key_files_may_have_CRLF_a_byte_order_mark_and_either_PKCS_format()
     {
         (string, string)[] formats = [(_key.ExportRSAPrivateKeyPem(), _key.ExportRSAPublicKeyPem()), (_key.ExportPkcs8PrivateKeyPem(), _key.ExportSubjectPublicKeyInfoPem())];
@@ -44,7 +43,6 @@ public sealed partial class SealingTests : IDisposable
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task A_line_end_is_sealed_only_on_request()
     {
         foreach (string input in (string[])["pw\n", "pw\r\n", "\uFEFFpw"])
@@ -74,12 +72,10 @@ public sealed partial class SealingTests : IDisposable
     [Theory]
     [InlineData(100_000, false)]
     [InlineData(1_200_000, true)]
-    [Trait("Category", "CI")]
     public async Task A_value_that_exceeds_the_request_limit_once_sealed_gets_a_warning(int length, bool warns) =>
         Assert.Equal(warns, (await SealAsync(new string('x', length))).Contains("unless --max-request-bytes", StringComparison.Ordinal));
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Tampering_with_any_byte_is_detected()
     {
         string value = await SealAsync("pw");

@@ -7,7 +7,6 @@ namespace Etcd.Interop.Tests.Client;
 /// <summary>
 /// Goal: watches work through etcd's grpc-proxy. It chooses the ids of watches, answers them in any order and says nothing about its cluster.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class GrpcProxyTests(RealProxy proxy) : ClientSuite, IClassFixture<RealProxy>
 {

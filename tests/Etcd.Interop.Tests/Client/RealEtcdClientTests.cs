@@ -10,7 +10,6 @@ namespace Etcd.Interop.Tests.Client;
 /// Goal: users and passwords, and a server that dies, with the real etcd. A restart makes etcd forget its simple tokens, which is how a
 /// test gets "invalid auth token" without waiting for one to run out.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RealEtcdClientTests : ClientSuite
 {

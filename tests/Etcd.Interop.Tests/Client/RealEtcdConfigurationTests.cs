@@ -16,14 +16,12 @@ public sealed class RealFaultTests(RealMember etcd) : FaultSuite, IClassFixture<
     protected override string Url => etcd.Address;
 }
 
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RealSettingsStoreTests(RealMember etcd) : SettingsStoreSuite, IClassFixture<RealMember>
 {
     protected override string Url => etcd.Address;
 }
 
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RealRolloutTests(RealMember etcd) : RolloutSuite, IClassFixture<RealMember>
 {

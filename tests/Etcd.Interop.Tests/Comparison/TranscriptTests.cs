@@ -108,7 +108,6 @@ public sealed class OwnDocumentedTranscriptTests : TranscriptTests
 }
 
 /// <summary>Clusters of this project's server.</summary>
-[Trait("Category", "CI")]
 [Collection(ClusterQueues.Transcripts)]
 public sealed class OwnClusterTranscriptTests : TranscriptTests
 {
@@ -121,7 +120,6 @@ public sealed class OwnClusterTranscriptTests : TranscriptTests
 }
 
 /// <summary>This project's etcdctl, which asks this project's server.</summary>
-[Trait("Category", "CI")]
 public sealed class OwnEtcdctlTranscriptTests : TranscriptTests
 {
     [Theory]

@@ -103,7 +103,6 @@ public sealed partial class HealthAndMetricsComparisonTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Metrics_can_be_served_on_a_separate_address()
     {
         string url = $"http://127.0.0.1:{FreePorts.Take()}";

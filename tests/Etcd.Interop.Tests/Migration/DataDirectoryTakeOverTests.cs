@@ -12,7 +12,6 @@ namespace Etcd.Interop.Tests.Migration;
 /// Goal: people swap the program and keep the data folder. Method: etcd 3.5.16 writes a folder and is ended; it says itself, started again on a
 /// copy, what is in it; this server is started on the folder and must say the same.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class DataDirectoryTakeOverTests : IDisposable
 {

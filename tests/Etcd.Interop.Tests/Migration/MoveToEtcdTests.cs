@@ -11,7 +11,6 @@ namespace Etcd.Interop.Tests.Migration;
 /// folders of theirs, and etcd 3.5.16 is started on them; it must say the same as they did.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MoveToEtcdTests
 {

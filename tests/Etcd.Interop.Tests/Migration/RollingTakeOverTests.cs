@@ -12,7 +12,6 @@ namespace Etcd.Interop.Tests.Migration;
 /// ETCD_PROOF=full writes 20,000 keys.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RollingTakeOverTests
 {

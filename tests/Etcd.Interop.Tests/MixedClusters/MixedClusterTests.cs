@@ -11,7 +11,6 @@ namespace Etcd.Interop.Tests.MixedClusters;
 /// is good for and where it ends). Method: three processes of the one, a learner of the other that is promoted and made to lead.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MixedClusterTests
 {

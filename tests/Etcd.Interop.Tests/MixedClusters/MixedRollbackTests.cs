@@ -9,7 +9,6 @@ namespace Etcd.Interop.Tests.MixedClusters;
 /// project and a learner of etcd that is promoted.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MixedRollbackTests
 {

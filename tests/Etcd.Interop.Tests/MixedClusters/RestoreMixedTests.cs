@@ -11,7 +11,6 @@ namespace Etcd.Interop.Tests.MixedClusters;
 /// another one is asked for while it is there.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RestoreMixedTests
 {

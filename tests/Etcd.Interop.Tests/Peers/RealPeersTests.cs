@@ -18,7 +18,6 @@ namespace Etcd.Interop.Tests.Peers;
 /// other is recorded, read and written again; this server's transport takes a real member's place; its calls ask real members.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class RealPeersTests
 {

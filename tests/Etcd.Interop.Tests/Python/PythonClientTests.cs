@@ -7,7 +7,6 @@ namespace Etcd.Interop.Tests.Python;
 /// interface, once against each, and prints what came of each call; the outputs must be the same. The sections whose calls this server does not
 /// serve yet are not run: alarms, defragment.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd", Interpreter)]
 public sealed class PythonClientTests
 {

@@ -5,7 +5,6 @@ namespace Etcd.Interop.Tests.Snapshots;
 /// <summary>
 /// Goal: what the server archives in S3 comes back whole, here and in etcd. Method: SeaweedFS as the store, the server's program, which is killed, and a member of each program on the restored folder.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("weed")]
 public sealed class ArchiveInteropTests
 {

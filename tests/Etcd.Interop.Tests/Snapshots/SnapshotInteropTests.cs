@@ -14,7 +14,6 @@ namespace Etcd.Interop.Tests.Snapshots;
 /// or the other's tool; a member of the other kind starts on the folder, and must say the same of everything that clients can ask for.
 /// 3.5.16 refuses what says 3.6 or later, so ours claims 3.5 where 3.5.16 must read it.
 /// </summary>
-[Trait("Category", "CI")]
 public sealed class SnapshotInteropTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("etcd-snapshot-");

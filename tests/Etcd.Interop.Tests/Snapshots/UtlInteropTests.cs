@@ -8,7 +8,6 @@ namespace Etcd.Interop.Tests.Snapshots;
 /// Goal: this project's etcdutl takes the place of the original on files of etcd. Method: etcd 3.5.16 writes a history and is stopped; both tools work
 /// on its files, must say the same, and leave what etcd goes on with. Where 3.7.1 says something else than 3.5.16, the test names it.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class UtlInteropTests : IDisposable
 {

@@ -9,7 +9,6 @@ using Etcd.TestKit.Processes;
 namespace Etcd.Interop.Tests.Wal;
 
 /// <summary>One log, two programs: each reads what the other wrote, and goes on with it.</summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class WalInteropTests : IDisposable
 {

@@ -96,6 +96,7 @@ public sealed class AdmissionControlTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public void A_late_keep_alive_is_evicted_only_if_stalled_keep_alives_hold_the_memory(bool floodsKeepAlives)
     {
         var late = new Client();

@@ -139,6 +139,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Without_memory_large_calls_are_refused_without_effect_and_small_ones_are_served()
     {
         var delete = new DeleteRangeRequest { Key = Key(0), RangeEnd = Key(10), PrevKv = true };
@@ -161,6 +162,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_transaction_that_would_read_the_store_too_often_is_refused()
     {
         var compare = new Compare { Key = All.Key, RangeEnd = All.RangeEnd, Result = Compare.Types.CompareResult.Greater };
@@ -172,6 +174,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Copying_more_than_the_quota_is_refused_without_an_alarm_and_tells_strangers_nothing()
     {
         await using ApiHost host = await ApiHost.StartAsync(static options => options with { QuotaBackendBytes = 8_000_000 });
@@ -194,6 +197,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Connections_that_never_call_are_evicted()
     {
         List<TcpClient> idle = [];
@@ -336,6 +340,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
 
     /// <summary>Counts bytes rather than time: what the connection has carried when the put's response arrives.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_put_does_not_wait_for_the_lists_on_its_connection()
     {
         await using ApiHost roomy = await ApiHost.StartAsync();

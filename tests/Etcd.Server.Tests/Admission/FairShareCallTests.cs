@@ -153,6 +153,7 @@ public sealed class FairShareCallTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_heavy_callers_put_waits_and_is_refused_while_that_helps_a_light_caller()
     {
         var clock = new FakeTimeProvider();

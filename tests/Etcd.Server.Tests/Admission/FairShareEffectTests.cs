@@ -71,6 +71,7 @@ public sealed class FairShareEffectTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_caller_that_arrives_during_a_flood_has_only_a_few_slow_calls(int seed)
     {
         var model = new WriteModel(seed, syncMilliseconds: 1);

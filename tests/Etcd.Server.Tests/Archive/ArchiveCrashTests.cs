@@ -17,6 +17,7 @@ public sealed class ArchiveCrashTests
 
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Every_revision_and_second_is_restorable_despite_faults() => Seeded.EachRandom(2, Run);
 
     [Fact]

@@ -81,6 +81,7 @@ public sealed class RetentionTests
     [Theory]
     [InlineData(365)]
     [InlineData(-365)]
+    [Trait("Category", "CI")]
     public void A_wrong_clock_expires_nothing(int days)
     {
         TestCluster cluster = _archive.Start();

@@ -8,6 +8,7 @@ namespace Etcd.Server.Tests.Archive;
 public sealed class S3TracingTests
 {
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Requests_to_the_archive_start_no_spans()
     {
         await using FakeS3 store = await FakeS3.StartAsync();

@@ -196,6 +196,7 @@ public sealed class IssuerTests : IAsyncLifetime
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task The_members_token_names_the_issuer_and_goes_only_to_the_trusted_keys_url(bool isInline)
     {
         using TestCa authority = new(), stranger = new();

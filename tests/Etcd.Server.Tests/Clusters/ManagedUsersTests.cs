@@ -138,6 +138,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Tokens_survive_the_start_of_an_overlap_and_end_with_their_password()
     {
         await DeployAsync(OnlyA, "1", members: 3);
@@ -151,6 +152,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Only_a_deployment_that_may_bring_access_back_warns()
     {
         await DeployAsync(OnlyA, "1");
@@ -171,6 +173,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Adopting_a_user_warns_once_of_its_other_roles()
     {
         await DeployAsync("b:read:b/", "1");
@@ -188,6 +191,7 @@ public sealed class ManagedUsersTests : IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_token_user_has_no_password_and_can_get_and_lose_one()
     {
         foreach ((string passwords, string working) in new[] { (TokensOnly, ""), ("1", "1"), ("2+1", "12"), (TokensOnly, "") })

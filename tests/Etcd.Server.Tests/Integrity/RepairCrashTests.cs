@@ -5,13 +5,13 @@ using static Etcd.Server.Tests.Integrity.CorruptibleCluster;
 namespace Etcd.Server.Tests.Integrity;
 
 /// <summary>Goal: a crash or a full disk during a repair leaves either the damaged state or the new one.</summary>
+[Trait("Category", "CI")]
 public sealed class RepairCrashTests
 {
     public static TheoryData<CrashKind> Kinds => [CrashKind.NothingUnsynced, CrashKind.EverythingUnsynced, CrashKind.Torn];
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    [Trait("Category", "CI")]
     public void A_crash_at_any_operation_of_a_repair_leaves_the_corrupt_state_or_the_new_one(CrashKind kind)
     {
         bool crashed = true;

@@ -109,6 +109,7 @@ public sealed class RestoreClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_member_that_has_lost_the_snapshot_takes_the_state_of_another_one()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
@@ -128,6 +129,7 @@ public sealed class RestoreClusterTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_preparation_that_ends_early_leaves_nothing_behind()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);

@@ -30,6 +30,7 @@ public sealed class MemberThreadsTests
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task No_wake_up_is_lost_and_no_read_is_stale()
     {
         Member[] members = [.. Enumerable.Range(1, 3).Select(i => TestCluster.NewMember((ulong)i))];

@@ -14,6 +14,7 @@ public sealed class ResetConnectionTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_connection_that_is_reset_at_once_is_a_failed_request()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

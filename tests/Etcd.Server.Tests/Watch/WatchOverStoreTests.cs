@@ -23,6 +23,7 @@ public sealed class WatchOverStoreTests
     /// </summary>
     [Fact]
     [Trait("Category", "Random")]
+    [Trait("Category", "CI")]
     public void Slow_watchers_with_previous_values_lose_nothing_while_compaction_goes_on_17529() => Seeded.EachRandom(2, random =>
     {
         var run = new Run(random);

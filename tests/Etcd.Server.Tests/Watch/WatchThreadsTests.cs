@@ -16,6 +16,7 @@ public sealed class WatchThreadsTests
     private const int Clients = 8;
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Clients_on_their_own_threads_get_everything() => Run(index => index % 2 == 1);
 
     [Fact]

@@ -88,6 +88,7 @@ public sealed class FastElectionTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void False_alarms_of_a_majority_are_rate_limited()
     {
         Scenario scenario = Start(3);

@@ -26,6 +26,7 @@ public sealed class RegressionTests
     /// </summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void An_etcd_leader_that_was_paused_serves_no_stale_read(ulong seed)
     {
         var run = new Scenario(seed);
@@ -84,6 +85,7 @@ public sealed class RegressionTests
 
     /// <summary>The receiver of a snapshot loses power, at each of its disk operations in turn.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public void A_snapshot_install_recovers_from_a_crash_at_any_disk_operation()
     {
         bool isInterrupted = true;
@@ -339,6 +341,7 @@ public sealed class RegressionTests
     /// <summary>A follower has voted, and loses its disk before the log says that it has ever started.</summary>
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Category", "CI")]
     public void A_member_that_loses_its_disk_right_after_its_first_vote_is_recognized(ulong seed)
     {
         var run = new Scenario(seed, new SwarmOptions { DiskLossRate = 1, Rejoins = true });

@@ -84,6 +84,7 @@ public sealed class VolumeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void A_member_stays_if_only_its_peers_know_that_the_cluster_has_served_since_the_last_archived_entry()
     {
         Array.ForEach(_deployment.Hosts, static host => host.Flags = host.Flags with { Archive = new("/archive", "") });

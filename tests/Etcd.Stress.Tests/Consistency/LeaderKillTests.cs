@@ -10,7 +10,6 @@ namespace Etcd.Stress.Tests.Consistency;
 /// it is acknowledged, by whichever member answers, while the leader of the moment is killed and started again; ten times with ETCD_PROOF=full.
 /// </summary>
 [Collection(SerialCollection.Name)]
-[Trait("Category", "CI")]
 public sealed class LeaderKillTests
 {
     private const int Writers = 50;

@@ -9,7 +9,6 @@ namespace Etcd.Stress.Tests.Consistency;
 /// and watch, while three processes restart in turn with both passwords, and then without the old one.
 /// </summary>
 [Collection(SerialCollection.Name)]
-[Trait("Category", "CI")]
 public sealed class PasswordRotationTests : IAsyncLifetime
 {
     private const string Old = "old-password";

@@ -9,7 +9,6 @@ using Grpc.Core;
 namespace Etcd.Stress.Tests.Exhaustion;
 
 /// <summary>Goal: a small request with a huge effect is applied or refused, and stops no member. Method: processes with 128 MiB, unless a test says otherwise.</summary>
-[Trait("Category", "CI")]
 public sealed partial class AmplificationTests : IAsyncDisposable
 {
     private const string TooLarge = "etcdserver: request is too large";

@@ -9,7 +9,6 @@ namespace Etcd.Stress.Tests.Exhaustion;
 /// Goal: clients cannot take the files that the member needs. Method: a server with a low <c>ulimit -n</c>, and more connections than it has
 /// files for. Without a limit the process ends with "Out of memory".
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("sh", "prlimit")]
 public sealed class FileLimitTests
 {

@@ -8,7 +8,6 @@ using Grpc.Core;
 namespace Etcd.Stress.Tests.Exhaustion;
 
 /// <summary>Goal: a member with 128 MiB serves or refuses, and stops only if its index cannot fit. Method: processes with that limit.</summary>
-[Trait("Category", "CI")]
 public sealed partial class MemoryBudgetTests : IAsyncDisposable
 {
     private const string Limit = "--memory-limit-bytes=134217728";

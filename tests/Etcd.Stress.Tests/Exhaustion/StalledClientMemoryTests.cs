@@ -13,7 +13,6 @@ namespace Etcd.Stress.Tests.Exhaustion;
 /// Goal: clients that do not take their answers, or do not end their requests, neither end the member nor keep it from serving others. Method: a
 /// server with 512 MiB of memory, and calls that would take a multiple of that. The slow ones reach the same bounds in other ways.
 /// </summary>
-[Trait("Category", "CI")]
 public sealed class StalledClientMemoryTests : IAsyncLifetime
 {
     private const int ValueBytes = 100_000;

@@ -6,7 +6,6 @@ namespace Etcd.Stress.Tests.Locks;
 /// Goal: at no time do two holders have a lock, or leaders lead: neither as they see it themselves, nor as stores see their fencing tokens.
 /// Method: see <see cref="LockContentionScenario"/>; on one member, ours and the original. ETCD_PROOF=full makes it longer.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class MutualExclusionProofTests : MutualExclusionProof
 {

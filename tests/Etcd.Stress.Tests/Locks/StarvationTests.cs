@@ -6,7 +6,6 @@ namespace Etcd.Stress.Tests.Locks;
 /// <summary>
 /// Goal: locks cope with a blocked thread pool. Method: a worker process blocks more threads than the pool would add in several minutes.
 /// </summary>
-[Trait("Category", "CI")]
 public sealed class StarvationTests
 {
     [Fact]

@@ -12,7 +12,6 @@ namespace Etcd.Stress.Tests.Locks;
 /// holder is killed, suspended or cut off until another one works, or all are cut off until every lease has ended. The seed sets the
 /// order of the troubles.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 [Trait("Category", "Random")]
 public sealed class WorkerProofTests : ClientSuite

@@ -6,6 +6,7 @@ namespace Etcd.Utl.Tests.BitFlips;
 public sealed class RestoredDatabaseTests
 {
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_corrupt_database_is_not_rewritten_and_its_export_warns()
     {
         using var folder = new DataDirectoryFixture(DataDirectoryFixture.OfThisServer);

@@ -33,6 +33,7 @@ public sealed class LeaderlessTests : ClientSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_watch_goes_to_a_member_that_has_a_leader_unless_told_otherwise()
     {
         var anywhere = new EtcdWatchOptions { RequireLeader = false };

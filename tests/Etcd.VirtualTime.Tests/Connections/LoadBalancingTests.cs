@@ -112,6 +112,7 @@ public sealed class LoadBalancingTests : ClientSuite
     [Theory]
     [InlineData(25, 0, "^0 30 0$")]
     [InlineData(250, 25, @"^0 1\d 1\d$")]
+    [Trait("Category", "CI")]
     public async Task Calls_leave_a_member_that_has_moved_or_whose_link_has_become_slow(int first, int second, string reads)
     {
         SetLatencies(0, 25, 25);

@@ -29,6 +29,7 @@ public sealed class ServiceRegistrationTests : CoordinationSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task A_registration_returns_after_losing_its_key_or_lease(bool losesLease)
     {
         await StartAsync(Url);

@@ -56,6 +56,7 @@ public sealed class StartupTests : HostSuite
     [InlineData("waits for its service")]
     [InlineData("owns")]
     [InlineData("triggers")]
+    [Trait("Category", "CI")]
     public async Task A_startup_that_waits_for_its_own_work_ends(string how)
     {
         App app = Build("Orders", services => AddAll(services, Name));
@@ -93,6 +94,7 @@ public sealed class StartupTests : HostSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_starting_instance_leads_only_if_no_started_one_can()
     {
         App old = await StartAsync("Orders", services => AddAll(services, Name));
@@ -112,6 +114,7 @@ public sealed class StartupTests : HostSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_startup_wait_of_zero_joins_at_once()
     {
         App app = Build("Orders", services => AddAll(

@@ -84,6 +84,7 @@ public sealed class UserCodeTests : ClientSuite
     [InlineData("stop")]
     [InlineData("callback")]
     [InlineData("dispose")]
+    [Trait("Category", "CI")]
     public async Task Code_that_does_not_return_is_logged(string place)
     {
         var release = new TaskCompletionSource();

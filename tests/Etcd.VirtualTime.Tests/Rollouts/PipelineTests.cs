@@ -104,6 +104,7 @@ public sealed class PipelineTests : ConfigurationSuite
     [InlineData("config/orders/", "config@history/")]
     [InlineData("config/orders/", "config@rollout/orders/")]
     [InlineData("config/", "config-status/")]
+    [Trait("Category", "CI")]
     public async Task An_editor_of_a_subfolder_ends_a_rollout_of_its_parent(string layer, string readable)
     {
         EtcdClient root = await EnableAuthAsync();
@@ -159,6 +160,7 @@ public sealed class PipelineTests : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Of_a_commit_and_an_import_of_the_previous_file_exactly_one_succeeds()
     {
         Follow(RejectPink);
@@ -260,6 +262,7 @@ public sealed class PipelineTests : ConfigurationSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_service_does_without_its_environment_layer_until_it_is_granted()
     {
         EtcdClient root = await EnableAuthAsync();

@@ -15,6 +15,7 @@ public sealed partial class RolloutTests
     private static readonly EtcdRolloutOptions Short = new() { Bake = TimeSpan.FromSeconds(20) };
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task New_failures_on_all_instances_are_inconclusive()
     {
         WebApplication[] apps = [];
@@ -62,6 +63,7 @@ public sealed partial class RolloutTests
     [InlineData("blue", 1_000, true)]
     [InlineData("blue", 8, false)]
     [InlineData(null, 1_000, false)]
+    [Trait("Category", "CI")]
     public async Task An_error_that_a_worker_only_logs_counts_if_it_is_new_and_lasts(string? failsWith, int errors, bool aborts)
     {
         await PutAsync("Color", "red");
@@ -111,6 +113,7 @@ public sealed partial class RolloutTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_quiet_service_that_refuses_its_few_requests_does_not_pass()
     {
         using HttpClient http = (await StartFleetAsync(1, static color => color == "blue" ? 400 : 200))[0].GetTestClient();
@@ -124,6 +127,7 @@ public sealed partial class RolloutTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Traffic_that_vanishes_rolls_a_change_back()
     {
         WebApplication[] apps = await StartFleetAsync(2);
@@ -132,6 +136,7 @@ public sealed partial class RolloutTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Traffic_that_ended_before_the_rollout_is_not_missed()
     {
         using HttpClient http = (await StartFleetAsync(1))[0].GetTestClient();
@@ -157,6 +162,7 @@ public sealed partial class RolloutTests
     [Theory]
     [InlineData(1, null)]
     [InlineData(2, "orders i1 stopped while it ran the candidate.")]
+    [Trait("Category", "CI")]
     public async Task One_canary_that_is_scaled_in_is_replaced(int stops, string? reason)
     {
         WebApplication[] apps = await StartFleetAsync(3);
@@ -189,6 +195,7 @@ public sealed partial class RolloutTests
     [InlineData("Color", null)]
     [InlineData("Colour", "Colour (orders has not read it).")]
     [InlineData("Wall:Color", "Wall/Color (orders keeps its old value until a restart).")]
+    [Trait("Category", "CI")]
     public async Task Keys_that_no_stage_could_try_are_refused_or_named(string key, string? untried)
     {
         await PutTogetherAsync(("Color", "red"), ("Wall/Color", "red"));

@@ -38,6 +38,7 @@ public sealed partial class ScheduleOutcomeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task A_schedule_that_only_the_backup_knows_records_the_time_since_as_unknown(bool wasCreatedAgain)
     {
         WorkInstance first = await JoinAsync("a");
@@ -74,6 +75,7 @@ public sealed partial class ScheduleOutcomeTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task A_pause_is_kept_wherever_the_switch_is_cancelled()
     {
         await (await JoinAsync("a")).StopAsync();
@@ -118,6 +120,7 @@ public sealed partial class ScheduleOutcomeTests
     [Theory]
     [InlineData(0)]
     [InlineData(55)]
+    [Trait("Category", "CI")]
     public async Task A_rollback_of_the_schedule_does_not_repeat_an_answered_trigger(int nights)
     {
         await (await JoinAsync("a")).StopAsync();
@@ -134,6 +137,7 @@ public sealed partial class ScheduleOutcomeTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Restores_in_a_row_keep_a_full_history_and_a_waiting_trigger()
     {
         WorkInstance instance = await JoinAsync("a");

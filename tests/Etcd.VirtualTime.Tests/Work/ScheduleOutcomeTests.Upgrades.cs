@@ -66,6 +66,7 @@ public sealed partial class ScheduleOutcomeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task Quick_runs_of_an_old_instance_stay_finished(bool losesHistory)
     {
         await ReachAsync(0);
@@ -119,6 +120,7 @@ public sealed partial class ScheduleOutcomeTests
     [Theory]
     [InlineData(EtcdRunResult.Failed)]
     [InlineData(EtcdRunResult.Interrupted)]
+    [Trait("Category", "CI")]
     public async Task A_repair_keeps_the_result_and_the_repeat_that_an_old_instance_writes_meanwhile(EtcdRunResult result)
     {
         await ReachAsync(0);
@@ -156,6 +158,7 @@ public sealed partial class ScheduleOutcomeTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
+    [Trait("Category", "CI")]
     public async Task A_rollback_is_repaired_before_the_result_of_an_old_instance_is_copied(bool toCrash)
     {
         await ReachAsync(0);

@@ -140,6 +140,7 @@ public sealed partial class ScheduleOutcomeTests : WorkSuite
     [InlineData(4, 28.1, 26.9, "3 Succeeded, 27 redefined, 28 Succeeded")]
     [InlineData(4, 3.9, 4.1, "3 Succeeded, 4 redefined")]
     [InlineData(2, 12, 12.1, "3 Succeeded")]
+    [Trait("Category", "CI")]
     public async Task A_daily_job_that_is_moved_runs_once_that_day(int hour, double newStarts, double oldStops, string history)
     {
         WorkInstance old = await JoinAsync("old");
@@ -311,6 +312,7 @@ public sealed partial class ScheduleOutcomeTests : WorkSuite
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task The_history_is_bounded_and_the_last_success_outlives_it_and_a_restore()
     {
         WorkInstance first = await JoinAsync("a", "0 * * * *");

@@ -10,7 +10,6 @@ using Metadata = Grpc.Core.Metadata;
 namespace Etcd.Interop.Tests.Users;
 
 /// <summary>Goal: tokens of either kind, certificates and the log, as an operator sets them up. Method: processes; tokens of one server shown to the other.</summary>
-[Trait("Category", "CI")]
 public sealed class TokenTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;

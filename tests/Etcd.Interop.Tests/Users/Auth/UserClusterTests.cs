@@ -13,7 +13,6 @@ namespace Etcd.Interop.Tests.Users;
 /// one while the others are asked, a member is killed and comes back, and what all say is compared; among ours by etcd's hash of everything.
 /// </summary>
 [Collection(ClusterQueues.Main)]
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class UserClusterTests
 {

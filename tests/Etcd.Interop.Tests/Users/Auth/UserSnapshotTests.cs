@@ -6,7 +6,6 @@ namespace Etcd.Interop.Tests.Users;
 /// Goal: users, roles and the switch go both ways between this server and the real etcd, and are there after a crash. Method: etcdctl sets
 /// them up and saves a snapshot as root; the other kind's tool restores it; a member of that kind must let the same in and refuse the same.
 /// </summary>
-[Trait("Category", "CI")]
 [Needs("etcd")]
 public sealed class UserSnapshotTests : IDisposable
 {

@@ -202,6 +202,7 @@ public sealed class TakeOverTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Store_with_more_data_takes_precedence_over_an_etcd_database_that_started_empty()
     {
         SimDisk disk = RecordedDataDirectory.Load("89f29ba");

@@ -35,6 +35,7 @@ public sealed class ResourceExhaustionTests
 
     /// <summary>Go's server has no limit of that kind unless it is told (ReadHeaderTimeout), and etcd's was not.</summary>
     [Fact]
+    [Trait("Category", "CI")]
     public async Task Headers_that_do_not_end_in_time_are_cut_off()
     {
         await using ListenerHost host = await ListenerHost.StartAsync("http://127.0.0.1:0");

@@ -89,6 +89,7 @@ public sealed class SocketThreadCallsTests : IDisposable
 
     [Theory(Skip = OnlyPool, SkipUnless = nameof(HasSocketThread))]
     [MemberData(nameof(LongRequests))]
+    [Trait("Category", "CI")]
     public async Task Potentially_slow_calls_always_run_on_the_pool(string name)
     {
         (string method, IMessage request, string from) = Requests[name];

@@ -43,6 +43,7 @@ public sealed class CommittedTermsTests : IDisposable
     [Theory]
     [InlineData(60, true)]
     [InlineData(10_000, false)]
+    [Trait("Category", "CI")]
     public void A_snapshot_leaves_the_record_that_its_entries_would_have_whatever_header_arrives_last(int entries, bool sendsOnlyHeader)
     {
         for (int seed = 0; seed < 100; seed++)

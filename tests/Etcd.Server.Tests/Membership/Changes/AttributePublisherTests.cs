@@ -28,6 +28,7 @@ public sealed class AttributePublisherTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    [Trait("Category", "CI")]
     public async Task After_a_rolling_upgrade_each_member_knows_all_others()
     {
         await StartOlderAsync();

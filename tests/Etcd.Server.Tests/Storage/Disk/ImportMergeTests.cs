@@ -10,6 +10,7 @@ namespace Etcd.Server.Tests.Storage.Disk;
 /// Goal: keys that are carried into another history stay exactly as they are, and all members get the same hash. Method: two random histories
 /// over the same keys and revisions are merged in memory, in files and on a full disk, then exported, compacted and reloaded.
 /// </summary>
+[Trait("Category", "CI")]
 public sealed class ImportMergeTests
 {
     private enum Place
@@ -23,13 +24,11 @@ public sealed class ImportMergeTests
     [Trait("Category", "Random")]
     [InlineData(15, 10)]
     [InlineData(1, 60_000)]
-    [Trait("Category", "CI")]
     public void Carried_keys_are_unchanged_wherever_the_state_is_stored(int seeds, int valueBytes) =>
         Seeded.Each(seeds, seed => Assert.Single(Enum.GetValues<Place>().Select(place => Merge(seed, valueBytes, place)).Distinct()));
 
     [Theory]
     [Trait("Category", "Random")]
-    [Trait("Category", "CI")]
     [InlineData(100, 10)]
     [InlineData(2, 60_000)]
     public void Carried_keys_are_unchanged_in_many_runs(int seeds, int valueBytes) =>

@@ -103,6 +103,7 @@ public sealed class PinnedRecordsTests : IDisposable
     }
 
     [Fact]
+    [Trait("Category", "CI")]
     public void Many_small_records_are_read_at_once()
     {
         const int More = (2 * PinnedRecords.ItemsMax) + 5;

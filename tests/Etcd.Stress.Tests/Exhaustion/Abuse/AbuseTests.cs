@@ -28,7 +28,6 @@ public sealed class AbuseTests(ITestOutputHelper output)
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
     [Theory]
-    [Trait("Category", "CI")]
     [InlineData(128, 7)]
     [InlineData(512, 6)]
     public Task Every_method_is_served_or_refused(int mebibytes, int seed) => RunAsync(mebibytes, seed, burstsPerField: 0);
@@ -41,7 +40,6 @@ public sealed class AbuseTests(ITestOutputHelper output)
 
     /// <summary>Each response needs arrays that are larger than the margin below the heap's limit, on a heap that is full of garbage.</summary>
     [Fact]
-    [Trait("Category", "CI")]
     public async Task Huge_json_lists_are_served_or_refused()
     {
         var shape = new StoreShape("lists", Keys: 2000, ValueBytes: 10_000);
