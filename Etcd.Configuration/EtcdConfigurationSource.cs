@@ -250,7 +250,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     {
         ArgumentNullException.ThrowIfNull(client);
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
-        SelectedKeys[] selections = [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];
+        SettingNameMapper[] selections = [.. Selections.Select(selection => new SettingNameMapper(selection, KeyDelimiter))];
         var reader = new StoreReader(client, RootRanges.Of(selections), LoadTimeout, TimeProvider) { MaySkip = root => RootRanges.IsOptional(root, selections) };
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
         ParsedValues parsed = await new AsyncParsers(selections, LoadTimeout, TimeProvider).ParseAsync(view, refreshes: false, keeps: true, cancellationToken)

@@ -107,7 +107,7 @@ internal sealed class ProviderComponents : IAsyncDisposable
 
     public SettingsValidator Validator { get; }
 
-    public FileBackup? Backup { get; }
+    public LastKnownGoodBackup? Backup { get; }
 
     public ReadTracker? Reads { get; }
 

@@ -12,12 +12,12 @@ internal sealed class ParsedValues
     /// <summary>The failure of the lowest key; null if no asynchronous parser has failed.</summary>
     public EtcdConfigurationException? FirstFailure => _failures.OrderBy(static f => f.Key.Key).Select(static f => f.Value).FirstOrDefault();
 
-    public void Add(SelectedKeys selection, EtcdKeyValue item, KeyValuePair<string, string?>[] settings) => _parsed[new(selection, item.Key)] = settings;
+    public void Add(SettingNameMapper selection, EtcdKeyValue item, KeyValuePair<string, string?>[] settings) => _parsed[new(selection, item.Key)] = settings;
 
-    public void Fail(SelectedKeys selection, EtcdKeyValue item, Exception exception) => _failures[new(selection, item.Key)] = Failed(item, exception);
+    public void Fail(SettingNameMapper selection, EtcdKeyValue item, Exception exception) => _failures[new(selection, item.Key)] = Failed(item, exception);
 
     /// <exception cref="EtcdConfigurationException">The parser failed.</exception>
-    public KeyValuePair<string, string?>[] Of(SelectedKeys selection, EtcdKeyValue item, ParserLock? checkTurns)
+    public KeyValuePair<string, string?>[] Of(SettingNameMapper selection, EtcdKeyValue item, ParserLock? checkTurns)
     {
         if (selection.Parser is not { } parser)
             return _parsed.GetValueOrDefault(new Parsed(selection, item.Key)) ?? throw _failures[new(selection, item.Key)];
@@ -35,5 +35,5 @@ internal sealed class ParsedValues
     private static EtcdConfigurationException Failed(EtcdKeyValue item, Exception exception) =>
         EtcdConfigurationException.Unreadable(item, $"its parser failed with {FailureCause.Of(exception)}", isRetryable: true);
 
-    private sealed record Parsed(SelectedKeys Selection, EtcdKey Key);
+    private sealed record Parsed(SettingNameMapper Selection, EtcdKey Key);
 }

@@ -9,15 +9,15 @@ internal static class RootRanges
     /// Returns the ranges that are not contained in another one, so that <c>config/</c> and <c>config/Orders/</c> share a watch. With a single range,
     /// a change is enough to get from one revision to the next.
     /// </summary>
-    public static EtcdRange[] Of(IReadOnlyList<SelectedKeys> selections)
+    public static EtcdRange[] Of(IReadOnlyList<SettingNameMapper> selections)
     {
         // Of equal ranges, the first one stays.
-        SelectedKeys[] outermost =
+        SettingNameMapper[] outermost =
             [.. selections.Where((s, i) => !selections.Where((other, j) => other.Covers(s) && (other.Range != s.Range || j < i)).Any())];
         return Array.ConvertAll(outermost, static s => s.Range);
     }
 
     /// <summary>Whether a range is optional: no selection within it is required.</summary>
-    public static bool IsOptional(EtcdRange root, IReadOnlyList<SelectedKeys> selections) =>
+    public static bool IsOptional(EtcdRange root, IReadOnlyList<SettingNameMapper> selections) =>
         selections.All(s => s.IsSkippedIfDenied || (s.Range != root && !root.Contains(s.Range.Start)));
 }

@@ -9,7 +9,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.Mapping;
 
 /// <summary>Builds settings from a view. No setting carries over from one revision to the next. Not safe for concurrent use.</summary>
-internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Func<string, string?>? mapName, ILogger log, ParserLock? checkTurns = null)
+internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selections, Func<string, string?>? mapName, ILogger log, ParserLock? checkTurns = null)
 {
     private readonly HashSet<string> _warnedAbout = [];
     private readonly MergeWarnings _merges = new(log);
@@ -20,7 +20,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
     {
         var settings = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
         List<EtcdEffectiveSetting> stored = [];
-        foreach (SelectedKeys selection in selections)
+        foreach (SettingNameMapper selection in selections)
         {
             int below = stored.Count;
             stored.AddRange(view.In(selection.Range).SelectMany(item => Read(selection, item, parsed)));
@@ -51,7 +51,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         var settings = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
         var stored = new Dictionary<(string Name, EtcdKey Key), EtcdEffectiveSetting>();
         var flags = new FlagOverrides(earlierIds: null);
-        foreach (SelectedKeys selection in selections)
+        foreach (SettingNameMapper selection in selections)
         {
             Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(view.In(selection.Range).SelectMany(item => TryRead(selection, item, parsed)));
             var lower = settings.ToDictionary(s => s.Key, s => stored[Identity(s.Value)], settings.Comparer);
@@ -92,7 +92,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         return layer;
     }
 
-    private List<EtcdEffectiveSetting> TryRead(SelectedKeys selection, EtcdKeyValue item, ParsedValues parsed)
+    private List<EtcdEffectiveSetting> TryRead(SettingNameMapper selection, EtcdKeyValue item, ParsedValues parsed)
     {
         try
         {
@@ -104,7 +104,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         }
     }
 
-    private List<EtcdEffectiveSetting> Read(SelectedKeys selection, EtcdKeyValue item, ParsedValues parsed)
+    private List<EtcdEffectiveSetting> Read(SettingNameMapper selection, EtcdKeyValue item, ParsedValues parsed)
     {
         try
         {
@@ -137,7 +137,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
 
     // If one selection reads a document as plain text while another parses it, only the parsed settings need their sealed values
     // opened.
-    private bool MustOpen(SelectedKeys selection, string key, string? value) => SealedValue.OccursIn(value)
+    private bool MustOpen(SettingNameMapper selection, string key, string? value) => SealedValue.OccursIn(value)
         && !(selection.Misreads(key) && selection.FormatOf(key) == EtcdValueFormat.Raw && !EtcdSealingKey.IsSealed(value)
             && selections.Any(other => other.Range.Contains(key) && other.FormatOf(key) != EtcdValueFormat.Raw));
 
@@ -162,7 +162,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         }
     }
 
-    private IEnumerable<KeyValuePair<string, string?>> Parse(SelectedKeys selection, string key, string name, EtcdKeyValue item)
+    private IEnumerable<KeyValuePair<string, string?>> Parse(SettingNameMapper selection, string key, string name, EtcdKeyValue item)
     {
         ReadOnlyMemory<byte> value = TextDecoding.ToUtf8(item.Value.Memory);
         string text = Encoding.UTF8.GetString(value.Span);
@@ -186,7 +186,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SelectedKeys> selections, Fu
         return settings;
     }
 
-    private void WarnOfMisplacedFile(SelectedKeys selection, string key, string name)
+    private void WarnOfMisplacedFile(SettingNameMapper selection, string key, string name)
     {
         if (selection.Misreads(key) && selections.All(other => !other.Range.Contains(key) || other.Misreads(key)) && _warnedAbout.Add(key))
             ConfigurationLog.MisplacedFile(log, key, name);

@@ -6,7 +6,7 @@ namespace Etcd.Configuration.Reading;
 /// The layers that a provider reads: all but the <see cref="EtcdKeySelection.IsSkippedIfDenied">skipped</see> ones.
 /// Thread-safe.
 /// </summary>
-internal sealed class ReadableLayers(IReadOnlyList<SelectedKeys> selections)
+internal sealed class ReadableLayers(IReadOnlyList<SettingNameMapper> selections)
 {
     private readonly Dictionary<string, TaskCompletionSource> _firstReads = selections.Where(static s => s.IsSkippedIfDenied).Select(static s => s.Layer)
         .Distinct().ToDictionary(static layer => layer, static _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));

@@ -6,7 +6,7 @@ using Etcd.Protocol.Testing;
 namespace Etcd.Configuration.Reloading;
 
 /// <summary>Runs the asynchronous parsers, and keeps their results until a key changes or a refresh replaces them. Safe for concurrent use.</summary>
-internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, TimeSpan timeout, TimeProvider clock)
+internal sealed class AsyncParsers(IReadOnlyList<SettingNameMapper> selections, TimeSpan timeout, TimeProvider clock)
 {
     // Enough to hide a vault's latency, and below the burst at which it throttles.
     private const int CallsMax = 16;
@@ -23,14 +23,14 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, TimeS
     public async Task<ParsedValues> ParseAsync(StoreView view, bool refreshes, bool keeps, CancellationToken cancellation)
     {
         var values = new ParsedValues();
-        (SelectedKeys Selection, EtcdKeyValue Item)[] all =
+        (SettingNameMapper Selection, EtcdKeyValue Item)[] all =
             [.. from selection in selections where selection.AsyncParser is not null from item in view.In(selection.Range) select (selection, item)];
         using var timer = new CancellationTokenSource(timeout, clock.ForRetries);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(timer.Token, cancellation);
         CancellationToken token = limit.Token;
         await Parallel.ForEachAsync(all, new ParallelOptions { MaxDegreeOfParallelism = CallsMax, TaskScheduler = TaskScheduler.Default }, async (key, _) =>
         {
-            (SelectedKeys selection, EtcdKeyValue item) = key;
+            (SettingNameMapper selection, EtcdKeyValue item) = key;
             try
             {
                 if (refreshes || !_cache.TryGetValue(new(selection, item.Key), out Result? known) || !IsSame(known.Item, item))
@@ -58,7 +58,7 @@ internal sealed class AsyncParsers(IReadOnlyList<SelectedKeys> selections, TimeS
     // After a restore, a revision may come again with another value.
     private static bool IsSame(EtcdKeyValue one, EtcdKeyValue other) => one.ModRevision == other.ModRevision && one.Value == other.Value;
 
-    private sealed record Source(SelectedKeys Selection, EtcdKey Key);
+    private sealed record Source(SettingNameMapper Selection, EtcdKey Key);
 
     private sealed record Result(EtcdKeyValue Item, KeyValuePair<string, string?>[] Settings);
 }

@@ -6,7 +6,7 @@ namespace Etcd.Configuration.Reloading;
 internal sealed record LoadOptions(
     IReadOnlyList<EtcdKeySelection> Selections, string KeyDelimiter, bool Optional, bool ReloadOnChange, TimeProvider TimeProvider, Func<string> User)
 {
-    public SelectedKeys[] Keys { get; } = [.. Selections.Select(selection => new SelectedKeys(selection, KeyDelimiter))];
+    public SettingNameMapper[] Keys { get; } = [.. Selections.Select(selection => new SettingNameMapper(selection, KeyDelimiter))];
 
     /// <summary>The selected keys, for logs and metrics.</summary>
     public string Name { get; } = string.Join(",", Selections.Select(static selection => selection.Name));

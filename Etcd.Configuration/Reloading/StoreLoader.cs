@@ -73,7 +73,7 @@ internal sealed class StoreLoader(
             return failure.Message;
 
         var denied = new List<string>();
-        foreach (SelectedKeys selection in options.Keys.Where(s => !reader.MaySkip(s.Range)))
+        foreach (SettingNameMapper selection in options.Keys.Where(s => !reader.MaySkip(s.Range)))
         {
             if (await reader.IsDeniedAsync(selection.Range, cancellation).ConfigureAwait(false))
                 denied.Add(selection.Layer);
@@ -87,7 +87,7 @@ internal sealed class StoreLoader(
     {
         foreach (EtcdKeySelection other in options.Selections.Select(s => s.InOtherSpelling(options.KeyDelimiter)).Where(static s => s.Name.Length != 0))
         {
-            if (await reader.HasKeysAsync(new SelectedKeys(other, options.KeyDelimiter).Range, cancellation).ConfigureAwait(false))
+            if (await reader.HasKeysAsync(new SettingNameMapper(other, options.KeyDelimiter).Range, cancellation).ConfigureAwait(false))
                 return other.ToString();
         }
 

@@ -114,7 +114,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         SealedValue.AllIn(text).Select(static value => SealedValue.TryParse(value)?.Name).OfType<string>();
 
     /// <summary>Rebuilds an instance's selections. If it does not tell a format, each key's extension decides.</summary>
-    private static SelectedKeys[] SelectionsOf(EtcdInstanceReport report)
+    private static SettingNameMapper[] SelectionsOf(EtcdInstanceReport report)
     {
         IEnumerable<LayerMapping> layers = report.Sealing?.Mapping is [_, ..] mapping
             ? mapping.OfType<LayerMapping>().Where(m => report.Layers.Contains(m.Layer))
@@ -123,7 +123,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         [
             .. from m in layers
                let format = Enum.TryParse(m.Format, out EtcdValueFormat known) ? known : EtcdValueFormat.ByExtension
-               select new SelectedKeys(
+               select new SettingNameMapper(
                    m.Layer is "" or [.., '/'] ? EtcdKeySelection.Prefix(m.Layer, format, m.Section) : EtcdKeySelection.Key(m.Layer, format, m.Section), "/"),
         ];
     }
@@ -169,7 +169,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
 
     private async Task<IEnumerable<EtcdEffectiveSetting>> NewSettingsOfAsync(EtcdInstanceReport report, CancellationToken cancellation)
     {
-        SelectedKeys[] selections = SelectionsOf(report);
+        SettingNameMapper[] selections = SelectionsOf(report);
         List<EtcdKeyValue> items = [];
         foreach (EtcdRange range in RootRanges.Of(selections))
             items.AddRange(_layers.GetValueOrDefault(range) ?? (_layers[range] = await ReadAsync(range, cancellation).ConfigureAwait(false)));

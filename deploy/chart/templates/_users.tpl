@@ -40,7 +40,7 @@
 {{- toJson $keys }}
 {{- end }}
 
-{{/* (list NAME USERS): the user's entries in --managed-users. A service's are those of ServiceKeys in Etcd.Aspire.Hosting. */}}
+{{/* (list NAME USERS): the user's entries in --managed-users. A service's are those of ServicePrefixes in Etcd.Aspire.Hosting. */}}
 {{- define "etcd.grants" -}}
 {{- $user := get (last .) (first .) }}
 {{- $read := $user.read | default list }}

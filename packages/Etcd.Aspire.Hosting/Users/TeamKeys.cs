@@ -4,7 +4,7 @@ namespace Aspire.Hosting.Users;
 /// <param name="Service">The service's own keys.</param>
 /// <param name="Environments">The environments whose layers all services share, besides the standard ones.</param>
 /// <param name="Locks">Prefixes of the names of the service's locks, schedules and partitions.</param>
-internal sealed record TeamKeys(ServiceKeys Service, string[] Environments, string[] Locks)
+internal sealed record TeamKeys(ServicePrefixes Service, string[] Environments, string[] Locks)
 {
     private static readonly string[] SharedLayers = ["common", "Development", "Staging", "Production"];
 

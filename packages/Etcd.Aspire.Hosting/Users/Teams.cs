@@ -13,7 +13,7 @@ internal static class Teams
     public static IEnumerable<TeamKeys> KeysOf(string name, IEnumerable<DeclaredService> declared) => declared
         .Where(service => service.Keys.SettingsName == name)
         .Select(static service => new TeamKeys(service.Keys, service.SharedEnvironments, service.Locks ?? s_ownLocks))
-        .DefaultIfEmpty(new TeamKeys(new ServiceKeys(name, name, "config/"), [], s_ownLocks));
+        .DefaultIfEmpty(new TeamKeys(new ServicePrefixes(name, name, "config/"), [], s_ownLocks));
 
     /// <summary>Returns why a name would grant keys beyond those of the intended service; null if the name is safe.</summary>
     public static string? FindProblem(string name, IReadOnlyList<DeclaredService> declared)

@@ -28,7 +28,7 @@ public readonly partial record struct HistoryPoint(long Revision, DateTimeOffset
         if (long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long revision) && revision > 0)
             return new HistoryPoint(revision, null, default);
 
-        if (TypedTime.Parse(text) is { } time)
+        if (TimeArgument.Parse(text) is { } time)
             return new HistoryPoint(0, PastInstant(time, given, clock ?? TimeProvider.System), default);
 
         return DurationOf(text) is { Ticks: > 0 } ago
@@ -36,7 +36,7 @@ public readonly partial record struct HistoryPoint(long Revision, DateTimeOffset
             : throw Refuse($"{given} is not a revision (1042), duration (10m) or time (2026-05-01T14:00:00Z, 14:00)");
     }
 
-    private static DateTimeOffset PastInstant(TypedTime time, string given, TimeProvider clock) => time.Instants(clock) switch
+    private static DateTimeOffset PastInstant(TimeArgument time, string given, TimeProvider clock) => time.Instants(clock) switch
     {
         [] => throw Refuse($"{given} does not exist in the local time zone: the clocks were set forward then. Add a UTC offset, or Z for UTC"),
         [var first, ..] when first > clock.GetUtcNow() =>
@@ -45,7 +45,7 @@ public readonly partial record struct HistoryPoint(long Revision, DateTimeOffset
         var both => throw Refuse($"{given} is ambiguous: the clocks were set back then. Use {Format(both)}"),
     };
 
-    private static string RemedyForFuture(TypedTime time, TimeProvider clock) =>
+    private static string RemedyForFuture(TimeArgument time, TimeProvider clock) =>
         time.Date is null && (time with { Date = time.Today(clock).AddDays(-1) }).Instants(clock) is [_, ..] yesterday
             ? $"For yesterday, use {Format(yesterday)}"
             : "Use an earlier time, a duration (10m) or a revision";

@@ -112,7 +112,7 @@ internal sealed class SharedCluster : IAsyncDisposable
 
     private static IEnumerable<string> GrantsOf(string user, string service, string access)
     {
-        var keys = new TeamKeys(new ServiceKeys(service, service, "config/"), [], ["[service]/"]);
+        var keys = new TeamKeys(new ServicePrefixes(service, service, "config/"), [], ["[service]/"]);
         return keys.Read.Select(prefix => $"{user}:read:{Uri.EscapeDataString(prefix)}")
             .Concat(keys.Owned.Select(prefix => $"{user}:{access}:{Uri.EscapeDataString(prefix)}"));
     }

@@ -37,11 +37,11 @@ public sealed class TeamTests : IAsyncLifetime
         await _root.Auth.GrantRoleAsync("root", "root", null, Cancel);
         foreach (string name in (string[])["Orders", "Billing"])
         {
-            var keys = new ServiceKeys(name, name, "config/");
+            var keys = new ServicePrefixes(name, name, "config/");
             await AddUserAsync(name, [.. keys.Read, .. keys.Layer("Production"), .. keys.Layer($"{name}@Production")], keys.ReadWrite(["[service]/"]));
         }
 
-        var team = new TeamKeys(new ServiceKeys("Orders", "orders", "config/"), [], ["[service]/"]);
+        var team = new TeamKeys(new ServicePrefixes("Orders", "orders", "config/"), [], ["[service]/"]);
         await AddUserAsync("owner", team.Read, team.Owned);
         await AddUserAsync("viewer", team.Read.Concat(team.Owned), []);
         await _root.Auth.EnableAsync(null, Cancel);

@@ -24,7 +24,7 @@ public sealed class ServiceUser : IAsyncLifetime
         Server = await EtcdTestServer.StartAsync(new() { RootPassword = "secret" });
         Root = Server.CreateClient();
         ConnectionString = await Server.AddUserAsync(User, "password", EtcdRange.Prefix("orders/"));
-        var keys = new ServiceKeys(Service, User, "config/");
+        var keys = new ServicePrefixes(Service, User, "config/");
         foreach (string prefix in keys.Read.Concat(keys.Layer("Production")).Concat(keys.Layer($"{Service}@Production")))
             await Root.Auth.GrantPermissionAsync(User, EtcdPermissionType.Read, EtcdRange.Prefix(prefix));
         foreach (string prefix in keys.ReadWrite(["[service]/"]))

@@ -7,7 +7,7 @@ namespace Etcd.CommandLine.Parsing;
 /// <param name="Date">Null for today.</param>
 /// <param name="TimeOfDay">Midnight for a bare date.</param>
 /// <param name="Offset">The offset from UTC; null for local time.</param>
-internal readonly partial record struct TypedTime(DateOnly? Date, TimeOnly TimeOfDay, TimeSpan? Offset)
+internal readonly partial record struct TimeArgument(DateOnly? Date, TimeOnly TimeOfDay, TimeSpan? Offset)
 {
     private static readonly string[] TimeFormats = ["H:mm", "H:mm:ss.FFFFFFF", "h:mmtt", "h:mm:ss.FFFFFFFtt"];
     private static readonly string[] OffsetFormats = [@"hh\:mm", "hhmm", "hh"];
@@ -24,7 +24,7 @@ internal readonly partial record struct TypedTime(DateOnly? Date, TimeOnly TimeO
     private static partial Regex Pattern { get; }
 
     /// <summary>Null if the text is something else.</summary>
-    public static TypedTime? Parse(string text)
+    public static TimeArgument? Parse(string text)
     {
         Match match = Pattern.Match(text.ToUpperInvariant());
         CultureInfo culture = CultureInfo.InvariantCulture;
@@ -38,7 +38,7 @@ internal readonly partial record struct TypedTime(DateOnly? Date, TimeOnly TimeO
             return null;
 
         offset = Part("sign") == "-" ? -offset : offset;
-        return new TypedTime(Has("date") ? date : null, timeOfDay, Has("utc") || Has("offset") ? offset : null);
+        return new TimeArgument(Has("date") ? date : null, timeOfDay, Has("utc") || Has("offset") ? offset : null);
 
         bool Has(string name) => match.Groups[name].Success;
         string Part(string name) => match.Groups[name].Value;

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Configuration.LastKnownGood;
 
 /// <summary>Decides what goes into the last known good file, and builds settings from it.</summary>
-internal sealed class FileBackup(
-    EtcdConfigurationSource source, SelectedKeys[] selections, SettingsFactory factory, SealedSettings sealing, SettingsValidator validator, ILogger log)
+internal sealed class LastKnownGoodBackup(
+    EtcdConfigurationSource source, SettingNameMapper[] selections, SettingsFactory factory, SealedSettings sealing, SettingsValidator validator, ILogger log)
     : ISettingsBackup
 {
     private volatile bool _isStopped;

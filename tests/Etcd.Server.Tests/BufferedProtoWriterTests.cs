@@ -7,7 +7,7 @@ using Google.Protobuf;
 namespace Etcd.Server.Tests;
 
 /// <summary>Goal: no byte is lost or written twice, wherever a buffer ends. Method: a pipe with Kestrel's size of blocks, against protobuf's own encoding.</summary>
-public sealed class FieldWriterTests
+public sealed class BufferedProtoWriterTests
 {
     [Fact]
     public void Fields_of_any_length_are_written_as_protobuf_writes_them()

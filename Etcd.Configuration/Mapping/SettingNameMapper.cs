@@ -4,13 +4,13 @@ using Etcd.Configuration.Parsing;
 namespace Etcd.Configuration.Mapping;
 
 /// <summary>A selection prepared for the provider: its range, and the mapping of keys to names. Immutable.</summary>
-internal sealed class SelectedKeys
+internal sealed class SettingNameMapper
 {
     private readonly EtcdKeySelection _selection;
     private readonly string _delimiter;
     private readonly string _prefix;
 
-    public SelectedKeys(EtcdKeySelection selection, string delimiter)
+    public SettingNameMapper(EtcdKeySelection selection, string delimiter)
     {
         _selection = selection;
         _delimiter = delimiter;
@@ -60,10 +60,10 @@ internal sealed class SelectedKeys
     }
 
     /// <summary>As <see cref="NameOf"/>, but without the application's section, which someone who seals a value cannot see.</summary>
-    public string NameInLayer(string key) => new SelectedKeys(_selection with { Section = null }, _delimiter).NameOf(key);
+    public string NameInLayer(string key) => new SettingNameMapper(_selection with { Section = null }, _delimiter).NameOf(key);
 
     /// <summary>Whether this range contains the other.</summary>
-    public bool Covers(SelectedKeys other) =>
+    public bool Covers(SettingNameMapper other) =>
         Range == other.Range || (!_selection.IsSingle && other._prefix.StartsWith(_prefix, StringComparison.Ordinal));
 
     private static string Folder(EtcdKeySelection selection, string delimiter)

@@ -6,7 +6,7 @@ namespace Aspire.Hosting.Users;
 /// <param name="SettingsName">Names its settings layer and its status reports.</param>
 /// <param name="HostName">Names its registration.</param>
 /// <param name="SettingsPrefix">The prefix above the layers, with or without the final slash.</param>
-internal sealed record ServiceKeys(string SettingsName, string HostName, string SettingsPrefix)
+internal sealed record ServicePrefixes(string SettingsName, string HostName, string SettingsPrefix)
 {
     /// <summary>The prefixes that the service reads, except for the layers of its environment.</summary>
     public IEnumerable<string> Read => [.. Layer("common"), .. Layer(SettingsName), "services/"];
