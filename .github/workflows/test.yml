@@ -1,4 +1,5 @@
-# README's test command on each supported system. ci.yml runs the longer tests, which need root on Linux.
+# README's test command and the server executable's tests, on each supported system.
+# ci.yml runs the longer tests, which need root on Linux.
 name: test
 
 on:
@@ -34,6 +35,10 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: dotnet test --logger trx --results-directory TestResults
+      # Signals, file locks and ports differ between the systems. Tests that need a missing program are skipped.
+      - run: dotnet test tests/Etcd.Executable.Tests --filter "Category!=Slow&FullyQualifiedName~.Member." --logger trx --results-directory TestResults
+      - run: dotnet test tests/Etcd.Stress.Tests --filter .KillTests. --logger trx --results-directory TestResults
+      - run: dotnet test tests/Etcd.Behaviour --logger trx --results-directory TestResults
       - uses: actions/upload-artifact@v6
         if: failure()
         with:

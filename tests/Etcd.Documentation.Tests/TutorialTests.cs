@@ -5,7 +5,7 @@ namespace Etcd.Documentation.Tests;
 /// <summary>
 /// Goal: a reader who follows docs/tutorial.md and docs/production.md sees what they show. Method: <see cref="TutorialReader"/> packs the
 /// packages and follows the pages, until they need Kubernetes. deploy/tests/publish installs such an application.
-/// That takes minutes: <c>dotnet test tests/Etcd.Interop.Tests -p:RunSettingsFilePath= --filter TutorialTests</c>.
+/// That takes minutes: <c>dotnet test tests/Etcd.Documentation.Tests -p:RunSettingsFilePath= --filter TutorialTests</c>.
 /// </summary>
 [Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]

@@ -10,7 +10,7 @@ namespace Etcd.Executable.Tests.Installations;
 /// <summary>
 /// Goal: whoever has nothing but the archive gets a server that runs as a service, and keeps its data over upgrades. Method: the archive is built, and the
 /// steps of its README are done in a folder that stands for the machine's root. The native executables take minutes:
-/// <c>dotnet test tests/Etcd.Interop.Tests -p:RunSettingsFilePath= --filter ArchiveTests</c>.
+/// <c>dotnet test tests/Etcd.Executable.Tests -p:RunSettingsFilePath= --filter ArchiveTests</c>.
 /// </summary>
 [Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]

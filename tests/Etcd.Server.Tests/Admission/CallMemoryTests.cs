@@ -373,7 +373,7 @@ public sealed class CallMemoryTests : IAsyncLifetime
 
     private static async Task<string> RefusalAsync<T>(AsyncUnaryCall<T> call) => (await Assert.ThrowsAsync<RpcException>(() => call.ResponseAsync)).Status.Detail;
 
-    // After PatienceWithFew, a stalled holder is evicted in any case, which would prove nothing.
+    // After LongStallTimeout, a stalled holder is evicted in any case, which would prove nothing.
     private static async Task UntilServedAsync(Func<Task> call)
     {
         long began = TimeProvider.System.GetTimestamp();
