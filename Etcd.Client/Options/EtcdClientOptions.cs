@@ -32,7 +32,7 @@ public sealed class EtcdClientOptions
     /// <summary>
     /// The user name. With <see cref="Password"/> or <see cref="PasswordFile"/>, the client signs in, and renews its token when it
     /// expires. With an external token, the client acts as this user, who must be named by a rule that matches the token. Members
-    /// of release 0.3.0 refuse that.
+    /// that do not support this choice refuse it.
     /// </summary>
     public string? Username { get; set; }
 
