@@ -201,7 +201,7 @@ internal sealed class Deployment : IAsyncDisposable
                 response = await call(channel, new CallOptions(cancellationToken: Cancel));
                 return true;
             }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable || e.Status.Detail == "etcdserver: rpc not supported for learner")
+            catch (RpcException e) when (e.IsUnavailable() || e.Status.Detail == "etcdserver: rpc not supported for learner")
             {
                 return false;
             }

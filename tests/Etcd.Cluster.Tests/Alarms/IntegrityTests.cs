@@ -109,7 +109,7 @@ public sealed class IntegrityTests : IDisposable
                 new CompactionRequest { Revision = revision, Physical = true }, cancellationToken: Token);
             return true;
         }
-        catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.OutOfRange)
+        catch (RpcException e) when (e.IsUnavailable() || e.StatusCode is StatusCode.OutOfRange)
         {
             return e.Status.Detail == "etcdserver: mvcc: required revision has been compacted";
         }

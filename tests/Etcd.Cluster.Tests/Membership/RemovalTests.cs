@@ -26,7 +26,7 @@ public sealed class RemovalTests
         {
             await new Protocol.Etcdserverpb.Cluster.ClusterClient(leader.Channel).MemberRemoveAsync(new MemberRemoveRequest { ID = leader.Id }, cancellationToken: Token);
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable)
+        catch (RpcException e) when (e.IsUnavailable())
         {
             // It ends because of this call, and may have ended before its answer has left. What follows shows whether it was removed.
         }

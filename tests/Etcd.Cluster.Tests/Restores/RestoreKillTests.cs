@@ -83,7 +83,7 @@ public sealed class RestoreKillTests
         {
             return await ask();
         }
-        catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.NotFound or StatusCode.DeadlineExceeded or StatusCode.Cancelled or StatusCode.Unknown)
+        catch (RpcException e) when (e.IsUnavailable() || e.StatusCode is StatusCode.NotFound or StatusCode.DeadlineExceeded or StatusCode.Cancelled or StatusCode.Unknown)
         {
             return null;
         }

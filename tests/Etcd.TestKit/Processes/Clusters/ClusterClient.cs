@@ -57,5 +57,5 @@ internal sealed class ClusterClient(IReadOnlyList<ClusterMember> members)
 
     /// <summary>Whether the error is a temporary one of the cluster rather than the request's fault.</summary>
     private static bool IsPassing(RpcException error) =>
-        error.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded or StatusCode.Cancelled;
+        error.IsUnavailable() || error.StatusCode is StatusCode.DeadlineExceeded or StatusCode.Cancelled;
 }

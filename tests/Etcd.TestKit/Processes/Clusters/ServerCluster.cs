@@ -139,7 +139,7 @@ internal sealed class ServerCluster : IAsyncDisposable
 
                 await change(client);
             }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Unavailable && !cancellation.IsCancellationRequested)
+            catch (RpcException e) when (e.IsUnavailable() && !cancellation.IsCancellationRequested)
             {
                 // There is no leader, or the members have not been connected for long enough: that takes some seconds.
             }
