@@ -51,7 +51,7 @@ public sealed class PackageTests
     [Fact]
     public void The_api_reference_has_every_package_with_a_public_api()
     {
-        using var settings = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "tools/site/docfx.json")));
+        using var settings = JsonDocument.Parse(File.ReadAllText(Path.Combine(Repository.Root, "docfx.json")));
 
         Assert.Equal(
             FindPackable().Select(project => project[..project.LastIndexOf('/')])
