@@ -111,6 +111,7 @@ internal static class EtcdProgram
             .AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", options.LogLevel == LogLevel.Debug ? LogLevel.Debug : LogLevel.None)
             // The host would log a failed start a second time.
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None));
+        // Log lines show the category as their caller, so it must stay the same when the member's type is renamed.
         ILogger log = logging.CreateLogger("Etcd.Server.EtcdMember");
         foreach (string warning in parsed.Warnings)
             HostingLogMessages.FlagWarning(log, warning);

@@ -10,8 +10,7 @@ namespace Etcd.CommandLine.Tests;
 internal static class Ctl
 {
     /// <summary>The program in its own output folder, which has all its libraries.</summary>
-    public static string Program { get; } = Path.Combine(
-        Repository.Root, "packages", "Etcd.Ctl", Path.GetRelativePath(Path.Combine(Repository.Root, "tests", "Etcd.CommandLine.Tests"), AppContext.BaseDirectory), "etcdctl");
+    public static string Program { get; } = Path.Combine(Repository.OutputOf("packages/Etcd.Ctl"), "etcdctl");
 
     /// <summary>Runs etcdctl.</summary>
     public static Task<CommandResult> RunAsync(params string[] arguments) => RunAsync(new EtcdctlCommand(), arguments);
