@@ -27,18 +27,26 @@ internal sealed class TokenRenewal(EtcdConnection connection, CancellationToken 
 
     public bool IsValid(CallHeaders headers) => headers.Lifetime?.Expires > Clock.GetUtcNow();
 
-    /// <summary>Runs until the token is replaced or has expired. After that, a refused call asks for the next one. Never faults.</summary>
-    public async Task RunAsync(CallHeaders held, TokenLifetime life)
+    /// <summary>Renews in the background until the token is replaced or has expired. After that, a refused call asks for the next one.</summary>
+    public void Start(CallHeaders held, TokenLifetime life)
     {
-        TimeSpan whole = life.Expires - (life.Issued ?? Clock.GetUtcNow());
+        DateTimeOffset now = Clock.GetUtcNow();
+        _ = Background.Run(() => RunAsync(held, life, now));
+    }
+
+    /// <summary>Reads the date once per round, so the last round always sees the token as overdue, however the date jumps. Never faults.</summary>
+    private async Task RunAsync(CallHeaders held, TokenLifetime life, DateTimeOffset now)
+    {
+        TimeSpan whole = life.Expires - (life.Issued ?? now);
         var interval = TimeSpan.FromTicks(Math.Clamp(whole.Ticks / 40, IntervalMin.Ticks, IntervalMax.Ticks));
         string? reported = null;
-        while (IsValid(held))
+        while (now < life.Expires)
         {
             await held.Replaced.WaitAsync(interval, Clock, ending).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (held.Replaced.IsCompleted || ending.IsCancellationRequested)
                 return;
-            double partLeft = (life.Expires - Clock.GetUtcNow()) / whole;
+            now = Clock.GetUtcNow();
+            double partLeft = (life.Expires - now) / whole;
             if (!IsFile && partLeft > 0.5)
                 continue;
             // The kubelet renews a token when a fifth of its lifetime is left, and some providers' caches only in the last five minutes.

@@ -1,5 +1,4 @@
 using Etcd.Protocol.Errors;
-using Etcd.Protocol.Threading;
 
 namespace Etcd.Client;
 
@@ -96,8 +95,8 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
         if (next == old)
             return next;
         old?.MarkReplaced();
-        if (next.Lifetime is { } life && Renewal is { } renewal)
-            _ = Background.Run(() => renewal.RunAsync(next, life));
+        if (next.Lifetime is { } life)
+            Renewal?.Start(next, life);
         return next;
     }
 

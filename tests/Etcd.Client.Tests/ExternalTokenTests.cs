@@ -188,6 +188,27 @@ public sealed class ExternalTokenTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_token_that_expires_during_an_attempt_to_renew_it_is_reported()
+    {
+        await _root.Auth.EnableAsync(null, Cancel);
+        int asked = 0;
+        var options = new EtcdClientOptions { Endpoints = { _member.Url }, Timeout = Patience, TimeProvider = _clock };
+        options.TokenProvider = _ =>
+        {
+            if (++asked == 2)
+                _clock.Advance(Life / 2);
+            return new(_provided!);
+        };
+        await using var client = new EtcdClient(options, _log.Factory);
+        await client.Kv.GetAsync("k", null, Cancel);
+
+        _clock.Advance(Life / 2);
+
+        await UntilWarnedAsync("still has the same token");
+    }
+
+    [Fact]
     public async Task A_file_that_holds_no_token_is_named_but_not_quoted()
     {
         string path = _folder.Write("token", "first\nsecond");
