@@ -36,12 +36,12 @@ public sealed class FlagTests
     [Theory]
     [MemberData(nameof(WrongCommandLines))]
     [Needs("etcd")]
-    public async Task Etcd_rejects_the_same_command_lines_with_the_same_exit_code(string[] arguments, string reason, int exitCode)
+    public async Task Etcd_refuses_the_same_command_lines_with_the_same_reason_and_exit_code(string[] arguments, string reason, int exitCode)
     {
         using var folder = new TempFolder();
         CommandResult result = await CapturedProcess.RunAsync(ServerProgram.Real.Executable, arguments, folder: folder.Path, cancellation: Token);
 
-        Assert.NotEqual("", reason);
+        Assert.Contains(reason, result.Output, StringComparison.Ordinal);
         Assert.Equal(exitCode, result.ExitCode);
     }
 
