@@ -25,6 +25,9 @@ public sealed record Terminal(Stream Input, ByteOutput Output, ByteOutput Error,
         }
     } = Input;
 
+    /// <summary>Its stderr. Lines are not buffered, so a warning appears while the user can still interrupt the command.</summary>
+    public ByteOutput Error { get; } = Error.AsStandardError();
+
     /// <summary>Whether this is the process's own terminal, from which single key presses can be read.</summary>
     public bool IsOfProcess { get; private init; }
 
@@ -41,7 +44,7 @@ public sealed record Terminal(Stream Input, ByteOutput Output, ByteOutput Error,
             new BufferedStream(
                 IsTerminal(Console.IsInputRedirected) ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0) : Console.OpenStandardInput()),
             new ByteOutput(IsTerminal(Console.IsOutputRedirected) ? new TerminalStream(1) : Console.OpenStandardOutput()) { HasNoReader = FileDescriptorPoll.OutputHasNoReader },
-            new ByteOutput(IsTerminal(Console.IsErrorRedirected) ? new TerminalStream(2) : Console.OpenStandardError()) { IsOptional = true },
+            new ByteOutput(IsTerminal(Console.IsErrorRedirected) ? new TerminalStream(2) : Console.OpenStandardError()),
             Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(v => (string)v.Key, v => (string?)v.Value ?? ""))
         {
             IsOfProcess = true,

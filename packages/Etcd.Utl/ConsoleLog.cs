@@ -24,7 +24,6 @@ internal sealed class ConsoleLog(ByteOutput error) : ILogger
         IEnumerable<KeyValuePair<string, object?>> values = (state as IReadOnlyList<KeyValuePair<string, object?>> ?? []).Where(v => v.Key != "{OriginalFormat}");
         string fields = string.Join(", ", values.Select(v => $"{GoText.Quote(ZapLoggerProvider.FieldName(v.Key))}: {ValueOf(v.Value)}"));
         error.WriteLine($"{time}\t{level}\t{formatter(state, exception)}\t{{{fields}}}");
-        error.Flush();
     }
 
     private static string ValueOf(object? value) => value switch

@@ -13,11 +13,10 @@ public sealed class ByteOutput(Stream stream)
 
     private readonly ArrayBufferWriter<byte> _buffer = new(256);
 
-    /// <summary>Whether a command continues if this output cannot be written.</summary>
-    public bool IsOptional { get; init; }
-
     /// <summary>Returns whether the reader has closed this output; null if that does not matter.</summary>
     public Func<bool>? HasNoReader { get; init; }
+
+    private bool IsStandardError { get; init; }
 
     /// <summary>Writes text. See <see cref="RawText"/> for how it can carry bytes that are not valid UTF-8.</summary>
     public void Write(string text)
@@ -37,14 +36,14 @@ public sealed class ByteOutput(Stream stream)
     public void WriteLine(string text = "")
     {
         Write(text);
-        Write("\n"u8);
+        EndLine();
     }
 
     /// <summary>Writes bytes and the end of the line.</summary>
     public void WriteLine(ReadOnlySpan<byte> bytes)
     {
         Write(bytes);
-        Write("\n"u8);
+        EndLine();
     }
 
     /// <summary>Writes the buffer to the stream. If that fails, the buffered output is dropped.</summary>
@@ -63,7 +62,7 @@ public sealed class ByteOutput(Stream stream)
             stream.Write(_buffer.WrittenSpan);
             stream.Flush();
         }
-        catch (IOException) when (IsOptional)
+        catch (IOException) when (IsStandardError)
         {
             // There is nowhere left to report the failure.
         }
@@ -71,6 +70,16 @@ public sealed class ByteOutput(Stream stream)
         {
             _buffer.ResetWrittenCount();
         }
+    }
+
+    /// <summary>An output to the same stream that flushes every line, and ignores a failure to write.</summary>
+    internal ByteOutput AsStandardError() => new(stream) { IsStandardError = true };
+
+    private void EndLine()
+    {
+        Write("\n"u8);
+        if (IsStandardError)
+            Flush();
     }
 
     private void FlushIfLong()

@@ -16,11 +16,7 @@ public sealed class Progress(Action<string> output, TimeProvider clock)
     public static Progress None { get; } = new(static _ => { }, TimeProvider.System);
 
     /// <summary>Creates an instance that reports on a command's stderr.</summary>
-    public static Progress Of(Invocation call) => new(line =>
-    {
-        call.Terminal.Error.WriteLine(line);
-        call.Terminal.Error.Flush();
-    }, TimeProvider.System);
+    public static Progress Of(Invocation call) => new(call.Terminal.Error.WriteLine, TimeProvider.System);
 
     /// <summary>Reports the progress, if a line is due.</summary>
     /// <param name="done">The amount that is done.</param>

@@ -26,7 +26,6 @@ public static class ToolLog
                 fields(json);
             });
             error.WriteLine();
-            error.Flush();
         }
     }
 

@@ -65,11 +65,8 @@ internal sealed class LockCommand : ClientCommand
             throw new CommandFailedException(ExitCodes.Error, await SessionKeys.CauseOfLossAsync(session));
     }
 
-    private static void WarnOfLoss(Terminal terminal)
-    {
+    private static void WarnOfLoss(Terminal terminal) =>
         terminal.Error.WriteLine("Warning: the lock is lost, and the program is still running; another client may hold the lock now");
-        terminal.Error.Flush();
-    }
 
     // The lock's LostToken lags behind the store, so only the store can confirm that the program held the lock until it exited.
     private static async Task RequireStillHeldAsync(EtcdSession session, EtcdLock held)

@@ -47,6 +47,7 @@ internal sealed class ConfigSealCommand : ConsoleCommand
                 : WithoutLineEnd(input);
             string text = key.Seal(name, value);
             call.Terminal.Output.WriteLine(text);
+            call.Terminal.Output.Flush();
             if (text.Length >= DefaultRequestBytes)
             {
                 call.Terminal.Error.WriteLine(

@@ -15,8 +15,6 @@ internal sealed class DebugLog : ILoggerFactory, ILogger
         _error = call.Terminal.Error;
         foreach (IFlag flag in flags.All)
             _error.WriteLine($"ETCDCTL_{flag.LongName.Replace('-', '_').ToUpperInvariant()}={call.TextOf(flag)}");
-
-        _error.Flush();
     }
 
     /// <summary>Creates the log if --debug is set; otherwise returns null.</summary>

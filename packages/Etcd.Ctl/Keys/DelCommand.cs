@@ -66,7 +66,6 @@ internal sealed class DelCommand : ClientCommand
         call.Terminal.Error.WriteLine(
             $"Warning: Keys between {GoText.Quote(call.Arguments[0])} and {GoText.Quote(call.Arguments[1])} will be deleted. "
             + "Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.");
-        call.Terminal.Error.Flush();
         return Task.Delay(RangeWarningDelay, cancellation);
     }
 

@@ -86,9 +86,5 @@ internal sealed class InteractiveWatch(ServerConnection server, Terminal termina
         }
     }
 
-    private void Tell(string text)
-    {
-        terminal.Error.WriteLine(text);
-        terminal.Error.Flush();
-    }
+    private void Tell(string text) => terminal.Error.WriteLine(text);
 }

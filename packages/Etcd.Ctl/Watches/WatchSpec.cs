@@ -45,14 +45,9 @@ internal sealed record WatchSpec(KeyRange Range, long Revision, bool HasPrevious
     private static void Show(WatchResponse response, string reason, ServerConnection server, Terminal terminal)
     {
         if (response.Canceled)
-        {
             terminal.Error.WriteLine($"watch was canceled ({reason})");
-            terminal.Error.Flush();
-        }
         else if (response.Events.Count == 0)
-        {
             terminal.Output.WriteLine($"progress notify: {GoText.Number(response.Header.Revision)}");
-        }
 
         server.Print(WatchOutput.Answer(response, server.Style));
     }

@@ -1,6 +1,8 @@
 using System.Buffers.Text;
 using System.Text;
 using System.Text.Json.Nodes;
+using Etcd.CommandLine.Output;
+using Etcd.Ctl;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
 
@@ -111,6 +113,19 @@ public sealed class RolloutCommandTests : IAsyncLifetime
             Assert.Equal("manual_edits", await FailureAsync($"{Import} --if-no-manual-edits{mode}"));
         Assert.Contains("Warning: the file overwrites a manual edit of app/Limit at revision 3", await RunAsync(0, Import));
         await RunAsync(0, $"{Import} --if-no-manual-edits", "Limit=3");
+    }
+
+    [Fact]
+    public async Task A_warning_is_printed_before_the_change_that_it_is_about()
+    {
+        await RunAsync(0, Import);
+        await RunAsync(0, "put app/Limit 0");
+        using MemoryStream file = new("Limit=2"u8.ToArray()), screen = new();
+        var terminal = new Terminal(file, new ByteOutput(screen), new ByteOutput(screen), new Dictionary<string, string>());
+
+        await new EtcdctlCommand().RunAsync(["--endpoints", _member.Endpoint, .. Import.Split(' ')], terminal, TestContext.Current.CancellationToken);
+
+        Assert.Matches("(?s)^Warning: the file overwrites a manual edit.*1 setting changed", Encoding.UTF8.GetString(screen.ToArray()));
     }
 
     [Fact]

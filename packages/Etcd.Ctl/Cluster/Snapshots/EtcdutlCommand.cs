@@ -24,7 +24,6 @@ internal sealed class EtcdutlCommand : ConsoleCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         call.Terminal.Error.WriteLine($"Deprecated: Use `etcdutl snapshot {Name}` instead.\n");
-        call.Terminal.Error.Flush();
         try
         {
             await _command.RunAsync(call, cancellation);

@@ -16,10 +16,7 @@ internal sealed class RollbackProgress(ByteOutput error) : IProgress<EtcdRollbac
     public void Print(string text)
     {
         lock (_gate)
-        {
             error.WriteLine(text);
-            error.Flush();
-        }
     }
 
     /// <summary>Prints the count at intervals until the rollback has ended.</summary>
