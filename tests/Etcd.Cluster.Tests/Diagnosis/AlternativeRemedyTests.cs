@@ -45,7 +45,7 @@ public sealed class AlternativeRemedyTests
         }
 
         await cluster.LaunchAsync();
-        await cluster.UntilAsync("no majority", static r => r.Codes.Contains("diverged") && r.Advice("diverged").Contains("#keep-the-data-of-one-member", StringComparison.Ordinal));
+        await cluster.UntilAsync("no majority", static r => r.Codes.Contains("diverged") && r.Advice("diverged").Contains("recover.md#two-histories", StringComparison.Ordinal));
         cluster.Ask(1);
         Assert.Equal("k\netcd-1\n", await cluster.RunAsync("get", "--prefix", "", "--consistency=s"));
 
