@@ -4,6 +4,8 @@ using Etcd.TestKit.Processes;
 
 namespace Etcd.Cluster.Tests.Upgrades;
 
+public sealed class FirstRelease() : ReleasedServer("89f29ba", "ETCD_FIRST_SERVER");
+
 public sealed class PreviousRelease() : ReleasedServer("8fabe3d1", "ETCD_PREVIOUS_SERVER");
 
 public sealed class Release020() : ReleasedServer("4a210bdd", "ETCD_0_2_0_SERVER");

@@ -60,9 +60,12 @@ public static class ExternalPrograms
 
     // Tests publish and install this repository's programs into temporary directories.
     private static bool IsOwn(string program) =>
-        program == "dotnet" || program == Variable("ETCD_SERVER") || program == Variable("ETCD_CTL") || program == Variable("ETCD_OLD_SERVER")
-        || program == Variable("ETCD_PREVIOUS_SERVER")
+        program == "dotnet" || IsNamedByVariable(program)
         || IsUnder(AppContext.BaseDirectory, program) || IsUnder(Path.GetTempPath(), program) || IsUnder(Repository.Root, program);
+
+    // Such as ETCD_SERVER, or the variable of a released program.
+    private static bool IsNamedByVariable(string program) => Environment.GetEnvironmentVariables().Keys.Cast<string>()
+        .Any(name => name.StartsWith("ETCD_", StringComparison.Ordinal) && Variable(name) == program);
 
     private static bool IsUnder(string directory, string file) =>
         file.StartsWith(Path.TrimEndingDirectorySeparator(directory) + Path.DirectorySeparatorChar, StringComparison.Ordinal);
