@@ -15,7 +15,7 @@ public sealed class BystanderTests
     [Fact]
     [Trait("Category", "Random")]
     [Trait("Category", "Slow")]
-    public void Two_thousand_seeds_harm_no_bystander() => Seeded.Each(2000, Run);
+    public void Two_thousand_seeds_harm_no_bystander() => Seeded.Each(2000, Run, Environment.ProcessorCount);
 
     [Theory]
     [Trait("Category", "CI")]
