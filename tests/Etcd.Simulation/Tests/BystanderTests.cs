@@ -18,7 +18,7 @@ public sealed class BystanderTests
     public void Two_thousand_seeds_harm_no_bystander() => Seeded.Each(2000, Run, Environment.ProcessorCount);
 
     [Theory]
-    [Trait("Category", "CI")]
+    [Trait("Category", "Slow")]
     [InlineData("overlook-archive-writer", "archive")]
     [InlineData("yield-to-stranger", "innocent")]
     [InlineData("replace-restored", "replaced")]
