@@ -57,8 +57,15 @@ internal static class DeploymentChecks
     /// <summary>Members that stop within their first second have not seen their lineage yet.</summary>
     public static async Task UntilArchivedAsync(this Deployment cluster, params int[] members)
     {
-        foreach (string bookmark in members.Select(i => Path.Combine(cluster.Volume(i), "member", "archive")))
-            await cluster.WaitUntilAsync(bookmark, () => new(File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..]));
+        foreach (int member in members)
+            await cluster.WaitUntilAsync($"m{member} to record its lineage", () => new(HasLineage(cluster.Volume(member))));
+    }
+
+    /// <summary>Whether a member's bookmark names its lineage in the archive.</summary>
+    public static bool HasLineage(string volume)
+    {
+        string bookmark = Path.Combine(volume, "member", "archive");
+        return File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..];
     }
 
     /// <summary>Loses two volumes, and recovers from m1. Afterwards, the founders' IDs are removed.</summary>

@@ -98,6 +98,8 @@ internal sealed class PhaseCuts(LoopCluster cluster, Random random)
 
     private async Task<PowerCut> InRecoveryAsync(int survivor)
     {
+        // It may have just joined. Without its lineage, the command cannot compare it with the archive, and asks the operator to choose.
+        await UntilAsync(() => DeploymentChecks.HasLineage(cluster.Disks[survivor].Root), $"m{survivor} to record its lineage");
         await StartWritersAsync();
         await Writers.StopAsync();
         // A recovery may lose what the survivor lacks. After a linearizable read, it lacks nothing.
@@ -112,9 +114,7 @@ internal sealed class PhaseCuts(LoopCluster cluster, Random random)
         CutPlan plan = random.Next(3) == 0
             ? Plan(survivor, @"Renamed member\.recovered$", events: 3)
             : Plan(survivor, @"Created member\.recovering$", events: 48);
-        PowerCut cut;
-        await using (CapturedProcess command = cluster.Deployment.LaunchRecover(gone, "--yes"))
-            cut = await cluster.CutAsync(plan, Writers.Start, () => Writers.CountOf(survivor) == 0);
+        PowerCut cut = await CutRecoveryAsync(plan, gone);
 
         // An interrupted recovery has either happened or changed nothing. In the second case, the operator repeats it (docs/recover.md).
         cluster.KnownIds.Remove(survivor);
@@ -126,6 +126,19 @@ internal sealed class PhaseCuts(LoopCluster cluster, Random random)
         }
 
         return cut;
+    }
+
+    private async Task<PowerCut> CutRecoveryAsync(CutPlan plan, string gone)
+    {
+        await using CapturedProcess command = cluster.Deployment.LaunchRecover(gone, "--yes");
+        try
+        {
+            return await cluster.CutAsync(plan, Writers.Start, () => Writers.CountOf(plan.Watched) == 0);
+        }
+        catch (TimeoutException e)
+        {
+            throw new TimeoutException($"{e.Message}\nThe command printed:\n{string.Join('\n', command.Lines)}", e);
+        }
     }
 
     /// <summary>A running cluster archives its log. A new one also begins a timeline, with a full state.</summary>
