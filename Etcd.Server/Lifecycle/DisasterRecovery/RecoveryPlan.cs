@@ -133,12 +133,12 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
             return null;
 
         IEnumerable<string> choices =
-            survivors.Select(s => $"--keep {s.Name}: {s.Report!.DescribeData()}. Loses {string.Join(", and ", LossesOf(s, sides))}");
+            survivors.Select(s => $"--keep {s.Name}: {s.Report!.DescribeData()}. May lose {string.Join(", and ", LossesOf(s, sides))}");
         if (archive is not null)
-            choices = choices.Append($"--keep-archive: {archive.Timeline.Describe()}. Loses {string.Join(", and ", sides.MembersBeyondArchive())}");
+            choices = choices.Append($"--keep-archive: {archive.Timeline.Describe()}. May lose {string.Join(", and ", sides.MembersBeyondArchive())}");
 
         throw new RecoveryException(
-            $"the histories differ, and each has writes that another lacks. Choose one:{string.Concat(choices.Select(static c => $"\n  {c}"))}");
+            $"no source is known to have all the writes of the others. Choose one:{string.Concat(choices.Select(static c => $"\n  {c}"))}");
     }
 
     private static string[] LossesOf(ProbeResult source, RecoveryLossAnalysis sides) =>

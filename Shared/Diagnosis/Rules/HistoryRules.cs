@@ -61,7 +61,7 @@ internal static class HistoryRules
     private static Step[] Recovery() =>
     [
         "No member that responds serves, so keep all volumes. Start the other members, and diagnose again with all endpoints.",
-        new("If a cluster with --auto-bootstrap has served before and still does not, run this at a member. It only shows what each choice loses:",
+        new("If a cluster with --auto-bootstrap has served before and still does not, run this at a member. It only shows what each choice may lose:",
             "etcd recover"),
     ];
 

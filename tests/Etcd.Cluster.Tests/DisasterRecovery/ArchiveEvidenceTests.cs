@@ -114,8 +114,8 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         CommandResult refused = await _cluster.RecoverAsync("--yes");
 
         Assert.Equal(1, refused.ExitCode);
-        Assert.Matches($"--keep m0: revision 34.*, last write at 20.* Loses up to {LateKeys} revisions that only the archive has", refused.Output);
-        Assert.Matches("--keep-archive: revision 24, last write at 20.* Loses up to 30 revisions that only m0 has", refused.Output);
+        Assert.Matches($"--keep m0: revision 34.*, last write at 20.* May lose up to {LateKeys} revisions that only the archive has", refused.Output);
+        Assert.Matches("--keep-archive: revision 24, last write at 20.* May lose up to 30 revisions that only m0 has", refused.Output);
         await _cluster.RequireRecoveryAsync("--keep=m0");
         Assert.Equal((0, 30), (await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
     }

@@ -84,7 +84,7 @@ public sealed class RollingUpgradeTests(Release020 release020, Release030 releas
             Array.ForEach(Deployment.All, i => cluster.Launch(i));
             await Task.WhenAll(
                 cluster.UntilStateAsync(0, "removed"), cluster.UntilStateAsync(2, "removed"), cluster.UntilMetricAsync(1, "etcd_server_has_leader 0"));
-            Assert.Contains("the histories differ", (await cluster.RecoverAsync("--yes")).Output, StringComparison.Ordinal);
+            Assert.Contains("no source is known to have all", (await cluster.RecoverAsync("--yes")).Output, StringComparison.Ordinal);
             await cluster.RequireRecoveryAsync("--keep=m0");
             await cluster.UntilReadyAsync(Deployment.All);
         }

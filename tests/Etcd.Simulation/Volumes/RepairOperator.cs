@@ -89,7 +89,7 @@ internal sealed class RepairOperator(VolumeCluster cluster, Deployment deploymen
         {
             if (Says(error, "then add --gone "))
                 options = options with { Gone = error.Split(' ')[^1].Split(',') };
-            else if (Says(error, "the histories differ"))
+            else if (Says(error, "no source is known to have all"))
                 options = Choose(options, cluster.Random.Pick(error.Split('\n')[1..]).Trim().Split(':')[0]);
             else if (Says(error, "stop all but one"))
                 Array.ForEach([.. Hosts.Where(host => Says(error, host.Name)).Skip(1)], static host => host.HoldDown());

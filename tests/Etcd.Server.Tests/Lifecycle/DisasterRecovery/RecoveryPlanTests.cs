@@ -36,7 +36,7 @@ public sealed class RecoveryPlanTests
         stray = stray with { Report = stray.Report! with { Terms = "f4241:3b9aca01:3b9aca32:b", Revision = 1_000_000_007, LastWrite = 60 } };
         ProbeResult[] members = [Running(1, term: 9, index: 60), stray];
 
-        Refuses("--keep m2: revision 1000000007, last write at 1970-01-01T00:01:00Z. Loses the writes that only m1 has", () => Plan(members, null));
+        Refuses("--keep m2: revision 1000000007, last write at 1970-01-01T00:01:00Z. May lose the writes that only m1 has", () => Plan(members, null));
         RecoveryPlan plan = Plan(members, null, new() { Keep = "m1" });
         Assert.Equal(("m1", "the writes that only m2 has"), (plan.First.Name, Assert.Single(plan.Losses)));
         Refuses("no member \"m3\"", () => Plan(members, null, new() { Keep = "m3" }));
@@ -52,8 +52,8 @@ public sealed class RecoveryPlanTests
         member = member with { Report = member.Report! with { Condition = Enum.Parse<MemberState>(state), Revision = 310, LastWrite = 200 } };
         ArchiveEnd archive = Archive(2, 13) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 10, Second: 100) } };
 
-        Refuses("Loses up to 3 revisions that only the archive has", () => Plan([member], archive));
-        Refuses("Loses up to 300 revisions that only m1 has", () => Plan([member], archive));
+        Refuses("May lose up to 3 revisions that only the archive has", () => Plan([member], archive));
+        Refuses("May lose up to 300 revisions that only m1 has", () => Plan([member], archive));
         Assert.Null(Plan([member], archive, new() { Keep = "m1" }).Order.Timeline);
         Assert.Equal(["up to 3 revisions that only the archive has"], Plan([member], archive, new() { WithoutArchive = true }).Losses);
         Assert.Equal(["up to 300 revisions that only m1 has"], Plan([member], archive, new() { KeepsArchive = true }).Losses);
