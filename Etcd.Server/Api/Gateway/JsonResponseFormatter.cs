@@ -12,6 +12,9 @@ namespace Etcd.Server.Api.Gateway;
 /// <summary>Formats the gateway's responses and errors as JSON, and maps gRPC statuses to HTTP statuses.</summary>
 internal static class JsonResponseFormatter
 {
+    // An error may quote megabytes of the request, and the writer takes twelve bytes per character to escape a text.
+    private const int ErrorCharsMax = 4096;
+
     // The response is JSON, not HTML: '+' and the like need no escapes.
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
@@ -33,7 +36,7 @@ internal static class JsonResponseFormatter
     public static ReadOnlyMemory<byte> OfError(Status status) => Write(json =>
     {
         json.WriteStartObject();
-        json.WriteString("error", status.Detail);
+        json.WriteString("error", MessageOf(status));
         WriteStatus(json, status);
         json.WriteEndObject();
     });
@@ -74,8 +77,12 @@ internal static class JsonResponseFormatter
     private static void WriteStatus(Utf8JsonWriter json, Status status)
     {
         json.WriteNumber("code", (int)status.StatusCode);
-        json.WriteString("message", status.Detail);
+        json.WriteString("message", MessageOf(status));
     }
+
+    private static string MessageOf(Status status) => status.Detail.Length <= ErrorCharsMax
+        ? status.Detail
+        : status.Detail[..(char.IsLowSurrogate(status.Detail[ErrorCharsMax]) ? ErrorCharsMax - 1 : ErrorCharsMax)] + "...";
 
     private static ReadOnlyMemory<byte> Write(Action<Utf8JsonWriter> write, int messageBytes = 0)
     {

@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using Etcd.Server.Primitives;
 using Google.Protobuf;
@@ -151,14 +152,21 @@ internal static class ProtoJsonReader
         if (json.TryGetBytesFromBase64(out byte[]? standard))
             return UnsafeByteOperations.UnsafeWrap(standard);
 
-        string text = json.GetString()!.Replace('-', '+').Replace('_', '/');
-        int beyond = text.Length % 4;
-        if (beyond != 0 && text.Contains('=', StringComparison.Ordinal))
+        // The text may have megabytes, so it is copied once, with room for the padding, and changed in place.
+        var reader = new Utf8JsonReader(JsonMarshal.GetRawUtf8Value(json));
+        reader.Read();
+        char[] buffer = new char[reader.ValueSpan.Length + 3];
+        Span<char> text = buffer.AsSpan(0, reader.CopyString(buffer));
+        text.Replace('-', '+');
+        text.Replace('_', '/');
+        int padding = (4 - (text.Length % 4)) % 4;
+        if (padding != 0 && text.Contains('='))
             throw Invalid(json, "bytes", name);
 
+        buffer.AsSpan(text.Length, padding).Fill('=');
         try
         {
-            return UnsafeByteOperations.UnsafeWrap(GoBase64.Decode(beyond == 0 ? text : text.PadRight(text.Length + 4 - beyond, '=')));
+            return UnsafeByteOperations.UnsafeWrap(GoBase64.Decode(buffer, text.Length + padding));
         }
         catch (FormatException)
         {
