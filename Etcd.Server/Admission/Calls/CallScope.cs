@@ -80,16 +80,22 @@ internal sealed class CallScope : IReservationHolder, IDisposable
     }
 
     /// <summary>Reserves memory for the current call's request, once as a parsed message and once as a command.</summary>
+    /// <returns>
+    /// The bytes to parse. A long request is copied into one segment: Google.Protobuf would join a string that spans segments in an array of the
+    /// shared pool, which keeps one array of each size for every thread, outside any reservation.
+    /// </returns>
     /// <exception cref="EtcdErrorException">There is not enough memory.</exception>
-    public static void ReserveParsed(DeserializationContext request, Func<MessageDescriptor> type)
+    public static ReadOnlySequence<byte> ReserveParsed(DeserializationContext request, Func<MessageDescriptor> type)
     {
+        ReadOnlySequence<byte> bytes = request.PayloadAsReadOnlySequence();
         if (request.PayloadLength < MeasuredBytesMin || Ambient.Value is not { } scope)
-            return;
+            return bytes;
         if (request.PayloadLength > scope._policy.RequestBytesMax)
             throw scope._control.Refuse(Refusal.CallSize, scope.Memory).ToException();
 
-        ReadOnlySequence<byte> bytes = request.PayloadAsReadOnlySequence();
-        scope.Memory.Hold(MemoryUse.Request, (2 * bytes.Length) + MessageSize.Of(bytes.IsSingleSegment ? bytes.FirstSpan : bytes.ToArray(), type()));
+        bytes = bytes.IsSingleSegment ? bytes : new(bytes.ToArray());
+        scope.Memory.Hold(MemoryUse.Request, (2 * bytes.Length) + MessageSize.Of(bytes.FirstSpan, type()));
+        return bytes;
     }
 
     public void BecomeAmbient() => Ambient.Value = this;

@@ -37,21 +37,23 @@ internal sealed record MethodPolicy(SlotPool SlotPool, MethodType Type, Func<lon
             ("restorepb", "Prepare" or "Switch" or "SwitchKeepingLeases" or "Discard") => Own(),
             ("etcdserverpb", "LeaseGrant" or "LeaseRevoke" or "LeaseTimeToLive" or "LeaseLeases") => Own(),
             ("etcdserverpb", "Defragment" or "Hash" or "HashKV" or "Snapshot" or "MoveLeader" or "Downgrade") => Own(),
-            ("etcdserverpb", "AuthEnable" or "AuthDisable" or "AuthStatus" or "Authenticate") => Own(),
-            ("etcdserverpb", "UserDelete" or "UserRevokeRole" or "RoleDelete" or "RoleRevokePermission") => Own(),
+            ("etcdserverpb", "AuthEnable" or "AuthDisable" or "AuthStatus" or "Authenticate") => Naming(null),
+            ("etcdserverpb", "UserAdd" or "UserChangePassword" or "RoleAdd") => Naming(null),
+            ("etcdserverpb", "UserDelete" or "UserRevokeRole" or "RoleDelete" or "RoleRevokePermission") => Naming(null),
 
             // These methods return users and roles, or at most double their size.
-            ("etcdserverpb", "UserGet" or "UserList" or "RoleGet" or "RoleList" or "UserGrantRole") => Reserving(() => metadata.UserBytes),
-            ("etcdserverpb", "RoleGrantPermission") => Stored(() => metadata.UserBytes),
-            ("etcdserverpb", "UserAdd" or "UserChangePassword" or "RoleAdd") => Stored(null),
-            ("etcdserverpb", "MemberAdd" or "MemberUpdate") => Stored(() => metadata.ClusterBytes),
+            ("etcdserverpb", "UserGet" or "UserList" or "RoleGet" or "RoleList") => Naming(() => metadata.UserBytes),
+            ("etcdserverpb", "UserGrantRole" or "RoleGrantPermission") => Naming(() => metadata.UserBytes),
+            ("etcdserverpb", "MemberAdd" or "MemberUpdate") => Naming(() => metadata.ClusterBytes),
             ("etcdserverpb", "MemberRemove" or "MemberList" or "MemberPromote" or "Alarm" or "Status") => Reserving(() => metadata.ClusterBytes),
             _ => Reserving(() => control.LargestBytes / 2),
         };
 
         MethodPolicy Own(SlotKind kind = SlotKind.Short) => new(new SlotPool(method.FullName, control.Budget.CallsPerMethod, kind), method.Type, null);
         MethodPolicy Reserving(Func<long>? workBytes) => Own() with { WorkBytes = workBytes };
-        MethodPolicy Stored(Func<long>? workBytes) => Reserving(workBytes) with { RequestBytesMax = metadata.RequestBytesMax };
+
+        // Even lookups go through the log, and every member parses their names outside any reservation.
+        MethodPolicy Naming(Func<long>? workBytes) => Reserving(workBytes) with { RequestBytesMax = metadata.RequestBytesMax };
     }
 
     /// <summary>The policy of the plain HTTP endpoints, whose responses are small.</summary>

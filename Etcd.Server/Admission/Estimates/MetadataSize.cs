@@ -19,7 +19,7 @@ internal sealed class MetadataSize(AuthStore auth, ClusterState cluster, AlarmSt
 
     private Tuple<AuthSnapshot, long>? _measured;
 
-    /// <summary>The longest request that adds a name, a permission or URLs.</summary>
+    /// <summary>The longest request about users, roles, permissions or a member's URLs.</summary>
     public long RequestBytesMax => control.Budget.QueueBytes / 64;
 
     public long BytesMax => control.Budget.QueueBytes;

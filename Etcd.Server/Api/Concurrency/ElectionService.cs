@@ -127,6 +127,9 @@ internal sealed class ElectionService(ApiContext api) : Election.ElectionBase
     {
         var request = new TxnRequest { Compare = { Compares.CreatedAt(key, createRevision) } };
         request.Success.Add(new RequestOp { RequestPut = new PutRequest { Key = key, Value = value, Lease = lease.Value } });
+
+        // The transaction holds the key twice, and is serialized before it becomes a command. The request's reservation covers neither.
+        context.Memory().Hold(MemoryUse.Work, 2L * request.CalculateSize());
         TxnResponse response = await _keys.TxnAsync(request, context);
         return response.Succeeded ? response.Header : throw ConcurrencyErrors.NotLeader();
     }

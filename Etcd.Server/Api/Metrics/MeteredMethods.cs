@@ -89,7 +89,7 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
         {
             MethodMetrics counted = metrics.Of(method);
             MessageDescriptor? known = null;
-            Func<MessageDescriptor> type = () => known ??= ((IMessage)read(new NoPayload())).Descriptor;
+            Func<MessageDescriptor> type = () => known ??= ((IMessage)read(new Payload(ReadOnlySequence<byte>.Empty))).Descriptor;
             return new Method<object, object>(
                 method.Type,
                 method.ServiceName,
@@ -98,10 +98,10 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
                 {
                     metrics.ReceivedBytes.Add(payload.PayloadLength);
                     counted.CountReceived();
-                    CallScope.ReserveParsed(payload, type);
+                    var reserved = new Payload(CallScope.ReserveParsed(payload, type));
                     try
                     {
-                        return read(payload);
+                        return read(reserved);
                     }
                     catch (InvalidProtocolBufferException malformed)
                     {
@@ -128,11 +128,11 @@ internal sealed class MeteredMethods<TService>(TService service, Action<ServiceB
         }
     }
 
-    private sealed class NoPayload : DeserializationContext
+    private sealed class Payload(ReadOnlySequence<byte> bytes) : DeserializationContext
     {
-        public override int PayloadLength => 0;
+        public override int PayloadLength => (int)bytes.Length;
 
-        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => ReadOnlySequence<byte>.Empty;
+        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => bytes;
     }
 
     private sealed class Requests<TRequest>(IAsyncStreamReader<object> requests) : IAsyncStreamReader<TRequest>

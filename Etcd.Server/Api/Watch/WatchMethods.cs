@@ -1,3 +1,4 @@
+using System.Buffers;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server.Admission.Calls;
 using Etcd.Server.Api.Calls;
@@ -38,10 +39,10 @@ internal sealed class WatchMethods(ApiContext api, WatchService service) : IServ
     private WatchRequest Read(DeserializationContext payload)
     {
         _metrics.CountReceived(payload.PayloadLength);
-        CallScope.ReserveParsed(payload, static () => WatchRequest.Descriptor);
+        ReadOnlySequence<byte> bytes = CallScope.ReserveParsed(payload, static () => WatchRequest.Descriptor);
         try
         {
-            return WatchRequest.Parser.ParseFrom(payload.PayloadAsReadOnlySequence());
+            return WatchRequest.Parser.ParseFrom(bytes);
         }
         catch (InvalidProtocolBufferException malformed)
         {

@@ -92,6 +92,35 @@ public sealed class LargeValueTests : IAsyncLifetime
         Assert.Contains("request is too large", error.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("\"", "\"", "unexpected token")]
+    [InlineData("{\"lease\":\"", "\"}", "invalid value for int64 field lease")]
+    [InlineData("{\"value\":\"!", "\"}", "invalid value for bytes field value")]
+    [InlineData("{\"value\":t", "}", "'txxx")]
+    public async Task An_error_quotes_only_the_start_of_a_huge_JSON_value(string before, string after, string expected)
+    {
+        HttpRequestException error = await Assert.ThrowsAsync<HttpRequestException>(() => PostAsync("put", before + new string('x', 2_000_000) + after));
+        Assert.Contains(expected, error.Message, StringComparison.Ordinal);
+        Assert.InRange(error.Message.Length, 0, 10_000);
+    }
+
+    [Fact]
+    public Task JSON_puts_in_the_URL_alphabet_stay_within_the_memory_limit()
+    {
+        string put = $$"""{"key":"{{Key(0).ToBase64()}}","value":"{{string.Concat(Enumerable.Repeat("-_", 900_000))}}AB"}""";
+        return FloodAsync(_ => PostAsync("put", put));
+    }
+
+    [Fact]
+    public async Task A_name_that_is_too_long_to_store_is_not_looked_up()
+    {
+        // With 128 MiB, such a request may have 68 KiB.
+        var users = new Auth.AuthClient(_channel);
+        RpcException missing = await Assert.ThrowsAsync<RpcException>(() => users.UserDeleteAsync(new() { Name = new('x', 60_000) }, Options).ResponseAsync);
+        RpcException refused = await Assert.ThrowsAsync<RpcException>(() => users.UserDeleteAsync(new() { Name = new('x', 80_000) }, Options).ResponseAsync);
+        Assert.Equal(("etcdserver: user name not found", "etcdserver: request is too large"), (missing.Status.Detail, refused.Status.Detail));
+    }
+
     [Fact]
     public async Task A_JSON_watch_gets_a_value_and_its_predecessor()
     {

@@ -61,6 +61,28 @@ public sealed class AbuseTests(ITestOutputHelper output)
         Assert.NotEqual(0, served);
     }
 
+    /// <summary>Every member parses the names of a command outside any reservation, so huge ones must not reach the log.</summary>
+    [Fact]
+    [Trait("Category", "Slow")]
+    public async Task Floods_of_huge_names_leave_all_members_serving()
+    {
+        await using AbusedCluster cluster = await AbusedCluster.StartAsync(128, StoreShape.All(128)[0]);
+        var huge = new AuthUserGrantRoleRequest { User = new string('x', 1_300_000), Role = "r0" };
+        var small = new AuthUserGrantRoleRequest { User = "u0", Role = "r0" };
+        for (int i = 0; i < 60; i++)
+        {
+            await using (var burst = new Burst(Auth.Descriptor.FindMethodByName("UserGrantRole"), ClientMisbehavior.NeverReads, Wire.Json, token: null))
+            {
+                cluster.Doing = $"burst {i}";
+                await burst.StartAsync(cluster.Urls, [.. Enumerable.Range(i, 3).Select(n => n % 3 == 0 ? small : huge)]);
+                await burst.Done.WaitAsync(Patience, Token);
+                await cluster.RequireServingAsync(alsoLarge: true);
+            }
+
+            await cluster.RecoverAsync();
+        }
+    }
+
     // Requests with many fields, directly or nested, have more ways to be extreme.
     private static int FieldsOf(MessageDescriptor type, int depth = 0) => type.Fields.InDeclarationOrder()
         .Sum(field => field.FieldType == FieldType.Message && depth < 2 ? FieldsOf(field.MessageType, depth + 1) : 1);
