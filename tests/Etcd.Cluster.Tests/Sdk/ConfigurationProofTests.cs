@@ -25,6 +25,9 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
 {
     private const int ChangesPerFault = 20;
 
+    // A provider applies every revision, and only while it is connected. Without a bound, its backlog would grow with the machine's speed.
+    private const int MaxBacklog = 10_000;
+
     private static readonly string[] Keys = [.. from half in (string[])["a", "b"] from i in Enumerable.Range(0, 5) select $"{half}/{i}"];
     private static readonly int Faults = ProofSize.Of(6, 180);
     private static readonly int Kills = ProofSize.Of(2, 20);
@@ -56,7 +59,7 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         longest.CancelAfter(Longest);
         using var enough = CancellationTokenSource.CreateLinkedTokenSource(longest.Token);
 
-        Task writing = WriteOnAsync(enough.Token, longest.Token);
+        Task writing = WriteOnAsync(all, enough.Token, longest.Token);
         Task killing = KillAsync(cluster, trouble, longest.Token);
         for (int fault = 0; fault < Faults; fault++)
         {
@@ -103,10 +106,13 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         select(source);
     });
 
-    private async Task WriteOnAsync(CancellationToken enough, CancellationToken cancellation)
+    private async Task WriteOnAsync(Followed[] all, CancellationToken enough, CancellationToken cancellation)
     {
         while (!enough.IsCancellationRequested)
+        {
+            await Waiting.UntilAsync(() => all.All(followed => _written - followed.Number < MaxBacklog));
             await WriteAsync(_written + 1, cancellation);
+        }
     }
 
     // A transaction without an answer may be carried out late: the condition keeps it from undoing the next one.
@@ -224,6 +230,8 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
         }
 
         public IConfigurationRoot Root { get; }
+
+        public long Number => Root.GetValue<long>("a:0");
 
         public IOptionsMonitor<Numbers> Options { get; }
 
