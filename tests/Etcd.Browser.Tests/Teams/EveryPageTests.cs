@@ -225,7 +225,11 @@ public sealed class EveryPageTests : IAsyncLifetime
         ILocator dialog = page.OpenDialog;
         await Expect(dialog).ToBeVisibleAsync();
         if (button is "Edit" or "Evict" or "New key")
+        {
+            // A dialog that is still fading in has too little contrast.
+            await Expect(page.Locator("dialog[open]")).ToHaveCSSAsync("opacity", "1");
             await CheckAccessibilityAsync(page);
+        }
 
         foreach (ILocator field in await dialog.Locator("textarea.editor, .field input:not([readonly], [maxlength])").AllAsync())
             await field.FillAsync(button == "New key" ? $"config/{service}/New" : button.Replace(" ", "", StringComparison.Ordinal));
