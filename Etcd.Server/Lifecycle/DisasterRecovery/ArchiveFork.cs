@@ -5,10 +5,9 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>The point at which a member's history and the archive's diverge. Both fields are zero if it is unknown.</summary>
-/// <param name="Revision">A revision that both have. They may share a few more.</param>
-/// <param name="Second">The time of the last request that both have, in Unix time.</param>
-internal sealed record ArchiveFork(long Revision = 0, long Second = 0)
+/// <summary>The point at which a member's history and the archive's diverge.</summary>
+/// <param name="Revision">A revision that both have; zero if none is known. They may share a few more.</param>
+internal sealed record ArchiveFork(long Revision = 0)
 {
     /// <summary>Compares a member's history with the end of a lineage; null if one is a prefix of the other.</summary>
     /// <param name="member">The member.</param>
@@ -36,8 +35,11 @@ internal sealed record ArchiveFork(long Revision = 0, long Second = 0)
         return shared < timeline.Chunks[0].First.Value ? new() : After(new LogIndex(shared), timeline, target);
     }
 
-    /// <summary>Whether the member may have writes that the archive lacks.</summary>
-    public bool IsBefore(MemberReport member) => member.RevisionMax() > Math.Max(1, Revision) && (member.LastWrite == 0 || member.LastWrite > Second);
+    /// <summary>
+    /// Whether the member may have writes that the archive lacks. The time of its last write cannot rule that out: it counts whole
+    /// seconds, and a clock can be set back.
+    /// </summary>
+    public bool IsBefore(MemberReport member) => member.RevisionMax() > Math.Max(1, Revision);
 
     private static ArchiveFork After(LogIndex shared, Timeline timeline, IArchiveTarget target)
     {
@@ -45,8 +47,6 @@ internal sealed record ArchiveFork(long Revision = 0, long Second = 0)
         LogChunkName piece = timeline.Chunks.First(p => p.Last > shared);
         List<Entry> entries = timeline.EntriesOf(piece, target);
         bool isWhole = entries is [.., var last] && last.Index == piece.Last && piece.First <= shared.Next;
-        return new(
-            Math.Max(before.Revision, isWhole ? piece.Revision - entries.Count(e => e.Index > shared && e.MayWrite()) : 0),
-            entries.Where(e => e.Index <= shared).Select(static e => e.Second()).Append(before.Second).Max());
+        return new(Math.Max(before.Revision, isWhole ? piece.Revision - entries.Count(e => e.Index > shared && e.MayWrite()) : 0));
     }
 }

@@ -113,7 +113,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         await _cluster.UntilStateAsync(0, "rolled_back");
         CommandResult refused = await _cluster.RecoverAsync("--yes");
 
-        Assert.Equal(1, refused.ExitCode);
+        Assert.True(refused.ExitCode == 1, refused.ToString());
         Assert.Matches($"--keep m0: revision 34.*, last write at 20.* May lose up to {LateKeys} revisions that only the archive has", refused.Output);
         Assert.Matches("--keep-archive: revision 24, last write at 20.* May lose up to 30 revisions that only m0 has", refused.Output);
         await _cluster.RequireRecoveryAsync("--keep=m0");

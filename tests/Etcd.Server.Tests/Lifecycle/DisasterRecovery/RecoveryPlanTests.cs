@@ -43,14 +43,16 @@ public sealed class RecoveryPlanTests
     }
 
     [Theory]
-    [InlineData("RolledBack")]
-    [InlineData("Diverged")]
-    [InlineData("Removed")]
-    public void Writes_on_both_sides_of_a_fork_are_counted_and_need_a_choice(string state)
+    [InlineData("RolledBack", 200)]
+    [InlineData("Diverged", 200)]
+    [InlineData("Removed", 200)]
+    // The member's clock was behind.
+    [InlineData("RolledBack", 1)]
+    public void Writes_on_both_sides_of_a_fork_are_counted_and_need_a_choice(string state, long lastWrite)
     {
         ProbeResult member = Running(1, 3, 320);
-        member = member with { Report = member.Report! with { Condition = Enum.Parse<MemberState>(state), Revision = 310, LastWrite = 200 } };
-        ArchiveEnd archive = Archive(2, 13) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 10, Second: 100) } };
+        member = member with { Report = member.Report! with { Condition = Enum.Parse<MemberState>(state), Revision = 310, LastWrite = lastWrite } };
+        ArchiveEnd archive = Archive(2, 13) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 10) } };
 
         Refuses("May lose up to 3 revisions that only the archive has", () => Plan([member], archive));
         Refuses("May lose up to 300 revisions that only m1 has", () => Plan([member], archive));
@@ -60,15 +62,18 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void The_archive_wins_over_a_longer_log_without_writes_of_its_own()
+    public void The_archive_wins_over_a_longer_log_only_if_that_provably_has_no_writes_of_its_own()
     {
         ProbeResult behind = Running(1, 3, 90);
-        behind = behind with { Report = behind.Report! with { Revision = 10, LastWrite = 100 } };
+        behind = behind with { Report = behind.Report! with { Revision = 10 } };
 
-        RecoveryPlan plan = Plan([behind], Archive(2, 60) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 8, Second: 100) } });
+        RecoveryPlan plan = Plan([behind], ForkedAt(10));
 
         Assert.NotNull(plan.Order.Timeline);
         Assert.Empty(plan.Losses);
+        Refuses("May lose up to 1 revision that only m1 has", () => Plan([behind], ForkedAt(9)));
+
+        static ArchiveEnd ForkedAt(long revision) => Archive(2, 60) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(revision) } };
     }
 
     [Fact]
