@@ -37,6 +37,9 @@ internal sealed record MemberReport(MemberState Condition)
     /// <summary>The time of its last write, in Unix seconds; zero if unknown.</summary>
     public long LastWrite { get; init; }
 
+    /// <summary>For a recovery: no entry after this index changes keys, users or roles. Null if unknown.</summary>
+    public ulong? LastChange { get; init; }
+
     /// <summary>The lineage of its log in the archive; null if it knows none.</summary>
     public string? Lineage { get; init; }
 

@@ -1,3 +1,4 @@
+using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Wal;
@@ -6,7 +7,11 @@ namespace Etcd.Server.Wal;
 /// <param name="Metadata">The member that wrote it: etcdserverpb.Metadata.</param>
 /// <param name="HardState">The last hard state; empty if none was written.</param>
 /// <param name="Entries">The entries after the snapshot, without gaps. They share memory with the read buffers.</param>
-internal record WalContent(ReadOnlyMemory<byte> Metadata, HardState HardState, List<Entry> Entries);
+internal record WalContent(ReadOnlyMemory<byte> Metadata, HardState HardState, List<Entry> Entries)
+{
+    /// <summary>The newest snapshot record that <see cref="WriteAheadLog.Read"/> has found. The log may lack the entries up to it.</summary>
+    public LogIndex LastSnapshot { get; init; }
+}
 
 /// <summary>A log opened for appending.</summary>
 /// <param name="Log">The log, positioned after its last record.</param>

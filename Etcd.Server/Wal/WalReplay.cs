@@ -15,7 +15,8 @@ namespace Etcd.Server.Wal;
 /// <param name="from">The snapshot to start at.</param>
 /// <param name="keepEntries">Whether to keep the entries, or only facts about them.</param>
 /// <param name="keepsData">Selects the entries whose data to keep; null for all.</param>
-internal sealed class WalReplay(WalSnapshotMark from, bool keepEntries = true, Func<Entry, bool>? keepsData = null)
+/// <param name="observe">Receives every entry in the order of the records, including those that are skipped or replaced.</param>
+internal sealed class WalReplay(WalSnapshotMark from, bool keepEntries = true, Func<Entry, bool>? keepsData = null, Action<Entry>? observe = null)
 {
     private byte[]? _metadata;
     private ulong _lastIndex;
@@ -50,6 +51,9 @@ internal sealed class WalReplay(WalSnapshotMark from, bool keepEntries = true, F
 
     /// <summary>The snapshot records, in log order, without those that the log does not continue.</summary>
     public List<WalSnapshotMark> Snapshots { get; } = [];
+
+    /// <summary>The highest index in <see cref="Snapshots"/>; zero if there are none.</summary>
+    public LogIndex LastSnapshot => Snapshots.Select(static mark => mark.Index).DefaultIfEmpty().Max();
 
     /// <summary>Reads to the end of the log. Returns <see cref="ReadOutcome.Torn"/> if it ends in a torn write.</summary>
     public ReadOutcome ReadAll(RecordReader reader)
@@ -149,6 +153,7 @@ internal sealed class WalReplay(WalSnapshotMark from, bool keepEntries = true, F
         if (entry.Index <= HardState.Commit && entry.Index > from.Index && entry.Index.Value <= _lastIndex)
             throw record.Refuse(WalError.Malformed, $"wal: entry {entry.Index} replaces a committed one (commit {HardState.Commit})");
 
+        observe?.Invoke(entry);
         if (entry.Index <= from.Index)
         {
             // This entry replaced all the entries after it.

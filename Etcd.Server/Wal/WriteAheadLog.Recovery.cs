@@ -49,17 +49,19 @@ internal sealed partial class WriteAheadLog
     /// <param name="directory">The directory of the segments.</param>
     /// <param name="from">The snapshot or entry to start after.</param>
     /// <param name="keepsData">Selects the entries whose data to keep; null for all. Saves memory with a large log.</param>
-    public static WalContent Read(IFileSystem files, string directory, WalSnapshotMark from, Func<Entry, bool>? keepsData = null)
+    /// <param name="observe">Receives every entry of the segments that are read, including replaced ones and those up to the start.</param>
+    public static WalContent Read(
+        IFileSystem files, string directory, WalSnapshotMark from, Func<Entry, bool>? keepsData = null, Action<Entry>? observe = null)
     {
         List<SegmentName> names = SegmentDirectory.NamesFrom(files, directory, from.Index.Value);
         List<Segment> segments = SegmentDirectory.Open(files, directory, names, forWriting: false);
         try
         {
             RecordReader reader = new(segments);
-            WalReplay walReplay = new(from, keepsData: keepsData);
+            WalReplay walReplay = new(from, keepsData: keepsData, observe: observe);
             walReplay.ReadAll(reader);
             walReplay.Finish(reader);
-            return new WalContent(walReplay.Metadata, walReplay.HardState, walReplay.Entries);
+            return new WalContent(walReplay.Metadata, walReplay.HardState, walReplay.Entries) { LastSnapshot = walReplay.LastSnapshot };
         }
         finally
         {
@@ -96,7 +98,7 @@ internal sealed partial class WriteAheadLog
             segments.ForEach(static segment => segment.Dispose());
         }
 
-        origin = walReplay.Snapshots.Select(static mark => mark.Index).DefaultIfEmpty().Max();
+        origin = walReplay.LastSnapshot;
         return new WalContent(walReplay.Metadata, walReplay.HardState, walReplay.IsConnected ? walReplay.Entries : []);
     }
 

@@ -5,9 +5,10 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
-/// <summary>The point at which a member's history and the archive's diverge.</summary>
-/// <param name="Revision">A revision that both have; zero if none is known. They may share a few more.</param>
-internal sealed record ArchiveFork(long Revision = 0)
+/// <summary>The point at which a member's history and the archive's diverge. Both fields are zero if it is unknown.</summary>
+/// <param name="Index">The last entry that both are known to have.</param>
+/// <param name="Revision">A revision that both have. They may share a few more.</param>
+internal sealed record ArchiveFork(ulong Index = 0, long Revision = 0)
 {
     /// <summary>Compares a member's history with the end of a lineage; null if one is a prefix of the other.</summary>
     /// <param name="member">The member.</param>
@@ -29,17 +30,18 @@ internal sealed record ArchiveFork(long Revision = 0)
         while (differs - shared > 1)
         {
             ulong middle = shared + ((differs - shared) / 2);
-            (shared, differs) = timeline.Contradicts(terms, new LogIndex(middle), target) ? (shared, middle) : (middle, differs);
+            bool isShared = timeline.EntryAt(new LogIndex(middle), target) is not null && !timeline.Contradicts(terms, new LogIndex(middle), target);
+            (shared, differs) = isShared ? (middle, differs) : (shared, middle);
         }
 
         return shared < timeline.Chunks[0].First.Value ? new() : After(new LogIndex(shared), timeline, target);
     }
 
     /// <summary>
-    /// Whether the member may have writes that the archive lacks. The time of its last write cannot rule that out: it counts whole
-    /// seconds, and a clock can be set back.
+    /// Whether the member may have writes that the archive lacks. Only its log can rule that out: a clock can be set back, and a change
+    /// of users raises no revision. A member that has never had a key has nothing to keep.
     /// </summary>
-    public bool IsBefore(MemberReport member) => member.RevisionMax() > Math.Max(1, Revision);
+    public bool IsBefore(MemberReport member) => member.RevisionMax() > 1 && (member.LastChange ?? member.Index) > Index;
 
     private static ArchiveFork After(LogIndex shared, Timeline timeline, IArchiveTarget target)
     {
@@ -47,6 +49,6 @@ internal sealed record ArchiveFork(long Revision = 0)
         LogChunkName piece = timeline.Chunks.First(p => p.Last > shared);
         List<Entry> entries = timeline.EntriesOf(piece, target);
         bool isWhole = entries is [.., var last] && last.Index == piece.Last && piece.First <= shared.Next;
-        return new(Math.Max(before.Revision, isWhole ? piece.Revision - entries.Count(e => e.Index > shared && e.MayWrite()) : 0));
+        return new(shared.Value, Math.Max(before.Revision, isWhole ? piece.Revision - entries.Count(e => e.Index > shared && e.MayWrite()) : 0));
     }
 }

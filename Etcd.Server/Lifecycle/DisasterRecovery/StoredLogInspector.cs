@@ -48,7 +48,8 @@ internal static class StoredLogInspector
         bool isRunning = report.Index > 0;
         LogIndex applied = isRunning ? new(report.Index) : start.Index;
         var scan = new Scan(applied);
-        WalContent log = WriteAheadLog.Read(files, folders.Wal, new WalSnapshotMark(start.Index, start.Term, null), scan.NeedsData);
+        var changes = new LastChangeFinder();
+        WalContent log = WriteAheadLog.Read(files, folders.Wal, new WalSnapshotMark(start.Index, start.Term, null), scan.NeedsData, changes.Observe);
         var owner = MemberMetadata.Decode(log.Metadata.Span);
         CheckpointMark end = log.Entries is [.., Entry last] ? new(last.Index, last.Term) : start;
         long[] writes = [.. log.Entries.Where(e => scan.Writes.ContainsKey((e.Term, e.Index))).Select(e => scan.Writes[(e.Term, e.Index)])];
@@ -75,6 +76,7 @@ internal static class StoredLogInspector
             Index = end.Index.Value,
             Unapplied = (ulong)writes.Length,
             LastWrite = writes.Append(report.LastWrite).Max(),
+            LastChange = Math.Max((changes.Last ?? end.Index).Value, log.LastSnapshot.Value),
             Lineage = LineageOf(dependencies),
         };
     }

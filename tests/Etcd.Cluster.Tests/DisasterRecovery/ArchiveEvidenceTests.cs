@@ -1,4 +1,6 @@
+using Etcd.Protocol.Etcdserverpb;
 using Etcd.TestKit.Processes;
+using Google.Protobuf;
 
 namespace Etcd.Cluster.Tests.DisasterRecovery;
 
@@ -97,20 +99,8 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     [Fact]
     public async Task A_recovery_counts_the_writes_of_a_rolled_back_member_and_of_the_archive_and_needs_a_choice()
     {
-        _cluster.Flags = [.. _cluster.Flags, _cluster.ListOf(1)];
-        await RollBackAsync(0);
-        string archive = Archive.Split('=', 2)[1];
-        Directory.Move(archive, archive + ".unmounted");
-        await _cluster.StartAsync(0);
-        await _cluster.PutAsync(0, "other", 30);
-        await _cluster.KillAsync(0);
-        Directory.Move(archive + ".unmounted", archive);
+        await DivergeAsync(() => _cluster.PutAsync(0, "other", 30));
 
-        // Release 0.3.0 withdrew at this point, and has stored this verdict.
-        string starts = Path.Combine(_cluster.Volume(0), "member", "STARTS");
-        await File.AppendAllTextAsync(starts, "history Diverged BehindArchive:1:1 the archive has committed entries that member 1 lacks\n", Cancel);
-        _cluster.Launch(0);
-        await _cluster.UntilStateAsync(0, "rolled_back");
         CommandResult refused = await _cluster.RecoverAsync("--yes");
 
         Assert.True(refused.ExitCode == 1, refused.ToString());
@@ -118,6 +108,42 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         Assert.Matches("--keep-archive: revision 24, last write at 20.* May lose up to 30 revisions that only m0 has", refused.Output);
         await _cluster.RequireRecoveryAsync("--keep=m0");
         Assert.Equal((0, 30), (await _cluster.CountAsync(0, "late"), await _cluster.CountAsync(0, "other")));
+    }
+
+    [Fact]
+    public async Task A_recovery_needs_a_choice_if_a_rolled_back_member_has_only_changed_users()
+    {
+        var add = new AuthRoleAddRequest { Name = "auditor" };
+        await DivergeAsync(() => _cluster.CallAsync(0, (channel, call) => new Auth.AuthClient(channel).RoleAddAsync(add, call)));
+
+        CommandResult refused = await _cluster.RecoverAsync("--yes");
+
+        Assert.True(refused.ExitCode == 1, refused.ToString());
+        Assert.Matches("--keep-archive: .* May lose the writes that only m0 has", refused.Output);
+    }
+
+    [Fact]
+    public async Task A_recovery_needs_no_choice_if_the_members_were_only_rolled_back_to_a_crash()
+    {
+        await _cluster.StartAsync(Deployment.All);
+        await _cluster.PutAsync(0, "early", 3);
+        await _cluster.UntilArchivedAsync(Deployment.All);
+
+        // Until they are applied, each of these deletes of a missing key may have raised the revision.
+        var delete = new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("missing") };
+        for (int i = 0; i < 2 * LateKeys; i++)
+            await _cluster.CallAsync(0, (channel, call) => new KV.KVClient(channel).DeleteRangeAsync(delete, call));
+
+        // A linearizable read makes sure that each member has them all.
+        await Task.WhenAll(Deployment.All.Select(i => _cluster.CountAsync(i, "early")));
+        await _cluster.KillAsync(Deployment.All);
+        await WriteAndRollBackAsync(Deployment.All);
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
+        await _cluster.RequireMostWithdrawAsync("rolled_back");
+
+        await _cluster.RequireRecoveryAsync();
+
+        Assert.Equal(LateKeys, await _cluster.CountAsync(0, "late"));
     }
 
     [Fact]
@@ -157,10 +183,34 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         await _cluster.StopAsync(members);
     }
 
-    /// <summary>Leaves the members down, and the late keys only in the archive: members that stop cleanly archive their last writes.</summary>
+    /// <summary>Leaves a sole member withdrawn, after it has been rolled back and has accepted writes without its archive.</summary>
+    private async Task DivergeAsync(Func<Task> write)
+    {
+        _cluster.Flags = [.. _cluster.Flags, _cluster.ListOf(1)];
+        await RollBackAsync(0);
+        string archive = Archive.Split('=', 2)[1];
+        Directory.Move(archive, archive + ".unmounted");
+        await _cluster.StartAsync(0);
+        await write();
+        await _cluster.KillAsync(0);
+        Directory.Move(archive + ".unmounted", archive);
+
+        // Release 0.3.0 withdrew at this point, and has stored this verdict.
+        string starts = Path.Combine(_cluster.Volume(0), "member", "STARTS");
+        await File.AppendAllTextAsync(starts, "history Diverged BehindArchive:1:1 the archive has committed entries that member 1 lacks\n", Cancel);
+        _cluster.Launch(0);
+        await _cluster.UntilStateAsync(0, "rolled_back");
+    }
+
     private async Task RollBackAsync(params int[] members)
     {
         await ArchiveAndStopAsync(members);
+        await WriteAndRollBackAsync(members);
+    }
+
+    /// <summary>Leaves the members down, and the late keys only in the archive: members that stop cleanly archive their last writes.</summary>
+    private async Task WriteAndRollBackAsync(int[] members)
+    {
         _cluster.SaveVolumes(members);
         await _cluster.StartAsync(members);
         await _cluster.PutAsync(0, "late", LateKeys);

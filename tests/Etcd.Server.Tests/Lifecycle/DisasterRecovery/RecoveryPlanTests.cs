@@ -43,16 +43,14 @@ public sealed class RecoveryPlanTests
     }
 
     [Theory]
-    [InlineData("RolledBack", 200)]
-    [InlineData("Diverged", 200)]
-    [InlineData("Removed", 200)]
-    // The member's clock was behind.
-    [InlineData("RolledBack", 1)]
-    public void Writes_on_both_sides_of_a_fork_are_counted_and_need_a_choice(string state, long lastWrite)
+    [InlineData("RolledBack")]
+    [InlineData("Diverged")]
+    [InlineData("Removed")]
+    public void Writes_on_both_sides_of_a_fork_are_counted_and_need_a_choice(string state)
     {
         ProbeResult member = Running(1, 3, 320);
-        member = member with { Report = member.Report! with { Condition = Enum.Parse<MemberState>(state), Revision = 310, LastWrite = lastWrite } };
-        ArchiveEnd archive = Archive(2, 13) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Revision: 10) } };
+        member = member with { Report = member.Report! with { Condition = Enum.Parse<MemberState>(state), Revision = 310, LastChange = 320 } };
+        ArchiveEnd archive = Archive(2, 13) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Index: 10, Revision: 10) } };
 
         Refuses("May lose up to 3 revisions that only the archive has", () => Plan([member], archive));
         Refuses("May lose up to 300 revisions that only m1 has", () => Plan([member], archive));
@@ -62,18 +60,19 @@ public sealed class RecoveryPlanTests
     }
 
     [Fact]
-    public void The_archive_wins_over_a_longer_log_only_if_that_provably_has_no_writes_of_its_own()
+    public void The_archive_wins_over_a_longer_log_only_if_that_provably_has_no_changes_of_its_own()
     {
-        ProbeResult behind = Running(1, 3, 90);
-        behind = behind with { Report = behind.Report! with { Revision = 10 } };
+        ArchiveEnd archive = Archive(2, 60) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(Index: 20, Revision: 10) } };
 
-        RecoveryPlan plan = Plan([behind], ForkedAt(10));
+        RecoveryPlan plan = Plan([Behind(revision: 15, lastChange: 20)], archive);
 
         Assert.NotNull(plan.Order.Timeline);
         Assert.Empty(plan.Losses);
-        Refuses("May lose up to 1 revision that only m1 has", () => Plan([behind], ForkedAt(9)));
+        Refuses("May lose the writes that only m1 has", () => Plan([Behind(revision: 10, lastChange: 21)], archive));
+        Refuses("May lose the writes that only m1 has", () => Plan([Behind(revision: 10, lastChange: null)], archive));
 
-        static ArchiveEnd ForkedAt(long revision) => Archive(2, 60) with { Forks = new Dictionary<string, ArchiveFork> { ["m1"] = new(revision) } };
+        static ProbeResult Behind(long revision, ulong? lastChange) =>
+            Silent(1) with { Report = Running(1, 3, 90).Report! with { Revision = revision, LastChange = lastChange } };
     }
 
     [Fact]
