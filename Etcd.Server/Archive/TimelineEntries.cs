@@ -33,4 +33,24 @@ internal static class TimelineEntries
 
         bool Differs(Entry archived) => terms.Any(span => span.Contradicts(new TermSpan(archived.Term, archived.Index, archived.Index, Fingerprint: 0)));
     }
+
+    /// <summary>Whether a member's log equals the timeline's log up to an index; null if its committed terms cannot tell.</summary>
+    public static bool? Shares(this Timeline timeline, IReadOnlyList<TermSpan> terms, LogIndex index, IArchiveTarget target)
+    {
+        if (timeline.Contradicts(terms, index, target))
+            return false;
+
+        TermSpan span = terms.LastOrDefault(s => s.First <= index && index <= s.Last);
+        if (timeline.EntryAt(index, target)?.Term != span.Term)
+            return null;
+
+        LogIndex first = timeline.Chunks[0].First;
+        bool hasComparedFingerprints =
+            index > span.First && span.Fingerprint != 0 && timeline.EntryAt(span.First.Next, target) is { Type: EntryType.Normal, Data.IsEmpty: false };
+        if (index == first || hasComparedFingerprints)
+            return true;
+
+        // Two histories can reach the same term, so compare its first entry, and then the one before that.
+        return timeline.Shares(terms, new LogIndex(Math.Max(first.Value, Math.Min(span.First.Value, index.Value - 1))), target);
+    }
 }

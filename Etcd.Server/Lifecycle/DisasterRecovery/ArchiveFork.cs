@@ -23,15 +23,14 @@ internal sealed record ArchiveFork(ulong Index = 0, long Revision = 0)
             return new();
 
         ulong differs = Math.Min(timeline.LastIndex.Value, terms.LastOrDefault().Last.Value);
-        if (!timeline.Contradicts(terms, new LogIndex(differs), target))
+        if (timeline.Shares(terms, new LogIndex(differs), target) != false)
             return member.IsBehindArchive && terms.Count == 0 ? new() : null;
 
         ulong shared = timeline.Chunks[0].First.Value - 1;
         while (differs - shared > 1)
         {
             ulong middle = shared + ((differs - shared) / 2);
-            bool isShared = timeline.EntryAt(new LogIndex(middle), target) is not null && !timeline.Contradicts(terms, new LogIndex(middle), target);
-            (shared, differs) = isShared ? (middle, differs) : (shared, middle);
+            (shared, differs) = timeline.Shares(member.Spans(), new LogIndex(middle), target) == true ? (middle, differs) : (shared, middle);
         }
 
         return shared < timeline.Chunks[0].First.Value ? new() : After(new LogIndex(shared), timeline, target);
@@ -39,9 +38,9 @@ internal sealed record ArchiveFork(ulong Index = 0, long Revision = 0)
 
     /// <summary>
     /// Whether the member may have writes that the archive lacks. Only its log can rule that out: a clock can be set back, and a change
-    /// of users raises no revision. A member that has never had a key has nothing to keep.
+    /// of users raises no revision.
     /// </summary>
-    public bool IsBefore(MemberReport member) => member.RevisionMax() > 1 && (member.LastChange ?? member.Index) > Index;
+    public bool IsBefore(MemberReport member) => (member.LastChange ?? member.Index) > Index;
 
     private static ArchiveFork After(LogIndex shared, Timeline timeline, IArchiveTarget target)
     {
