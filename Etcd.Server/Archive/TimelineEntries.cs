@@ -34,15 +34,21 @@ internal static class TimelineEntries
         bool Differs(Entry archived) => terms.Any(span => span.Contradicts(new TermSpan(archived.Term, archived.Index, archived.Index, Fingerprint: 0)));
     }
 
-    /// <summary>Whether a member's log equals the timeline's log up to an index; null if its committed terms cannot tell.</summary>
+    /// <summary>
+    /// Whether a member's log equals the timeline's log up to an index; null if either lacks that entry. A term that both began at
+    /// the same entry counts as shared unless its fingerprints differ.
+    /// </summary>
     public static bool? Shares(this Timeline timeline, IReadOnlyList<TermSpan> terms, LogIndex index, IArchiveTarget target)
     {
         if (timeline.Contradicts(terms, index, target))
             return false;
 
         TermSpan span = terms.LastOrDefault(s => s.First <= index && index <= s.Last);
-        if (timeline.EntryAt(index, target)?.Term != span.Term)
+        if (span == default || timeline.EntryAt(index, target) is not { } entry)
             return null;
+
+        if (entry.Term != span.Term)
+            return false;
 
         LogIndex first = timeline.Chunks[0].First;
         bool hasComparedFingerprints =

@@ -23,8 +23,11 @@ internal sealed record ArchiveFork(ulong Index = 0, long Revision = 0)
             return new();
 
         ulong differs = Math.Min(timeline.LastIndex.Value, terms.LastOrDefault().Last.Value);
-        if (timeline.Shares(terms, new LogIndex(differs), target) != false)
-            return member.IsBehindArchive && terms.Count == 0 ? new() : null;
+        bool? isPrefix = timeline.Shares(terms, new LogIndex(differs), target);
+
+        // A member that only lags may have no entry left in common with the archive. One that was rolled back needs proof.
+        if (isPrefix != false)
+            return isPrefix is null && member.IsBehindArchive ? new() : null;
 
         ulong shared = timeline.Chunks[0].First.Value - 1;
         while (differs - shared > 1)

@@ -47,6 +47,16 @@ public sealed class ArchiveForkTests
         Assert.Equal((ulong)history.Count, fork?.Index);
     }
 
+    [Fact]
+    public void The_fork_of_a_rolled_back_member_is_unknown_if_the_archive_has_none_of_its_entries_left()
+    {
+        List<Entry> history = Continue([], new Random(1));
+        List<Entry> retained = Continue(history, new Random(2))[history.Count..];
+
+        Assert.Equal(new ArchiveFork(), Find(history, retained, isBehindArchive: true));
+        Assert.Null(Find(history, retained, isBehindArchive: false));
+    }
+
     /// <summary>Appends a few terms. Each begins with an empty entry, and may have no other.</summary>
     private static List<Entry> Continue(List<Entry> history, Random random)
     {
@@ -67,11 +77,16 @@ public sealed class ArchiveForkTests
     private static Entry Request(Term term, int index, Random random) =>
         new(term, new LogIndex((ulong)index), EntryType.Normal, BitConverter.GetBytes(random.NextInt64()));
 
-    private static ArchiveFork? Find(List<Entry> member, List<Entry> archived)
+    private static ArchiveFork? Find(List<Entry> member, List<Entry> archived, bool isBehindArchive = true)
     {
         var terms = new CommittedTerms([]);
         terms.Add([.. member]);
-        var report = new MemberReport(MemberState.RolledBack) { Term = member[^1].Term.Value, Terms = TermsFile.Format(terms.Newest()) };
+        var report = new MemberReport(isBehindArchive ? MemberState.RolledBack : MemberState.Running)
+        {
+            Term = member[^1].Term.Value,
+            Terms = TermsFile.Format(terms.Newest()),
+            IsBehindArchive = isBehindArchive,
+        };
         var timeline = new Timeline(
             new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)),
             [new FullStateName(archived[0].Index, 1, 1, new MemberId(1))],
