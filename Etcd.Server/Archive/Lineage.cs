@@ -30,8 +30,8 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     public long LastSecondUpTo(long limit) => Timelines.Max(t => t.LastSecondUpTo(limit));
 
     /// <summary>
-    /// Whether this lineage begins after the end of another. If a new member leads after a gap in the archive, it cannot identify
-    /// its lineage and begins a new one.
+    /// Whether this lineage begins after the end of another. A leader begins a new one after a gap in the archive, if it has neither
+    /// seen nor inherited its lineage.
     /// </summary>
     public bool Follows(Lineage earlier) => !IsFork && Follows(Timelines[0], earlier.Current);
 

@@ -35,8 +35,8 @@ internal static class TimelineEntries
     }
 
     /// <summary>
-    /// Whether a member's log equals the timeline's log up to an index; null if either lacks that entry. A term that both began at
-    /// the same entry counts as shared unless its fingerprints differ.
+    /// Whether a member's log equals the timeline's log up to an index; null if either lacks an entry that the comparison needs. A
+    /// term that both began at the same entry counts as shared unless its fingerprints differ.
     /// </summary>
     public static bool? Shares(this Timeline timeline, IReadOnlyList<TermSpan> terms, LogIndex index, IArchiveTarget target)
     {

@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Apply;
+using Etcd.Server.Archive.Writing;
 using Etcd.Server.Diagnostics;
 using Etcd.Server.Leadership;
 using Etcd.Server.Node;
@@ -29,6 +30,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
     private LogRetention _release = null!;
     private MemberNode? _node;
     private BackgroundMaintenance? _maintenance;
+    private ArchiveBookmark? _bookmark;
 
     private string Self => storage.MemberId.ToString();
 
@@ -42,6 +44,8 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
     }
 
     public void Attach(BackgroundMaintenance maintenance) => _maintenance = maintenance;
+
+    public void Attach(ArchiveBookmark? bookmark) => _bookmark = bookmark;
 
     void IMemberEvents.OnLogWork() => _host.Wake(MemberStep.Log);
 
@@ -82,7 +86,12 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
 
     void IMemberEvents.OnSnapshotDiskFull() => MemberLogMessages.DiskFull(_log, storage.Recovered.Snapshots.Directory);
 
-    void IMemberEvents.OnSnapshotInstalling(Snapshot snapshot, LogIndex applied) => _stateChangeLogger.Applying(snapshot, applied);
+    void IMemberEvents.OnSnapshotInstalling(Snapshot snapshot, LogIndex applied)
+    {
+        // The snapshot is durable by now. With the lineage but without the snapshot's term, a restart could find itself left behind by a recovery.
+        _bookmark?.Inherit(snapshot.SenderLineage);
+        _stateChangeLogger.Applying(snapshot, applied);
+    }
 
     void IMemberEvents.OnSnapshotInstalled(Snapshot snapshot) => _stateChangeLogger.Applied(snapshot);
 

@@ -21,10 +21,13 @@ internal interface IHistoryCheck
     /// <summary>Whether a peer that has responded shares this member's history, in the judgement of both.</summary>
     bool AdmitsResponse(string header);
 
-    /// <summary>Adds all terms to a snapshot's message, as its context. A header could not hold them, and etcd and older releases ignore that field.</summary>
-    Message WithOwnTerms(in Message snapshot);
+    /// <summary>
+    /// Adds all terms and the archive lineage to a snapshot's message, as its context. A header could not hold them, and etcd and older
+    /// releases ignore that field.
+    /// </summary>
+    Message WithOwnHistory(in Message snapshot);
 
-    /// <summary>Whether a snapshot's sender shares this member's history. Attaches the sender's terms to the snapshot.</summary>
+    /// <summary>Whether a snapshot's sender shares this member's history. Attaches the sender's terms and lineage to the snapshot.</summary>
     /// <param name="message">The snapshot's message.</param>
     /// <param name="header">The header of the snapshot's request. Release 0.2.0 sends terms only there.</param>
     bool AdmitsSnapshot(ref Message message, string header);

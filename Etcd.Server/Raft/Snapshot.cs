@@ -16,4 +16,7 @@ internal sealed record Snapshot(LogIndex Index, Term Term, ConfState Configurati
     /// The terms that the sender had committed when it sent the snapshot, oldest first; empty if unknown. Not part of the encoding.
     /// </summary>
     public IReadOnlyList<TermSpan> SenderTerms { get; init; } = [];
+
+    /// <summary>The sender's lineage in the archive; empty if unknown. Not part of the encoding.</summary>
+    public string SenderLineage { get; init; } = "";
 }

@@ -6,7 +6,7 @@ namespace Etcd.Server.Archive.Writing;
 /// <summary>
 /// The file <c>member/archive</c>, in which a member records its lineage and the archive location whose root it has seen. The
 /// lineage links timelines across a gap, where the log cannot prove the link. The location distinguishes a root that has
-/// vanished from one that never existed.
+/// vanished from one that never existed. Any thread.
 /// </summary>
 internal sealed partial class ArchiveBookmark
 {
@@ -18,6 +18,7 @@ internal sealed partial class ArchiveBookmark
     private readonly Func<DirectoryArchiveTarget> _openFolder;
     private readonly string _location;
     private readonly CancellationToken _closed;
+    private readonly Lock _gate = new();
     private volatile string _lineage = "";
     private string _saved = "";
 
@@ -50,7 +51,7 @@ internal sealed partial class ArchiveBookmark
         Root = seen == _location && Enum.TryParse(root, out ArchiveRoot kind) ? kind : ArchiveRoot.Missing;
     }
 
-    /// <summary>The lineage of this member's log; null until it has seen a state of it in the archive. Any thread.</summary>
+    /// <summary>The lineage of this member's log; null until it has seen a state of it in the archive, or has inherited it.</summary>
     public TimelineName? Lineage => TimelineName.TryParse(_lineage, out TimelineName id) ? id : null;
 
     /// <summary>The state of the archive's root when the member last saw it.</summary>
@@ -61,14 +62,33 @@ internal sealed partial class ArchiveBookmark
 
     public void Save(ArchiveRoot root)
     {
-        Root = root;
-        Save();
+        lock (_gate)
+        {
+            Root = root;
+            Save();
+        }
     }
 
     public void Save(TimelineName lineage)
     {
-        (_lineage, IsOverruled) = (lineage.ToString(), false);
-        Save();
+        lock (_gate)
+        {
+            (_lineage, IsOverruled) = (lineage.ToString(), false);
+            Save();
+        }
+    }
+
+    /// <summary>
+    /// Takes over the lineage of a snapshot's sender, unless this member knows its own. A log that begins at the snapshot has nothing
+    /// to compare with the archive yet, so this member would begin a second lineage if it became the leader.
+    /// </summary>
+    public void Inherit(string lineage)
+    {
+        lock (_gate)
+        {
+            if (Lineage is null && TimelineName.TryParse(lineage, out TimelineName id))
+                Save(id);
+        }
     }
 
     /// <summary>
@@ -77,8 +97,11 @@ internal sealed partial class ArchiveBookmark
     /// </summary>
     public void Overrule()
     {
-        IsOverruled = true;
-        Save();
+        lock (_gate)
+        {
+            IsOverruled = true;
+            Save();
+        }
     }
 
     /// <summary>

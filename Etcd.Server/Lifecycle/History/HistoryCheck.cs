@@ -31,6 +31,9 @@ internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, 
     /// <summary>How often peers have refused this process as a second one with its ID.</summary>
     public int SecondProcessRefusals => Volatile.Read(ref _secondProcessRefusals);
 
+    /// <summary>Returns the archive lineage to send with a snapshot; null for none.</summary>
+    public Func<string?> Lineage { get; set; } = static () => null;
+
     /// <inheritdoc/>
     public string Header => $"{self};{TermsFile.Format(terms.Newest(SpansSent))}";
 
@@ -60,14 +63,18 @@ internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, 
     public bool AdmitsResponse(string header) => TermsHeader.Parse(header) is not { } termsHeader || Agrees(termsHeader);
 
     /// <inheritdoc/>
-    public Message WithOwnTerms(in Message snapshot) => snapshot with { Context = Encoding.ASCII.GetBytes($"{self};{TermsFile.Format(terms.Newest())}") };
+    public Message WithOwnHistory(in Message snapshot) =>
+        snapshot with { Context = Encoding.ASCII.GetBytes($"{self};{TermsFile.Format(terms.Newest())};{Lineage()}") };
 
     /// <inheritdoc/>
     public bool AdmitsSnapshot(ref Message message, string header)
     {
         string sent = SenderTermsOf(message, header);
-        if (message.Snapshot is { } snapshot && sent.Split(';') is [_, var text, ..])
-            message = message with { Snapshot = snapshot with { SenderTerms = TermsFile.Parse(text) }, Context = default };
+        if (message.Snapshot is { } snapshot && sent.Split(';') is [_, var text, .. var rest])
+        {
+            snapshot = snapshot with { SenderTerms = TermsFile.Parse(text), SenderLineage = rest.FirstOrDefault("") };
+            message = message with { Snapshot = snapshot, Context = default };
+        }
 
         return AdmitsRequest(sent, out _);
     }

@@ -69,7 +69,7 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         using ISnapshotContent disposed = content;
         using var transfer = new Transfer(CancellationTokenSource.CreateLinkedTokenSource(stopping));
         using var head = new SendBuffer();
-        MessageStreamEncoder.Frame(context.Identity.History?.WithOwnTerms(message) ?? message, head);
+        MessageStreamEncoder.Frame(context.Identity.History?.WithOwnHistory(message) ?? message, head);
         long bytes = head.Length;
         string url = link.Urls.Pick();
         long started = context.Clock.GetTimestamp();

@@ -462,7 +462,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
             try
             {
-                to.Receive(message, content);
+                to.Receive(_host.History.WithOwnHistory(message), content);
             }
             catch (SimulatedCrashException)
             {
@@ -480,8 +480,9 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     public TimeSpan? ActiveFor(MemberId member) =>
         cluster.IsCut(Id, member) || !cluster.Members[member].IsUp ? null : TimeSpan.MaxValue;
 
-    private void Receive(in Message message, ISnapshotContent content)
+    private void Receive(Message message, ISnapshotContent content)
     {
+        Assert.True(_host.History.AdmitsSnapshot(ref message, header: ""));
         string path = $"{Folders.Snapshots}/received{++_received}.tmp";
         using (var file = new DataFileStream(Disk.Open(path, FileOpenMode.CreateOrTruncate)))
             content.WriteTo(file);

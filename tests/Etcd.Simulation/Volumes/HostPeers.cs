@@ -88,7 +88,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
     public void SendSnapshot(in Message message, ISnapshotContent content)
     {
         (Message copy, CommittedLog log, byte[] state) = (SimNetwork.Copied(message), Host.Facts.Log, SimPeers.Written(content)!);
-        copy = History.WithOwnTerms(copy);
+        copy = History.WithOwnHistory(copy);
         Request(
             Observe(copy) ?? "",
             other => other.History.AdmitsSnapshot(ref copy, header: "") && other.Receive(copy, log, state),

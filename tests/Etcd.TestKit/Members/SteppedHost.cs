@@ -22,7 +22,8 @@ internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTr
 
     public NodeDependencies Dependencies { get; private set; } = null!;
 
-    /// <summary>The answer to a call.</summary>
+    public IHistoryCheck History { get; private set; } = null!;
+
     public FakeLogCollector Logged { get; } = new();
 
     public IFileSystem Files => files;
@@ -33,7 +34,11 @@ internal sealed class SteppedHost(IFileSystem files, TimeProvider clock, IPeerTr
 
     public ICompletionScheduler CompletionScheduler => this;
 
-    public IPeerConnections Connect(PeerIdentity self, Action removed) => new MemoryConnections(peers) { Calls = Calls };
+    public IPeerConnections Connect(PeerIdentity self, Action removed)
+    {
+        History = self.History!;
+        return new MemoryConnections(peers) { Calls = Calls };
+    }
 
     public NodeDependencies Observe(NodeDependencies dependencies, RecoveredMember recovered) => Dependencies = Wrap(dependencies);
 

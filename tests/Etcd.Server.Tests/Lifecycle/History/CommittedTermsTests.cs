@@ -61,7 +61,7 @@ public sealed class CommittedTermsTests : IDisposable
 
             Assert.True(receiver.AdmitsRequest(sender.Header, out _));
             var message = new Message { Type = MessageType.Snap, Snapshot = Recovered(log, sent, sent).Snapshot };
-            message = sendsOnlyHeader ? message : sender.WithOwnTerms(message);
+            message = sendsOnlyHeader ? message : sender.WithOwnHistory(message);
             Assert.True(receiver.AdmitsSnapshot(ref message, sender.Header));
             Assert.True(receiver.AdmitsRequest(delayed, out _));
             follower.AddSnapshot(message.Snapshot!);
