@@ -39,7 +39,7 @@ internal sealed partial class ServerMember
         events.Attach(_services.Maintenance);
         _removal = new MemberRemoval(_context, MemberId, _replication, _services.Changes);
         _archive = new MemberArchive(_context, _storage, _state, _replication, _services.Maintenance);
-        events.Attach(_archive.Bookmark);
+        events.Attach(_archive.Writer);
         _reporter = new MemberReporter(_context, _storage, _state, _replication, _archive, _removal);
         Stored = _reporter.DescribeEndOf(Recovered.Log);
 

@@ -42,9 +42,6 @@ internal sealed class MemberArchive
     /// <summary>Null without --archive.</summary>
     public ArchiveWriter? Writer { get; }
 
-    /// <summary>Null without --archive.</summary>
-    public ArchiveBookmark? Bookmark { get; private set; }
-
     /// <summary>Whether the member must still refuse writes, because the check against the archive has neither finished nor timed out.</summary>
     public bool IsCheckPending => Writer is { Checked.IsCompleted: false } && _checkWait is not { IsCompletedSuccessfully: true };
 
@@ -106,9 +103,7 @@ internal sealed class MemberArchive
         if (target is null)
             return null;
 
-        // A new member would take an overruled lineage as evidence against the data that the operator has chosen.
-        _replication.History.Lineage = () => bookmark.IsOverruled ? null : bookmark.Lineage?.ToString();
-        Bookmark = bookmark;
+        _replication.History.Lineage = () => bookmark.MarkedLineage;
         MemberId[] here = options.AutoBootstrap
             ? [.. ClusterBootstrap.Listed(options).Select(static m => m.Id)]
             : [FounderIdAt(InitialCluster.Advertised(options))];

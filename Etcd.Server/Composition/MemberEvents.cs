@@ -30,7 +30,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
     private LogRetention _release = null!;
     private MemberNode? _node;
     private BackgroundMaintenance? _maintenance;
-    private ArchiveBookmark? _bookmark;
+    private ArchiveWriter? _archive;
 
     private string Self => storage.MemberId.ToString();
 
@@ -45,7 +45,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
 
     public void Attach(BackgroundMaintenance maintenance) => _maintenance = maintenance;
 
-    public void Attach(ArchiveBookmark? bookmark) => _bookmark = bookmark;
+    public void Attach(ArchiveWriter? archive) => _archive = archive;
 
     void IMemberEvents.OnLogWork() => _host.Wake(MemberStep.Log);
 
@@ -88,8 +88,9 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
 
     void IMemberEvents.OnSnapshotInstalling(Snapshot snapshot, LogIndex applied)
     {
-        // The snapshot is durable by now. With the lineage but without the snapshot's term, a restart could find itself left behind by a recovery.
-        _bookmark?.Inherit(snapshot.SenderLineage);
+        // This waits until the snapshot is durable. After a restart with the lineage but an older term, the member would conclude that a
+        // recovery had left it behind.
+        _archive?.InheritLineage(snapshot.SenderLineage);
         _stateChangeLogger.Applying(snapshot, applied);
     }
 

@@ -22,8 +22,8 @@ internal interface IHistoryCheck
     bool AdmitsResponse(string header);
 
     /// <summary>
-    /// Adds all terms and the archive lineage to a snapshot's message, as its context. A header could not hold them, and etcd and older
-    /// releases ignore that field.
+    /// Adds all terms and the archive lineage to a snapshot's message, as its context. A header could not hold them. etcd ignores the
+    /// context, and older releases ignore the parts that they do not know.
     /// </summary>
     Message WithOwnHistory(in Message snapshot);
 

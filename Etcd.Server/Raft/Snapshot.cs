@@ -17,6 +17,6 @@ internal sealed record Snapshot(LogIndex Index, Term Term, ConfState Configurati
     /// </summary>
     public IReadOnlyList<TermSpan> SenderTerms { get; init; } = [];
 
-    /// <summary>The sender's lineage in the archive; empty if unknown. Not part of the encoding.</summary>
+    /// <summary>The sender's lineage in the archive, as its bookmark spells it; empty if unknown. Not part of the encoding.</summary>
     public string SenderLineage { get; init; } = "";
 }

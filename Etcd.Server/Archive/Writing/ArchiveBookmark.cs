@@ -47,7 +47,7 @@ internal sealed partial class ArchiveBookmark
                 + "again: it then finds its lineage in the archive, or begins a new one");
         }
 
-        (_lineage, IsOverruled) = isNewLog ? ("", false) : (lineage.TrimStart(OverruledMark), lineage.StartsWith(OverruledMark));
+        (_lineage, IsOverruled) = ParseMarked(isNewLog ? "" : lineage);
         Root = seen == _location && Enum.TryParse(root, out ArchiveRoot kind) ? kind : ArchiveRoot.Missing;
     }
 
@@ -59,6 +59,9 @@ internal sealed partial class ArchiveBookmark
 
     /// <summary>See <see cref="Overrule"/>.</summary>
     public bool IsOverruled { get; private set; }
+
+    /// <summary>The lineage, with a prefix if it is overruled. This is the file's first line, and the input of <see cref="Inherit"/>.</summary>
+    public string MarkedLineage => $"{(IsOverruled ? OverruledMark : null)}{_lineage}";
 
     public void Save(ArchiveRoot root)
     {
@@ -79,15 +82,26 @@ internal sealed partial class ArchiveBookmark
     }
 
     /// <summary>
-    /// Takes over the lineage of a snapshot's sender, unless this member knows its own. A log that begins at the snapshot has nothing
+    /// Inherits the lineage of a snapshot's sender, unless this member knows its own. A log that begins at the snapshot has nothing
     /// to compare with the archive yet, so this member would begin a second lineage if it became the leader.
     /// </summary>
-    public void Inherit(string lineage)
+    public void Inherit(string markedLineage)
     {
+        (string lineage, bool isOverruled) = ParseMarked(markedLineage);
         lock (_gate)
         {
-            if (Lineage is null && TimelineName.TryParse(lineage, out TimelineName id))
-                Save(id);
+            if (Lineage is not null || !TimelineName.TryParse(lineage, out _))
+                return;
+
+            (IsOverruled, _lineage) = (isOverruled, lineage);
+            try
+            {
+                Save();
+            }
+            catch (IOException)
+            {
+                // This must not fail the snapshot. The archive's thread saves the file again, and reports the error.
+            }
         }
     }
 
@@ -104,6 +118,8 @@ internal sealed partial class ArchiveBookmark
         }
     }
 
+    private static (string Lineage, bool IsOverruled) ParseMarked(string text) => (text.TrimStart(OverruledMark), text.StartsWith(OverruledMark));
+
     /// <summary>
     /// Formats the file. The checksum, written as white space, follows the root: that is the only place where releases up to 0.3.0
     /// ignore white space, and they write none there.
@@ -114,7 +130,7 @@ internal sealed partial class ArchiveBookmark
     private void Save()
     {
         _closed.ThrowIfCancellationRequested();
-        string content = Format($"{(IsOverruled ? OverruledMark : null)}{_lineage}", $"{Root}", _location);
+        string content = Format(MarkedLineage, $"{Root}", _location);
         if (content == _saved)
             return;
 

@@ -46,6 +46,9 @@ internal sealed class ArchiveWriter
     /// <inheritdoc cref="ArchiveBookmark.Lineage"/>
     public TimelineName? Lineage => _dependencies.Bookmark.Lineage;
 
+    /// <inheritdoc cref="ArchiveBookmark.Inherit"/>
+    public void InheritLineage(string markedLineage) => _dependencies.Bookmark.Inherit(markedLineage);
+
     /// <summary>Does the next step of work.</summary>
     /// <returns>When to call again: zero if there is more to do.</returns>
     public TimeSpan RunOnce()

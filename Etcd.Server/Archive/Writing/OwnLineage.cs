@@ -35,6 +35,11 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
         {
             Timeline last = lineage.Current;
             var end = LogComparison.Of(dependencies, last.Name, last.Chunks);
+            bool isRemembered = lineage.Id == dependencies.Bookmark.Lineage;
+            // A copy of the cluster remembers the original's lineage. Its terms reveal that even if its log does not reach back far enough.
+            if (isRemembered && end.Relation == LogRelation.Unknown && last.Contradicts(dependencies.Terms(), last.LastIndex, dependencies.Target))
+                end = end with { Relation = LogRelation.Different };
+
             bool isEarlier = end.LastRequest.IsRequest() && end.LastRequest.Term.Epoch < dependencies.Node.Term.Epoch;
             var found = new OwnLineage(lineage, end)
             {
@@ -45,7 +50,7 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
             if (found is { End.Relation: LogRelation.Same, HasDiverged: false })
                 return found;
 
-            if (lineage.Id == dependencies.Bookmark.Lineage)
+            if (isRemembered)
                 remembered = found;
         }
 

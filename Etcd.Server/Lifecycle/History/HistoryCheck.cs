@@ -31,8 +31,8 @@ internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, 
     /// <summary>How often peers have refused this process as a second one with its ID.</summary>
     public int SecondProcessRefusals => Volatile.Read(ref _secondProcessRefusals);
 
-    /// <summary>Returns the archive lineage to send with a snapshot; null for none.</summary>
-    public Func<string?> Lineage { get; set; } = static () => null;
+    /// <summary>Returns the archive lineage to send with a snapshot; empty for none.</summary>
+    public Func<string> Lineage { get; set; } = static () => "";
 
     /// <inheritdoc/>
     public string Header => $"{self};{TermsFile.Format(terms.Newest(SpansSent))}";

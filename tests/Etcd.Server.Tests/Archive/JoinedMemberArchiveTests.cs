@@ -1,6 +1,7 @@
 using Etcd.Server.Archive.Reading;
 using Etcd.Server.Commands;
 using Etcd.Server.Tests.Node;
+using Etcd.TestKit.Disk;
 
 namespace Etcd.Server.Tests.Archive;
 
@@ -48,14 +49,46 @@ public sealed class JoinedMemberArchiveTests
     }
 
     [Fact]
-    public void A_member_that_joins_a_forced_cluster_does_not_inherit_the_overruled_lineage()
+    public void A_member_that_joins_right_after_a_forced_start_continues_the_lineage()
     {
         TestCluster cluster = StartWithShortLog();
         cluster[1].Stop();
-        _archive.IsAway = true;
         cluster[1].Boot(forced: true);
 
-        Assert.Null(Join(cluster).Member.ArchiveWriter!.Lineage);
+        MakeLeader(cluster, Join(cluster));
+        cluster.Wait(15);
+        long last = cluster.WriteAndWait();
+
+        Assert.Single(_archive.Reader().Lineages());
+        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.End));
+    }
+
+    [Fact]
+    public void A_member_that_joins_a_copy_does_not_write_to_the_lineage_of_the_running_original()
+    {
+        TestCluster original = StartWithShortLog();
+        var copy = new TestCluster(1, clock: _archive.Clock);
+        copy[1].Crash();
+        SimDisk volume = original[1].Disk;
+        original[1].Crash();
+        (copy.Archive, copy[1].Disk) = (_archive.Open, volume.Crash(CrashKind.NothingUnsynced));
+        original[1].Boot();
+        long last = original.WriteAndWait();
+        _archive.IsAway = true;
+        copy[1].Boot();
+        for (int i = 0; i < 5 * TestCluster.CatchUpEntries; i++)
+            copy.Write();
+
+        MakeLeader(copy, Join(copy));
+        _archive.IsAway = false;
+        for (int i = 0; i < 200; i++)
+        {
+            original.Tick();
+            copy.Tick();
+        }
+
+        Assert.Single(_archive.Reader().List());
+        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.End));
     }
 
     private static TestMember Join(TestCluster cluster)
