@@ -88,7 +88,7 @@ internal sealed class MemberEvents(MemberContext context, MemberStorage storage,
 
     void IMemberEvents.OnSnapshotInstalling(Snapshot snapshot, LogIndex applied)
     {
-        // This waits until the snapshot is durable. After a restart with the lineage but an older term, the member would conclude that a
+        // Inherit only now that the snapshot is durable. After a restart with the lineage but an older term, the member would conclude that a
         // recovery had left it behind.
         _archive?.InheritLineage(snapshot.SenderLineage);
         _stateChangeLogger.Applying(snapshot, applied);

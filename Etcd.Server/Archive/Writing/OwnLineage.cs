@@ -36,7 +36,7 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
             Timeline last = lineage.Current;
             var end = LogComparison.Of(dependencies, last.Name, last.Chunks);
             bool isRemembered = lineage.Id == dependencies.Bookmark.Lineage;
-            // A copy of the cluster remembers the original's lineage. Its terms reveal that even if its log does not reach back far enough.
+            // A copy of the cluster remembers the original's lineage. Its terms can reveal that even if its log does not reach back far enough.
             if (isRemembered && end.Relation == LogRelation.Unknown && last.Contradicts(dependencies.Terms(), last.LastIndex, dependencies.Target))
                 end = end with { Relation = LogRelation.Different };
 
