@@ -28,7 +28,10 @@ internal sealed record MemoryBudget(long HeapBytes)
     /// <summary>The limit for the key index and the leases. Exceeding it raises the NOSPACE alarm.</summary>
     public long StateBytes => BeyondMargin / 100 * 60;
 
-    /// <summary>The limit for the state including a tombstone for every key, or including a snapshot prepared for a restore.</summary>
+    /// <summary>
+    /// The limit for the state including a tombstone for every key, or including a snapshot prepared for a restore. The rest of the heap also
+    /// covers what a delete holds until it is published: its copies of the tree's leaves, and its list of retired blocks.
+    /// </summary>
     public long StatePeakBytes => UsableBytes - (Math.Max(0, HeapBytes - HeapOf(LimitBytesMin)) / 4);
 
     /// <summary>The limit for applied entries retained for followers. A follower that is further behind gets a snapshot.</summary>

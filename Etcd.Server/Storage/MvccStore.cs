@@ -209,7 +209,7 @@ internal sealed class MvccStore : IEventHistory, IStoreSize
 
     /// <summary>
     /// The hash of the history up to a revision; equal to etcd's for the same history. Any thread. Takes time in proportion to the number of
-    /// records, and compaction waits meanwhile. For a revision that was compacted to, returns the hash stored by that compaction, with the
+    /// records, and a new compaction waits meanwhile. For a revision that was compacted to, returns the hash stored by that compaction, with the
     /// previous compaction's revision.
     /// </summary>
     /// <param name="revision">The revision; 0 for the current one. Below 0, the hash is that of an empty history, as in etcd.</param>

@@ -57,6 +57,9 @@ internal sealed class CompactionRun(WorkingState state, VersionRemover remover, 
             default:
                 Drop();
                 state.Publish();
+
+                // Writes do this too, but there may be none: a full store refuses them.
+                state.Index.Collect();
                 return StoreWork.Worked;
         }
     }

@@ -8,7 +8,7 @@ namespace Etcd.Server.Storage.Hashes;
 internal sealed class HistoryHashes(PublishedState published, CompactionHashes compactions)
 {
     /// <summary>
-    /// Hashes the history up to a revision. Takes time in proportion to the number of records, and compaction waits meanwhile. For a revision
+    /// Hashes the history up to a revision. Takes time in proportion to the number of records, and a new compaction waits meanwhile. For a revision
     /// that was compacted to, returns the hash left by that compaction, with the previous compaction's revision.
     /// </summary>
     public ReadStatus HashKv(long revision, bool readsValues, CancellationToken cancellation, out HistoryHash hash, out long currentRevision)

@@ -36,7 +36,7 @@ internal sealed class KeyIndex
     /// <summary>Freezes the current tree.</summary>
     public void BeginBatch() => Tree.BeginBatch();
 
-    /// <summary>Frees memory that no reader can see any more. Cheap; called once per batch.</summary>
+    /// <summary>Frees memory that no reader can see any more. Cheap; called after each batch and each step of a compaction.</summary>
     /// <returns>Whether the epoch has advanced.</returns>
     public bool Collect()
     {

@@ -23,6 +23,7 @@ internal sealed class Slabs
     private const int SlabWords = 1 << SlabShift;
     private const uint OffsetMask = SlabWords - 1;
     private const int SlabsMax = 1 << (32 - SlabShift);
+    private const int RetiredPerPage = 4096;
 
     private readonly uint[] _freeExact = new uint[ExactWordsMax + 1];
     private readonly uint[] _freePowers = new uint[32];
@@ -32,8 +33,10 @@ internal sealed class Slabs
     private long _freedSinceMerge;
     private int _bumpSlab = -1;
     private int _bumpNext = SlabWords;
-    private List<Block> _retired = [];
-    private List<Block> _retiredBefore = [];
+
+    // Paged, because one transaction can retire a block per key, and growing a single list briefly triples its memory.
+    private List<List<Block>> _retired = [];
+    private List<List<Block>> _retiredBefore = [];
 
     /// <summary>
     /// From this size on, free blocks are merged and split before a slab is added. Keys that gain versions at the same pace leave blocks of
@@ -79,18 +82,24 @@ internal sealed class Slabs
     /// <summary>Frees a block once readers that may have seen it are gone.</summary>
     /// <param name="handle">The block, already unlinked.</param>
     /// <param name="words">The size that it was allocated with.</param>
-    public void Retire(uint handle, int words) => _retired.Add(new Block(handle, words));
+    public void Retire(uint handle, int words)
+    {
+        if (_retired is not [.., { Count: < RetiredPerPage }])
+            _retired.Add(new List<Block>(_retired.Count == 0 ? 0 : RetiredPerPage));
+
+        _retired[^1].Add(new Block(handle, words));
+    }
 
     /// <summary>Call after each step of the epoch. Frees blocks that were retired before the previous step.</summary>
     public void Reclaim()
     {
-        foreach (Block block in _retiredBefore)
-            Free(block.Handle, RoundedWords(block.Words));
+        foreach (List<Block> page in _retiredBefore)
+        {
+            foreach (Block block in page)
+                Free(block.Handle, RoundedWords(block.Words));
+        }
 
         _retiredBefore.Clear();
-        if (_retiredBefore.Capacity > 65_536)
-            _retiredBefore = [];
-
         (_retired, _retiredBefore) = (_retiredBefore, _retired);
     }
 

@@ -214,6 +214,25 @@ public class MvccStoreTests
     }
 
     [Fact]
+    public void Compaction_frees_the_index_as_it_goes_even_if_nothing_is_written()
+    {
+        var store = new MvccStore();
+        for (int i = 0; i < 5000; i++)
+            store.Put($"key/{i}");
+
+        WriteTxn txn = store.Begin();
+        txn.DeleteRange("key"u8, "\0"u8);
+        txn.End();
+        store.Compact(store.Put("last"));
+        store.Publish();
+        long before = store.IndexBytes;
+        while (store.FinishedCompactRevision < store.CompactRevision)
+            store.RunOnce();
+
+        Assert.InRange(store.IndexBytes, 1, before / 10);
+    }
+
+    [Fact]
     public void Values_larger_than_a_block_and_keys_larger_than_a_slab_are_kept()
     {
         var store = new MvccStore();

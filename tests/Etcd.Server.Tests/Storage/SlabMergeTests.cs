@@ -29,4 +29,20 @@ public sealed class SlabMergeTests
 
         Assert.InRange(slabs.ReservedBytes, slabs.UsedBytes, slabs.UsedBytes * 3 / 2);
     }
+
+    [Fact]
+    public void Retiring_a_block_takes_little_more_than_its_8_bytes_however_many_are_retired_at_once()
+    {
+        var slabs = new Slabs();
+        uint[] handles = [.. Enumerable.Range(0, (1 << 19) + 1).Select(_ => slabs.Allocate(1))];
+        long before = GC.GetAllocatedBytesForCurrentThread();
+        foreach (uint handle in handles)
+            slabs.Retire(handle, 1);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 9L * handles.Length);
+        slabs.Reclaim();
+        Assert.Equal(8L * handles.Length, slabs.UsedBytes);
+        slabs.Reclaim();
+        Assert.Equal((0, false), (slabs.UsedBytes, slabs.HasRetired));
+    }
 }

@@ -26,6 +26,7 @@ public sealed class MassDeleteTests : IAsyncDisposable
     [InlineData(1, 128, 8, 1)]
     [InlineData(1, 256, 8, 1)]
     [InlineData(1, 1024, 8, 1)]
+    [InlineData(1, 1120, 8, 1)] // Just over 2^22 keys: the worst case for a list that doubles.
     [InlineData(1, 1024, 8, 2)]
     [InlineData(1, 512, 8, 4)]
     [InlineData(1, 512, 8, 100)]
