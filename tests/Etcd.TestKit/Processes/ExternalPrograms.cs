@@ -17,15 +17,23 @@ public static class ExternalPrograms
         Variable("ETCD_REFERENCE")
         ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache", "etcd-reference")));
 
-    /// <summary>Starts a process, with the checks of <see cref="Resolve"/>.</summary>
+    /// <summary>Starts a process, with the checks of <see cref="Resolve"/>. Its standard input is empty unless it is redirected.</summary>
     public static Process Start(ProcessStartInfo start)
     {
         start.FileName = Resolve(start.FileName);
         // A test run in the background of a shell would pass its ignored SIGINT on.
         StopSignals.StopIgnoringInterrupt();
+
+        // The runner acknowledges messages on the test's standard input. If a child read from it, the test would wait forever.
+        bool takesInput = start.RedirectStandardInput;
+        start.RedirectStandardInput = true;
 #pragma warning disable RS0030 // The one permitted call.
-        return Process.Start(start)!;
+        Process process = Process.Start(start)!;
 #pragma warning restore RS0030
+        if (!takesInput)
+            process.StandardInput.Close();
+
+        return process;
     }
 
     /// <summary>Returns the file to run for a name or path. Skips the test if a declared program is missing.</summary>
