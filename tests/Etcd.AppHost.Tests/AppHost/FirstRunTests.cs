@@ -28,7 +28,7 @@ public sealed class FirstRunTests : IDisposable
         foreach (IResource unused in builder.Resources.Where(static r => r is EtcdBrowserResource or ProjectResource { Name: not Service }).ToArray())
             builder.Resources.Remove(unused);
 
-        await using DistributedApplication app = await builder.BuildAsync(Cancel);
+        await using DistributedApplication app = await builder.WithoutConsoleCommands().BuildAsync(Cancel);
         await app.StartAsync(Cancel);
         await app.ResourceNotifications.WaitForResourceHealthyAsync(Service, Cancel);
         using HttpClient orders = app.CreateHttpClient(Service, "http");

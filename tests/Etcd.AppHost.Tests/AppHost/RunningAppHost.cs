@@ -43,7 +43,7 @@ public sealed class RunningAppHost : IAsyncLifetime
                 .WithEnvironment("OTEL_METRIC_EXPORT_INTERVAL", "1000");
         }
 
-        Application = await builder.BuildAsync(limit.Token);
+        Application = await builder.WithoutConsoleCommands().BuildAsync(limit.Token);
         await Application.StartAsync(limit.Token);
         foreach (string name in Enumerable.Range(0, Members).Select(static i => $"etcd-{i}").Concat(["etcd", "etcd-browser", "shop", "orders-0", "orders-1", "orders-2"]))
             await Application.ResourceNotifications.WaitForResourceHealthyAsync(name, limit.Token);

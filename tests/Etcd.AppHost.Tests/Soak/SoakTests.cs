@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Aspire.Hosting.Testing;
+using Etcd.AppHost.Tests.AppHost;
 using Etcd.Client;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
@@ -33,7 +34,7 @@ public sealed class SoakTests
         int port = FreePorts.TakeRow(6);
         await using (IDistributedApplicationTestingBuilder builder =
             await DistributedApplicationTestingBuilder.CreateAsync<Projects.AppHost>(["--cluster", cluster, "--port-base", $"{port}"], Cancel))
-        await using (DistributedApplication application = await builder.BuildAsync(Cancel))
+        await using (DistributedApplication application = await builder.WithoutConsoleCommands().BuildAsync(Cancel))
         {
             await application.StartAsync(Cancel);
             await AllHealthyAsync(application);

@@ -17,14 +17,14 @@ public static class ExternalPrograms
         Variable("ETCD_REFERENCE")
         ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".cache", "etcd-reference")));
 
-    /// <summary>Starts a process, with the checks of <see cref="Resolve"/>. Its standard input is empty unless it is redirected.</summary>
+    /// <summary>Starts a process, with the checks of <see cref="Resolve"/>. Its standard input is empty unless the caller redirects it.</summary>
     public static Process Start(ProcessStartInfo start)
     {
         start.FileName = Resolve(start.FileName);
         // A test run in the background of a shell would pass its ignored SIGINT on.
         StopSignals.StopIgnoringInterrupt();
 
-        // The runner acknowledges messages on the test's standard input. If a child read from it, the test would wait forever.
+        // In slow tests, xUnit's runner acknowledges messages on this process's standard input. If a child read from it, the run would hang.
         bool takesInput = start.RedirectStandardInput;
         start.RedirectStandardInput = true;
 #pragma warning disable RS0030 // The one permitted call.
