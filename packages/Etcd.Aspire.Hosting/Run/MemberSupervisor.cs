@@ -111,8 +111,9 @@ internal sealed partial class MemberSupervisor(
 
     private async Task RestartAsync(EtcdMemberResource member, ResourceEvent e, TimeSpan delay, CancellationToken stoppingToken)
     {
-        // etcd exits without an error when it learns that it was removed. Only then ask the other members: without a quorum they answer late.
-        member.IsRemoved = e.Snapshot.ExitCode == 0 && await WasRemovedAsync(member, stoppingToken);
+        // A removed member exits with 0, or with 2 if etcd 3.5 panics on a status request that arrives meanwhile.
+        // Only then ask the other members: without a quorum they answer late.
+        member.IsRemoved = e.Snapshot.ExitCode is 0 or 2 && await WasRemovedAsync(member, stoppingToken);
         if (member.IsRemoved)
         {
             LogRemoved(log, member.Name);

@@ -70,6 +70,13 @@ public sealed class AppHostProcessTests
         await using (var client = new EtcdClient($"http://localhost:{port}"))
         {
             ulong removed = (await client.Cluster.ListMembersAsync(cancellationToken: Cancel)).Single(m => m.Name == "etcd-1").Id;
+            // etcd 3.5 panics on a status request between its removal and its exit. The AppHost's own requests rarely hit that moment.
+            Task polling = Assert.ThrowsAnyAsync<EtcdException>(async () =>
+            {
+                while (true)
+                    await client.Maintenance.GetStatusAsync($"http://localhost:{port + 2}", cancellationToken: Cancel);
+            });
+
             // Strict reconfiguration wants members that have been connected for five seconds.
             await UntilAsync(async () =>
             {
@@ -84,6 +91,7 @@ public sealed class AppHostProcessTests
                     return e.Code == StatusCode.NotFound;
                 }
             }, "the removal of etcd-1");
+            await polling;
         }
 
         static bool IsSaid(string line) => line.Contains("etcd-1 was removed from the cluster.", StringComparison.Ordinal);
