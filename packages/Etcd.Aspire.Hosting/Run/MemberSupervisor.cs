@@ -112,7 +112,7 @@ internal sealed partial class MemberSupervisor(
     private async Task RestartAsync(EtcdMemberResource member, ResourceEvent e, TimeSpan delay, CancellationToken stoppingToken)
     {
         // A removed member exits with 0, or with 2 if etcd 3.5 panics on a status request that arrives meanwhile.
-        // Only then ask the other members: without a quorum they answer late.
+        // For any other code, do not ask the other members: without a quorum they answer late.
         member.IsRemoved = e.Snapshot.ExitCode is 0 or 2 && await WasRemovedAsync(member, stoppingToken);
         if (member.IsRemoved)
         {
@@ -143,13 +143,14 @@ internal sealed partial class MemberSupervisor(
     /// <summary>Asks the rest of the cluster whether the member was removed.</summary>
     private async Task<bool> WasRemovedAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
-        EtcdClient client = await clients.GetAsync(member.Parent, cancellationToken);
         try
         {
+            EtcdClient client = await clients.GetAsync(member.Parent, cancellationToken);
             return !(await client.Cluster.ListMembersAsync(cancellationToken: cancellationToken)).Any(m => m.PeerUrls.Contains(member.Peer.Url));
         }
-        catch (EtcdException)
+        catch (Exception e) when (e is EtcdException or DistributedApplicationException)
         {
+            // Aspire's exception says that the password has no value.
             return false;
         }
     }

@@ -91,7 +91,7 @@ public sealed class AppHostProcessTests
                     return e.Code == StatusCode.NotFound;
                 }
             }, "the removal of etcd-1");
-            await polling;
+            await polling.WaitAsync(Patience, Cancel);
         }
 
         static bool IsSaid(string line) => line.Contains("etcd-1 was removed from the cluster.", StringComparison.Ordinal);
