@@ -145,6 +145,7 @@ public sealed class ArchiveTests : IDisposable
     [InlineData("8fabe3d1", "106225418, 23", "16", "737868522")]
     [InlineData("4a210bdd", "1726322636, 1000000115", "111", "2580150907")]
     [InlineData("6b9eacd3", "3154229121, 28", "28", "3154229121")]
+    [InlineData("e9e10dd7", "1507619696, 56", "56", "1507619696")]
     [Trait("Category", "CI")]
     public async Task A_released_archive_with_sign_ins_verifies_and_restores(string release, string end, string revision, string hash)
     {

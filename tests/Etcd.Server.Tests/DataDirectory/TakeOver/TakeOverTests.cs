@@ -29,6 +29,7 @@ public sealed class TakeOverTests
     [InlineData("8fabe3d1", 23, 106225418, 23, 1, 2, "default 1")]
     [InlineData("4a210bdd", 1000000115, 1726322636, 10, 1, 2, "default 1")]
     [InlineData("6b9eacd3", 28, 3154229121, 18, 1, 3, "default 1")]
+    [InlineData("e9e10dd7", 56, 1507619696, 24, 1, 2, "default 1")]
     [InlineData("etcd-restored", 43, 1792549605, 20, 1, 1, "default 0")]
     [InlineData("etcd-restored-then-used", 46, 3321364420, 23, 1, 1, "default 1")]
     [InlineData("etcd-cut-3.7.1", 265, 2713075548, 21, 1, 1, "default 1")]

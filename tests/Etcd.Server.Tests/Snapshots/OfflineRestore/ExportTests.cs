@@ -25,6 +25,7 @@ public sealed class ExportTests
     [InlineData("8fabe3d1", 23, 106225418)]
     [InlineData("4a210bdd", 1000000115, 1726322636)]
     [InlineData("6b9eacd3", 28, 3154229121)]
+    [InlineData("e9e10dd7", 56, 1507619696)]
     [InlineData("etcd-cut-3.7.1", 265, 2713075548)]
     public void Intact_data_directory_is_exported_completely_and_left_unchanged(string name, long revision, uint hash)
     {
