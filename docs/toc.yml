@@ -28,6 +28,7 @@ items:
       - { name: Monitoring, href: monitoring.md }
       - { name: Sizing and maintenance, href: sizing.md }
       - { name: Upgrade, href: upgrade.md }
+      - { name: Changelog, href: ../CHANGELOG.md }
       - { name: Troubleshooting, href: troubleshooting.md }
   - name: Packages and tools
     items:

@@ -55,7 +55,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-          # The mixed clusters build an earlier release.
+          # The upgrade tests build the last release.
           fetch-depth: 0
       # The runner's user owns the checkout, and the tests run as root.
       - run: git config --global --add safe.directory '*'

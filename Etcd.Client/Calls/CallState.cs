@@ -96,7 +96,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
     /// <summary>Converts an attempt's failure into the failure of the whole call.</summary>
     protected virtual EtcdException Interpret(EtcdException failure) => failure;
 
-    // AuthOldRevision can also hit a client with a certificate and no token: users changed meanwhile, so repeat the same request.
+    // AuthOldRevision can also hit a simple token of the application: users changed meanwhile, so repeat the same request.
     private bool MayRenew(EtcdException failure, bool canRenewToken) =>
         (canRenewToken || failure.ErrorId == Protocol.Errors.EtcdErrorId.AuthOldRevision) && ++_newTokens <= NewTokensMax;
 }

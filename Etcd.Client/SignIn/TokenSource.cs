@@ -36,7 +36,7 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     /// being fetched.
     /// </summary>
     public bool IsTemporary(EtcdException refusal) => refusal.ErrorId == EtcdErrorId.AuthOldRevision
-        ? SignsIn || _last?.Lifetime is not null
+        ? SignsIn || _last is { Token: null } or { Lifetime: not null }
         : Renewal is { IsRenewingNow: true };
 
     /// <summary>Gets the headers, requesting a token if needed.</summary>

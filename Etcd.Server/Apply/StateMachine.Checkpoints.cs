@@ -78,7 +78,7 @@ internal sealed partial class StateMachine
 
     /// <summary>Whether disk work is in progress or pending.</summary>
     private bool UsesDisk => _store.HasDisk && !_store.IsAbandoned
-        && (_store.IsWriting || IsBacklogged || (WantsCheckpoint && CanCheckpoint) || _store.IsDefragmenting
+        && (_store.IsWriting || IsBacklogged || (_store.WantsCheckpoint && CanCheckpoint) || _store.IsDefragmenting
             || !_defragmentsAsked.IsEmpty || !_toWriteAgain.IsEmpty);
 
     private bool CanCheckpoint => _last.Index >= _notBefore && _last.Index != LogIndex.Zero;
@@ -219,7 +219,7 @@ internal sealed partial class StateMachine
             return StoreWork.Waiting;
 
         StoreWork work = RunStore();
-        if (WantsCheckpoint)
+        if (_store.WantsCheckpoint)
             BeginCheckpoint();
 
         return work;

@@ -15,13 +15,11 @@ namespace Etcd.Server.Apply;
 /// cluster version are kept. In one mode, so are the leases and their keys (<see cref="LeasePreservingRestore"/>).
 /// <para>The replicated state holds one number for this: the ID of the state that the cluster can switch to
 /// (<see cref="PreparedState"/>). A prepared state can be used once, and a later one replaces it. It is discarded when a member
-/// joins, because that member lacks it. It is also discarded when a member turns out to run etcd or an older release, because
+/// joins, because that member lacks it. It is also discarded when a member turns out to run etcd, because
 /// no restore command may enter the log then.</para>
 /// </content>
 internal sealed partial class StateMachine
 {
-    // The last entry with a command that etcd and older versions lack.
-    private LogIndex _lastExtensionCommand;
     private ulong _prepared;
 
     /// <summary>The states that the cluster may switch to.</summary>
@@ -35,12 +33,6 @@ internal sealed partial class StateMachine
     /// </summary>
     public Action<StateExport, long, long>? AfterSwitch { private get; set; }
 
-    /// <summary>
-    /// Whether a checkpoint is due soon, although little has changed. That is the case after a command that older releases do not
-    /// know: once a checkpoint covers it, they can open the data directory without reading it.
-    /// </summary>
-    private bool WantsCheckpoint => _store.WantsCheckpoint || _checkpointed < _lastExtensionCommand;
-
     /// <summary>Applies a command of a restore.</summary>
     /// <returns>
     /// The outcome. Its body is an 8-byte number: the ID of the new preparation, or the revision of the replaced state. The body is
@@ -48,7 +40,6 @@ internal sealed partial class StateMachine
     /// </returns>
     private ApplyOutcome Restore(in CommandReader command)
     {
-        _lastExtensionCommand = _last.Index;
         NeedsMaintenance = true;
         if (command.Field == CommandFields.PrepareState)
         {

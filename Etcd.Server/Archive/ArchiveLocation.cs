@@ -9,8 +9,6 @@ namespace Etcd.Server.Archive;
 /// <param name="S3Endpoint">The URL of an S3-compatible store; empty for Amazon S3.</param>
 internal sealed record ArchiveLocation(string Name, string S3Endpoint)
 {
-    public string S3Endpoint { get; init; } = Redaction.WithoutUserInfo(S3Endpoint);
-
     /// <summary>The credentials for S3; null to use the AWS default credential chain.</summary>
     public AWSCredentials? Credentials { get; init; }
 

@@ -85,7 +85,7 @@ internal readonly record struct FullStateName(LogIndex Index, long Revision, lon
 /// <param name="Last">Its last entry.</param>
 /// <param name="Revision">The store's revision after these entries. It may be an earlier revision if the cluster was busy.</param>
 /// <param name="Second">
-/// The time of the chunk's last request, in Unix time. Older releases store the time at which they wrote the chunk.
+/// The time of the chunk's last request, in Unix time. In an unmarked timeline, it is the time at which the chunk was written.
 /// </param>
 internal readonly record struct LogChunkName(LogIndex First, LogIndex Last, long Revision, long Second)
 {

@@ -56,7 +56,7 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     }
 
     /// <summary>
-    /// Infers whether a timeline continues another, because older releases write no lineage tag. Within a lineage, the log index
+    /// Infers whether a timeline continues another, because an unmarked one has no lineage tag. Within a lineage, the log index
     /// and the revision only grow, whereas a restored or empty cluster starts its log from the beginning.
     /// </summary>
     private static bool Follows(Timeline later, Timeline earlier) =>

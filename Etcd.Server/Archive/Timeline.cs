@@ -14,14 +14,14 @@ namespace Etcd.Server.Archive;
 /// <param name="Name">Its name.</param>
 /// <param name="States">The complete states, oldest first.</param>
 /// <param name="Chunks">The log chunks, ordered by their first entry.</param>
-internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<FullStateName> States, IReadOnlyList<LogChunkName> Chunks)
+internal sealed record Timeline(TimelineName Name, IReadOnlyList<FullStateName> States, IReadOnlyList<LogChunkName> Chunks)
 {
     private const int Version = 1;
     private const string VersionField = "version";
 
     private delegate bool Parser<T>(string name, out T parsed);
 
-    /// <summary>The marks, oldest first. The first one is written after the first state. Older versions write none.</summary>
+    /// <summary>The marks, oldest first. The first one is written after the first state.</summary>
     public IReadOnlyList<ProgressMarkName> Marks { get; init; } = [];
 
     /// <summary>The objects directly in its folder: the description, and <see cref="TagNames"/>.</summary>
@@ -32,6 +32,12 @@ internal sealed partial record Timeline(TimelineName Name, IReadOnlyList<FullSta
     /// conflict.
     /// </summary>
     public LogIndex? Conflict => TagNames.ConflictIn(Tags);
+
+    /// <summary>
+    /// Whether it has the archive's first format, without marks or a lineage tag. That does not record how long the cluster was idle
+    /// after the timeline's end.
+    /// </summary>
+    public bool IsUnmarked => Marks.Count == 0 && TagNames.LineageIn(Tags) is null;
 
     /// <summary>Whether it has, or once had, a complete state.</summary>
     public bool WasRestorable => States.Count > 0 || Marks.Count > 0;

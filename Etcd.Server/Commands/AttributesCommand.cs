@@ -8,10 +8,8 @@ namespace Etcd.Server.Commands;
 
 /// <summary>
 /// The attributes that a member announces after each start: a ClusterMemberAttrSetRequest. Members of this server add three
-/// Boolean fields, which etcd and older releases ignore: 1000, <see cref="Server.Membership.Member.ResetsLeaseCheckpoints"/>;
-/// 1001, <see cref="Server.Membership.Member.SwitchesState"/>; and 1002,
-/// <see cref="Server.Membership.Member.SwitchesKeepingLeases"/>. They are therefore announced again when such a member is
-/// upgraded or leaves.
+/// Boolean fields, which etcd ignores. Field 1001 sets <see cref="Server.Membership.Member.HasExtensions"/>, and release 0.4.0 requires
+/// all three.
 /// </summary>
 internal static class AttributesCommand
 {
@@ -33,38 +31,23 @@ internal static class AttributesCommand
     /// <summary>Applies a request from any member.</summary>
     /// <param name="payload">The request.</param>
     /// <param name="cluster">The members.</param>
-    /// <returns>Whether the member knows the commands of a restore into the running cluster.</returns>
+    /// <returns>Whether the member has the extensions.</returns>
     public static bool Apply(ReadOnlySpan<byte> payload, ClusterState cluster)
     {
         ClusterMemberAttrSetRequest request = ClusterMemberAttrSetRequest.Parser.ParseFrom(payload);
-        bool resets = false;
-        bool switches = false;
-        bool keeps = false;
+        bool hasExtensions = false;
         var reader = new ProtoReader(payload);
         while (!reader.IsAtEnd)
         {
             uint tag = reader.ReadTag();
-            if (tag == ProtoWriter.Tag(ResetsLeaseCheckpoints, ProtoWireType.Varint))
-            {
-                resets = reader.ReadVarint() != 0;
-            }
-            else if (tag == ProtoWriter.Tag(SwitchesState, ProtoWireType.Varint))
-            {
-                switches = reader.ReadVarint() != 0;
-            }
-            else if (tag == ProtoWriter.Tag(SwitchesKeepingLeases, ProtoWireType.Varint))
-            {
-                keeps = reader.ReadVarint() != 0;
-            }
+            if (tag == ProtoWriter.Tag(SwitchesState, ProtoWireType.Varint))
+                hasExtensions = reader.ReadVarint() != 0;
             else
-            {
                 reader.Skip(tag);
-            }
         }
 
-        cluster.SetAttributes(
-            new MemberId(request.MemberID), request.MemberAttributes.Name, [.. request.MemberAttributes.ClientUrls], resets, switches, keeps);
-        return switches;
+        cluster.SetAttributes(new MemberId(request.MemberID), request.MemberAttributes.Name, [.. request.MemberAttributes.ClientUrls], hasExtensions);
+        return hasExtensions;
     }
 
     private static byte[] True(int field)

@@ -26,7 +26,7 @@ internal readonly record struct CommandReader(ulong RequestId, int Field, ReadOn
     /// <summary>The auth revision at which the user was authenticated; zero if there is no user.</summary>
     public ulong AuthRevision { get; init; }
 
-    /// <summary>When the request was proposed, in seconds of Unix time; zero if a member of etcd or of an older version proposed it.</summary>
+    /// <summary>When the request was proposed, in seconds of Unix time; zero if the entry has no time, as in those of etcd.</summary>
     public long Second { get; init; }
 
     /// <summary>Set if the client may retry the request.</summary>

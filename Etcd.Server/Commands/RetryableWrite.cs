@@ -9,7 +9,7 @@ namespace Etcd.Server.Commands;
 /// <param name="Since">An entry that was applied before the first attempt, so the write can only be after it.</param>
 internal readonly record struct RetryableWrite(UInt128 Id, LogIndex Since)
 {
-    /// <summary>Its field in an entry's header, which etcd and older releases skip: the id, then the index, both little-endian.</summary>
+    /// <summary>Its field in an entry's header, which etcd skips: the id, then the index, both little-endian.</summary>
     public const int HeaderField = 1001;
 
     public const int IdBytes = 16;

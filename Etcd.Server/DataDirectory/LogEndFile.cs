@@ -27,7 +27,7 @@ internal sealed class LogEndFile : IDisposable
     /// <summary>Reads the last recorded index.</summary>
     /// <param name="files">The file system.</param>
     /// <param name="folder">The store's folder.</param>
-    /// <returns>Zero if there is none, as in folders of earlier versions, or if it cannot be read.</returns>
+    /// <returns>Zero if there is none, or if it cannot be read.</returns>
     public static LogIndex Read(IFileSystem files, string folder)
     {
         try

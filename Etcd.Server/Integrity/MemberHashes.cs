@@ -16,7 +16,7 @@ internal sealed class MemberHashes(RepairDependencies dependencies) : IHashSourc
     // The other members scan as much data, and may have slower disks. With the timeout alone, a large store would never return a hash in time.
     private const int TimesOwnHash = 4;
 
-    // etcd and older versions read every value, however fast this member is with its stored checksums.
+    // etcd reads every value, however fast this member is with its stored checksums.
     private const long PeerBytesPerSecond = 100_000_000;
 
     // Several comparisons run concurrently, and may find the same corrupt member.

@@ -3,8 +3,8 @@ using System.Text;
 namespace Etcd.Server.Io;
 
 /// <summary>
-/// A text's CRC-32C as 32 blanks: a space for 0 and a tab for 1, highest bit first. It protects files whose format has no room for a checksum,
-/// because the parsers of older releases skip white space and nothing else.
+/// A text's CRC-32C as 32 blanks: a space for 0 and a tab for 1, highest bit first. A file stays readable for parsers that skip
+/// white space.
 /// </summary>
 internal static class WhitespaceChecksum
 {

@@ -10,9 +10,9 @@ namespace Etcd.Server.Lifecycle;
 /// </summary>
 /// <param name="Fault">The kind of fault.</param>
 /// <param name="Evidence">A description for the operator.</param>
-/// <param name="Member">The member's ID; none if release 0.2.0 has stored the verdict.</param>
+/// <param name="Member">The member's ID; none if the stored verdict does not name it.</param>
 /// <param name="Cluster">Its cluster.</param>
-internal sealed partial record HistoryVerdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0)
+internal sealed record HistoryVerdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0)
 {
     public MemberState State => Fault switch
     {
@@ -31,7 +31,10 @@ internal sealed partial record HistoryVerdict(HistoryFault Fault, string Evidenc
     }
 
     /// <summary>Formats the verdict for storage.</summary>
-    public string Format() => $"{CompatibleFault} {Fault}:{Member}:{Cluster:x} {Evidence.ReplaceLineEndings(" ")}";
+    public string Format() => $"{Fault} {Fault}:{Member}:{Cluster:x} {Evidence.ReplaceLineEndings(" ")}";
+
+    /// <summary>Parses the format of release 0.2.0, which has only the kind and the evidence.</summary>
+    private static HistoryVerdict ParseWithoutMember(string text) => new(FaultOf(text.Split(' ')[0]), text.Split(' ', 2)[^1]);
 
     private static HistoryFault FaultOf(string name) => Enum.TryParse(name, out HistoryFault fault) ? fault : HistoryFault.Diverged;
 }

@@ -29,7 +29,7 @@ internal sealed record MemberReport(MemberState Condition)
     /// <summary>The last entry that it has applied. Before it runs and for a recovery, the last one in its log.</summary>
     public ulong Index { get; init; }
 
-    /// <summary>The writes in its log that <see cref="Revision"/> does not include. Release 0.3.0 counts all entries.</summary>
+    /// <summary>The writes in its log that <see cref="Revision"/> does not include.</summary>
     public ulong Unapplied { get; init; }
 
     public long Revision { get; init; }

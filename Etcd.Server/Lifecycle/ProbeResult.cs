@@ -19,7 +19,7 @@ internal sealed record ProbeResult(string Name, IReadOnlyList<string> Urls, Memb
     public string Error { get; init; } = "";
 
     /// <summary>
-    /// Whether a process responded that does not support reports: an older release, etcd, or a member without --auto-bootstrap.
+    /// Whether a process responded that does not support reports: etcd, or a member without --auto-bootstrap.
     /// </summary>
     public bool IsUnsupported { get; init; }
 

@@ -16,7 +16,7 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="files">The file system.</param>
 /// <param name="folder">The member's folder; created with the first record.</param>
 /// <param name="syncs">Whether records survive a crash of the machine.</param>
-internal sealed partial class StartRecords(IFileSystem files, string folder, bool syncs)
+internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 {
     /// <summary>The <see cref="Origin"/> of a cluster that serves although its archive has conflicting entries.</summary>
     public const string ArchiveConflict = "archive_conflict";
@@ -36,8 +36,8 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
     private const string Voter = "voter";
     private const string Learner = "learner";
 
-    // Older releases keep this line when they rewrite the file, but sort it first. So it is a valid checksum only if it is the
-    // last of several lines.
+    // This line is a checksum only if it is the last of several. A file that release 0.3.0 or earlier wrote last has none, or a stale
+    // one in its first line.
     private const string ChecksumPrefix = "#crc32 ";
     private const int ChecksumLength = 16;
 
@@ -141,6 +141,13 @@ internal sealed partial class StartRecords(IFileSystem files, string folder, boo
     public void Accept(IEnumerable<string> dataNames) => Change(records => records[AcceptedKey] = string.Join(' ', dataNames));
 
     public void NoteCopy(bool isCopy) => UnlessDiskIsFull(isCopy ? () => Change(static records => records[Copy] = "yes") : () => Forget(Copy));
+
+    /// <summary>Rewrites a file that has no checksum.</summary>
+    public void AddChecksum()
+    {
+        if (Encoding.ASCII.GetString(_files.Read(FileName)) is { Length: > 0 } text && !HasChecksum(text))
+            UnlessDiskIsFull(() => Change(static _ => { }));
+    }
 
     /// <summary>Discards the cached records. Call it after the member's directory was replaced.</summary>
     public void Reload()

@@ -56,9 +56,9 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
 
         try
         {
-            await RequireSoonAsync(RequireMembers, cancellation);
+            await RequireMembersSoonAsync(cancellation);
             using IncomingState incoming = await ReceiveAsync(snapshot, bytes, cancellation);
-            await RequireSoonAsync(RequireMembers, cancellation);
+            await RequireMembersSoonAsync(cancellation);
             LogIndex id = await BeginAsync(cancellation);
             return await DistributeAsync(id, incoming, cancellation);
         }
@@ -130,47 +130,34 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
 
         RequireSupportByAll();
         if (kind == RaftCommandKind.SwitchKeepingLeases)
-        {
-            await RequireSoonAsync(RequireKeepingLeases, cancellation);
             RequireMemoryForKeptLeases();
-        }
 
         ApplyOutcome outcome = await ProposeAsync(kind, RestoreCommands.Switch(name)).WaitAsync(cancellation);
         return outcome.Body.IsEmpty ? throw NotFound(id) : new SwitchedState(outcome.Revision, NumberIn(outcome), outcome.Body[sizeof(long)..]);
     }
 
-    private void RequireKeepingLeases()
-    {
-        if (dependencies.Cluster.Current.Members.FirstOrDefault(static m => !m.SwitchesKeepingLeases) is { } member)
-        {
-            throw new RestoreException(
-                RestoreRefusal.NotSupported, $"member {NameOf(member)} runs an older version, which cannot keep leases during a restore");
-        }
-    }
-
     /// <summary>Refuses unless all members support the restore commands. A member that does not would stop when it applies one.</summary>
     private void RequireSupportByAll()
     {
-        if (dependencies.Cluster.Current.Members.FirstOrDefault(static m => !m.SwitchesState) is not { } member)
+        if (dependencies.Cluster.Current.Members.FirstOrDefault(static m => !m.HasExtensions) is not { } member)
             return;
 
         throw member.ClientUrls.Count > 0
-            ? new RestoreException(
-                RestoreRefusal.NotSupported, $"member {NameOf(member)} runs etcd or an older version, which cannot restore into the running cluster")
+            ? new RestoreException(RestoreRefusal.NotSupported, $"member {NameOf(member)} runs etcd, which cannot restore into the running cluster")
             : new RestoreException(RestoreRefusal.NotNow, $"member {NameOf(member)} has not started yet");
     }
 
     /// <summary>
-    /// Retries a check briefly before refusing: this member learns with a delay that a peer has started, was upgraded or has left.
+    /// Retries the check briefly before refusing: this member learns with a delay that a peer has started, was upgraded or has left.
     /// </summary>
-    private async Task RequireSoonAsync(Action require, CancellationToken cancellation)
+    private async Task RequireMembersSoonAsync(CancellationToken cancellation)
     {
         long began = dependencies.Clock.GetTimestamp();
         while (true)
         {
             try
             {
-                require();
+                RequireMembers();
                 return;
             }
             catch (RestoreException) when (dependencies.Clock.GetElapsedTime(began) < MembersTimeout)

@@ -44,24 +44,11 @@ internal sealed class ClusterState(ulong clusterId)
     /// <param name="id">The member.</param>
     /// <param name="name">Its name.</param>
     /// <param name="clientUrls">Its client URLs.</param>
-    /// <param name="resetsLeaseCheckpoints">See <see cref="Member.ResetsLeaseCheckpoints"/>.</param>
-    /// <param name="switchesState">See <see cref="Member.SwitchesState"/>.</param>
-    /// <param name="switchesKeepingLeases">See <see cref="Member.SwitchesKeepingLeases"/>.</param>
-    public void SetAttributes(
-        MemberId id, string name, IReadOnlyList<string> clientUrls, bool resetsLeaseCheckpoints = false, bool switchesState = false,
-        bool switchesKeepingLeases = false)
+    /// <param name="hasExtensions">See <see cref="Member.HasExtensions"/>.</param>
+    public void SetAttributes(MemberId id, string name, IReadOnlyList<string> clientUrls, bool hasExtensions = false)
     {
         if (_current.Members.FirstOrDefault(m => m.Id == id) is { } member)
-        {
-            Put(member with
-            {
-                Name = name,
-                ClientUrls = clientUrls,
-                ResetsLeaseCheckpoints = resetsLeaseCheckpoints,
-                SwitchesState = switchesState,
-                SwitchesKeepingLeases = switchesKeepingLeases,
-            });
-        }
+            Put(member with { Name = name, ClientUrls = clientUrls, HasExtensions = hasExtensions });
     }
 
     /// <summary>Sets the agreed version, such as "3.7.0".</summary>

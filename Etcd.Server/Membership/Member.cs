@@ -16,18 +16,10 @@ internal sealed record Member(
     IReadOnlyList<string> ClientUrls)
 {
     /// <summary>
-    /// Whether a renewal at this member also resets the lease's checkpoint. This server's members announce it. etcd's do it only with the feature
-    /// gate LeaseCheckpoint, which other members cannot see.
+    /// Whether the member has announced that it runs this server. etcd stops at the commands of a live restore. It also resets a lease's
+    /// checkpoint at a renewal only with the feature gate LeaseCheckpoint, which other members cannot see.
     /// </summary>
-    public bool ResetsLeaseCheckpoints { get; init; }
-
-    /// <summary>
-    /// Whether the member knows the commands of a restore into the running cluster. This server's members announce it; others stop at these commands.
-    /// </summary>
-    public bool SwitchesState { get; init; }
-
-    /// <summary>Whether the member also knows the restore that keeps leases and their keys.</summary>
-    public bool SwitchesKeepingLeases { get; init; }
+    public bool HasExtensions { get; init; }
 
     /// <summary>Whether it has published its name, which it does at its first start.</summary>
     public bool IsStarted => Name.Length > 0;

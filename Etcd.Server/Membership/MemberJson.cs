@@ -31,17 +31,13 @@ internal static class MemberJson
             if (member.ClientUrls.Count > 0)
                 WriteList(json, "clientURLs", member.ClientUrls);
 
-            if (member.ResetsLeaseCheckpoints)
+            if (member.HasExtensions)
             {
-                // This field and the next are extensions; etcd ignores them.
+                // etcd ignores these fields. Release 0.4.0 requires all three.
                 json.WriteBoolean("resetsLeaseCheckpoints", true);
-            }
-
-            if (member.SwitchesState)
                 json.WriteBoolean("switchesState", true);
-
-            if (member.SwitchesKeepingLeases)
                 json.WriteBoolean("switchesKeepingLeases", true);
+            }
 
             if (isPromotion)
                 json.WriteBoolean("isPromote", true);
@@ -80,9 +76,7 @@ internal static class MemberJson
             root.TryGetProperty("name", out JsonElement name) ? name.GetString() ?? "" : "",
             ReadList(root, "clientURLs"))
         {
-            ResetsLeaseCheckpoints = IsTrue(root, "resetsLeaseCheckpoints"),
-            SwitchesState = IsTrue(root, "switchesState"),
-            SwitchesKeepingLeases = IsTrue(root, "switchesKeepingLeases"),
+            HasExtensions = IsTrue(root, "switchesState"),
         };
     }
 

@@ -17,7 +17,7 @@ internal interface IProposals
     /// </returns>
     Task<ApplyOutcome> ProposeAsync(RaftCommand command);
 
-    /// <summary>False while the leader is etcd or an older release.</summary>
+    /// <summary>False while the leader runs etcd.</summary>
     bool TakesRetryableWrites { get; }
 
     /// <summary>The outcome of a retryable write as a user may see it; null if this member does not know one.</summary>

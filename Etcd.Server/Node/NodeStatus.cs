@@ -41,7 +41,7 @@ internal sealed class NodeStatus
     /// <summary>Whether this member, as a sole voter, knows the read index without asking anyone.</summary>
     public bool ReadsAreLocal => Volatile.Read(ref _readsAreLocal);
 
-    /// <summary>Whether there is a leader, and it is etcd or an older release.</summary>
+    /// <summary>Whether there is a leader, and it runs etcd.</summary>
     public bool LeaderLacksExtensions => Volatile.Read(ref _leaderLacksExtensions);
 
     /// <summary>Why this member cannot serve; null if it can.</summary>

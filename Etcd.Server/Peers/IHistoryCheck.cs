@@ -5,8 +5,8 @@ namespace Etcd.Server.Peers;
 
 /// <summary>
 /// Detects a peer whose history has diverged from this member's within the same cluster (docs/internals/raft.md, A rolled-back
-/// volume). Members exchange <see cref="PeerHeaders.Terms"/> before any Raft message. etcd and older releases send no such header,
-/// and are always admitted. Any thread; never blocks.
+/// volume). Members exchange <see cref="PeerHeaders.Terms"/> before any Raft message. etcd sends no such header, and is always
+/// admitted. Any thread; never blocks.
 /// </summary>
 internal interface IHistoryCheck
 {
@@ -23,19 +23,16 @@ internal interface IHistoryCheck
 
     /// <summary>
     /// Adds all terms and the archive lineage to a snapshot's message, as its context. A header could not hold them. etcd ignores the
-    /// context, and older releases ignore the parts that they do not know.
+    /// context.
     /// </summary>
     Message WithOwnHistory(in Message snapshot);
 
     /// <summary>Whether a snapshot's sender shares this member's history. Attaches the sender's terms and lineage to the snapshot.</summary>
-    /// <param name="message">The snapshot's message.</param>
-    /// <param name="header">The header of the snapshot's request. Release 0.2.0 sends terms only there.</param>
-    bool AdmitsSnapshot(ref Message message, string header);
+    bool AdmitsSnapshot(ref Message message);
 
     /// <summary>Whether a response that says that this member was removed is proof of that by itself.</summary>
-    /// <param name="incarnations">The response's <see cref="PeerHeaders.Incarnations"/>, which name the peer.</param>
-    /// <param name="header">Its <see cref="PeerHeaders.Terms"/>; null from release 0.3.0 and earlier.</param>
-    bool BelievesRemoval(string incarnations, string? header);
+    /// <param name="header">The response's <see cref="PeerHeaders.Terms"/>.</param>
+    bool BelievesRemoval(string? header);
 
     /// <summary>Reports that a peer is connected to another process that has this member's ID and peer URL.</summary>
     /// <param name="peer">The peer.</param>

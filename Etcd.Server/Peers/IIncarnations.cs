@@ -10,7 +10,7 @@ internal interface IIncarnations
     string Header { get; }
 
     /// <summary>Whether a peer may share this member's history. Never blocks.</summary>
-    /// <param name="header">The peer's header. etcd and older releases send none, and are always admitted.</param>
+    /// <param name="header">The peer's header. etcd sends none, and is always admitted.</param>
     bool Admits(string header);
 
     /// <summary>Remembers the incarnations of a peer that has accepted a request at its own URL. Waits for the disk if there are new ones.</summary>

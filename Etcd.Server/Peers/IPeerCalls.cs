@@ -56,7 +56,7 @@ internal interface IPeerCalls
 
     /// <summary>Asks a peer to replace this member, which has lost its data.</summary>
     /// <exception cref="ReplacementException">The replacement is refused, permanently or for now.</exception>
-    /// <exception cref="NotSupportedException">The peer runs etcd or an older release.</exception>
+    /// <exception cref="NotSupportedException">The peer runs etcd.</exception>
     Task<ReplacementResponse> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation);
 
     /// <summary>

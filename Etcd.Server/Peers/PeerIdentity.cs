@@ -72,7 +72,7 @@ internal static class PeerHeaders
     /// <summary>That entry's term, decimal. Not etcd's.</summary>
     public const string StateTerm = "X-Etcd-State-Term";
 
-    /// <summary>The approximate size of the state in bytes, decimal; older members do not send it. Not etcd's.</summary>
+    /// <summary>The approximate size of the state in bytes, decimal. Not etcd's.</summary>
     public const string StateBytes = "X-Etcd-State-Bytes";
 
     /// <summary>The id of a prepared state, as a decimal number. Not etcd's.</summary>

@@ -12,7 +12,7 @@ internal enum RestoreRefusal
     /// <summary>A member cannot participate at the moment.</summary>
     NotNow,
 
-    /// <summary>A member runs etcd or an older version, which cannot take part.</summary>
+    /// <summary>A member runs etcd, which cannot take part.</summary>
     NotSupported,
 
     /// <summary>A member has no room for the snapshot.</summary>

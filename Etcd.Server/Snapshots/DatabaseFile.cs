@@ -54,7 +54,7 @@ internal sealed class DatabaseFile : IDisposable
         throw new FileSystemException(FileSystemError.AlreadyExists, "open", path, "file exists");
     }
 
-    /// <summary>Whether a database is followed by a SHA-256 that does not match it. Those of etcd and of older releases have none.</summary>
+    /// <summary>Whether a database is followed by a SHA-256 that does not match it. The hash is optional: etcd's have none.</summary>
     public static bool HasWrongHash(IFileSystem files, string path)
     {
         using IDataFile file = files.Open(path, FileOpenMode.Read);

@@ -24,21 +24,11 @@ internal static partial class Redaction
         RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
     private static partial Regex UrlCredentials { get; }
 
-    [GeneratedRegex(@"(?<=\bhttps?://)[^/,@?#]+@|(?<=^|,)[^/,@:=]+:[^/,@]+@(?=[^/,@=]+:\d+(,|$))")]
-    private static partial Regex UserInfo { get; }
-
     [GeneratedRegex(@"(?<=\w[=:\s]).+", RegexOptions.Singleline)]
     private static partial Regex AfterName { get; }
 
     /// <summary>Whether a URL, or a list of them, has user information or a query.</summary>
     public static bool HasUrlCredentials(string value) => value.AsSpan().ContainsAny('@', '?') && UrlCredentials.IsMatch(value);
-
-    /// <summary>
-    /// Removes the user information from a URL if its end is unambiguous. Releases up to 0.2.0 ignored it in some URLs, which must
-    /// keep working.
-    /// </summary>
-    public static string WithoutUserInfo(string value) =>
-        HasUrlCredentials(value) && UserInfo.Replace(value, "") is var rest && !rest.Contains('@', StringComparison.Ordinal) ? rest : value;
 
     /// <summary>Masks a value with URL credentials entirely, because an unescaped password has no clear end.</summary>
     public static string OfValue(string value) => HasUrlCredentials(value) ? Mask : value;

@@ -7,7 +7,7 @@ internal static class Release
 {
     private const int CommitLength = 8;
 
-    // The SDK appends the commit: 0.2.0+0123abcd...
+    // The SDK appends the commit: 1.2.3+0123abcd...
     private static readonly string[] Parts = typeof(Release).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+');
 
     public static string Version => Parts[0];

@@ -53,7 +53,6 @@ public static class EtcdServerBuilderExtensions
         ArgumentOutOfRangeException.ThrowIfNegative(retentionDays);
 
         // The server does the same, but its arguments would show in the dashboard and in published files.
-        s3Endpoint = s3Endpoint is null ? null : Redaction.WithoutUserInfo(s3Endpoint);
         if (Redaction.HasUrlCredentials(location) || Redaction.HasUrlCredentials(s3Endpoint ?? ""))
             throw new ArgumentException($"The archive is invalid: {Redaction.UrlRefusal}.", nameof(location));
 

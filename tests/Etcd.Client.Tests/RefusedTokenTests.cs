@@ -16,11 +16,13 @@ public sealed class RefusedTokenTests : ClientSuite
     protected override string Url => _url;
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_call_outlasts_a_series_of_changes_to_users(bool watches)
+    [InlineData("Username=app;Password=p", false)]
+    [InlineData("Username=app;Password=p", true)]
+    [InlineData("", false)] // As with a client certificate.
+    [InlineData("", true)]
+    public async Task A_call_outlasts_a_series_of_changes_to_users(string credentials, bool watches)
     {
-        await CallAsync(await ConnectAsync(EtcdErrors.AuthOldRevision, "Username=app;Password=p"), watches);
+        await CallAsync(await ConnectAsync(EtcdErrors.AuthOldRevision, credentials), watches);
 
         Assert.True(_refusalsLeft < 0);
     }

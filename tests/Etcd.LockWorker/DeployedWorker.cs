@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.LockWorker;
 
 /// <summary>
-/// An instance for RollingDeploymentTests, which also compile this file against 0.2.0. It prints when it starts and ends each piece of work, logs
+/// An instance for RollingDeploymentTests, which also compile this file against the last release. It prints when it starts and ends each piece of work, logs
 /// errors to stderr, and shuts down when its input ends.
 /// </summary>
 internal sealed class DeployedWorker(IEtcdLocks locks) : BackgroundService, IScheduledJob, IPartitionService, ILeaderService

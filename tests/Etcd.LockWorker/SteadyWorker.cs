@@ -4,7 +4,7 @@ namespace Etcd.LockWorker;
 
 /// <summary>
 /// A service for the deployment tests. It holds a lock, and writes, reads and watches a key, printing a line for each round. Any failed call,
-/// missed event or lost lock ends the process. It is also built on the SDK of 0.2.0.
+/// missed event or lost lock ends the process.
 /// </summary>
 internal static class SteadyWorker
 {

@@ -13,9 +13,9 @@ public sealed class FollowerReadTests
     [InlineData(3, 3, true)]
     [InlineData(4, 0, false)]
     [InlineData(5, 0, false)]
-    public void A_read_without_heartbeats_needs_three_voters_and_extensions_on_both_sides(int voters, ulong oldRelease, bool isAnswered)
+    public void A_read_without_heartbeats_needs_three_voters_and_extensions_on_both_sides(int voters, ulong etcdMember, bool isAnswered)
     {
-        Group group = Lead(voters, oldRelease);
+        Group group = Lead(voters, etcdMember);
 
         Assert.Equal(isAnswered, IsAnsweredAtOnce(group, 2));
         group.Drop = static _ => false;
@@ -74,9 +74,9 @@ public sealed class FollowerReadTests
 
     private static Message Request => new() { Type = MessageType.ReadIndex, Context = new byte[] { 1 } };
 
-    private static Group Lead(int voters, ulong oldRelease = 0)
+    private static Group Lead(int voters, ulong etcdMember = 0)
     {
-        var group = new Group(voters, options => options with { Extensions = options.Id.Value != oldRelease });
+        var group = new Group(voters, options => options with { Extensions = options.Id.Value != etcdMember });
         group.Campaign(1);
         group.Propose(1, "a");
         return group;

@@ -20,7 +20,7 @@ namespace Etcd.Server.Api.Authentication;
 /// <param name="validator">Finds the user of a token.</param>
 /// <param name="reads">Waits for changes that were made through another member.</param>
 /// <param name="options">Settings from flags.</param>
-internal sealed partial class CallerAuth(AuthStore store, TokenValidator validator, IReads reads, CallerAuthOptions options)
+internal sealed class CallerAuth(AuthStore store, TokenValidator validator, IReads reads, CallerAuthOptions options)
 {
     private const string TokenKey = "token";
     private const string AuthorizationKey = "authorization";
@@ -103,7 +103,7 @@ internal sealed partial class CallerAuth(AuthStore store, TokenValidator validat
         try
         {
             ExternalIdentity identity = await Issuers!.VerifyAsync(token, call.CancellationToken);
-            if (identity.Users.Contains(user) && !OmitsChoice(identity, user))
+            if (identity.Users.Contains(user))
                 token = TokenUserChoice.With(user, token);
 
             AuthInfo? who = await RememberAsync(validator.FindExternalAsync(token, call.CancellationToken), call.GetHttpContext());

@@ -11,7 +11,7 @@ using Grpc.Core;
 namespace Etcd.Server.Api.Kv;
 
 /// <summary>oncepb.KV: the writes of <see cref="KvService"/>, made safe to retry. Not part of etcd's protocol.</summary>
-internal sealed partial class RetryableWrites(ApiContext api, KvService kv)
+internal sealed class RetryableWrites(ApiContext api, KvService kv)
 {
     // Fair sharing is applied here, because a retry that is refused a slot must still get its result.
     private readonly UnaryServerMethod<RaftCommand, ApplyOutcome> _write = api.Admission.WithFairShare<RaftCommand, ApplyOutcome>(
@@ -62,9 +62,6 @@ internal sealed partial class RetryableWrites(ApiContext api, KvService kv)
             if (outcome is null)
                 throw;
         }
-
-        if (MayHaveMetProvisioning(outcome))
-            await WaitForProvisioningAsync(call);
 
         if (outcome.Error is { } error)
             throw Failure(outcome, error);

@@ -16,7 +16,7 @@ namespace Etcd.Server.Api.Provisioning;
 /// is new in the declaration is granted: anything else that is missing was revoked by an administrator. If the work is interrupted
 /// after any step, a new plan finds the remaining steps.
 /// </summary>
-internal sealed partial class ManagedUserPlan(ManagedUser user, AuthSnapshot state, PasswordHashCache hashes)
+internal sealed class ManagedUserPlan(ManagedUser user, AuthSnapshot state, PasswordHashCache hashes)
 {
     private readonly AuthUser? _stored = state.Users.GetValueOrDefault(user.Name);
     private readonly AuthRole? _role = state.Roles.GetValueOrDefault(user.Role);
@@ -76,6 +76,18 @@ internal sealed partial class ManagedUserPlan(ManagedUser user, AuthSnapshot sta
     public static string[] DigestsOf(IEnumerable<KeyPermission> grants) => [.. grants.Select(DigestOf).Order(StringComparer.Ordinal)];
 
     private static string DigestOf(KeyPermission grant) => Base64Url.EncodeToString(SHA256.HashData([(byte)grant.Kind, .. grant.Key]).AsSpan(0, 9));
+
+    /// <summary>
+    /// Returns the first record of a user whose role is stored without one, as in the data of releases up to 0.2.0. Only a previous
+    /// password that still works proves that the declared one is new.
+    /// </summary>
+    private AuthChange AdoptUnrecordedUser()
+    {
+        string password = hashes.Of(Works(user.PreviousPassword) ? user.PreviousPassword : user.Password);
+        ManagedUserRecord found = Record([password, hashes.Of(user.PreviousPassword), .. DigestsOf(user.Permissions.Except(Missing))]);
+        string prefixes = string.Join(", ", Missing.Select(static grant => Encoding.UTF8.GetString(grant.Key)));
+        return found.Add with { Restores = prefixes.Length > 0 ? $"its permissions for {prefixes}" : null };
+    }
 
     private ManagedUserRecord Record(params string[] values) => new(ManagedUserRecord.User, user.Name, state.Revision, values);
 

@@ -8,7 +8,7 @@ namespace Etcd.Server.Archive.Reading;
 /// </summary>
 /// <param name="point">The point.</param>
 /// <param name="horizon">The latest plausible time. Later times came from a wrong clock.</param>
-internal sealed partial class TimelineSelector(ArchivePoint point, long horizon)
+internal sealed class TimelineSelector(ArchivePoint point, long horizon)
 {
     private const string OfRunningCluster = " of the running cluster";
 
@@ -116,6 +116,9 @@ internal sealed partial class TimelineSelector(ArchivePoint point, long horizon)
     private bool Spans(Lineage lineage) => point.IsEnd || lineage.Timelines.Any(t => Has(lineage, t)) || (point.Revision != 0
         ? point.Revision <= lineage.Newest.LastRevision && lineage.Timelines.Any(t => FirstRevision(t) <= point.Revision)
         : Began(lineage) < point.Second && point.Second <= lineage.LastSecondUpTo(horizon));
+
+    /// <summary>Whether a timeline's last state counts as valid at any later time, because no mark says how long it was.</summary>
+    public static bool IsOpenEnded(Lineage lineage, Timeline timeline) => timeline.IsUnmarked && timeline.Name == lineage.Newest.Name;
 
     private static long FirstRevision(Timeline timeline) =>
         timeline.States.Select(static s => s.Revision).Concat(timeline.Chunks.Select(static p => p.Revision)).DefaultIfEmpty(long.MaxValue).Min();

@@ -8,11 +8,9 @@ namespace Etcd.Server.Archive.Writing;
 /// lineage links timelines across a gap, where the log cannot prove the link. The location distinguishes a root that has
 /// vanished from one that never existed. Any thread.
 /// </summary>
-internal sealed partial class ArchiveBookmark
+internal sealed class ArchiveBookmark
 {
     private const string FileName = "archive";
-
-    // This prefix makes the lineage unparsable for older releases, so they ignore it.
     private const char OverruledMark = '!';
 
     private readonly Func<DirectoryArchiveTarget> _openFolder;
@@ -40,7 +38,7 @@ internal sealed partial class ArchiveBookmark
 
         string content = Encoding.UTF8.GetString(bytes);
         if (content.Split('\n', 3) is not [var lineage, var root, var seen]
-            || !(PredatesChecksums(root) || content == Format(lineage, root.TrimEnd(), seen)))
+            || !(IsWithoutChecksum(root) || content == Format(lineage, root.TrimEnd(), seen)))
         {
             throw new IOException(
                 $"{Path.Combine(folder, FileName)} is corrupt: its checksum does not match. It holds no keys. Delete the file and start the member "
@@ -120,10 +118,9 @@ internal sealed partial class ArchiveBookmark
 
     private static (string Lineage, bool IsOverruled) ParseMarked(string text) => (text.TrimStart(OverruledMark), text.StartsWith(OverruledMark));
 
-    /// <summary>
-    /// Formats the file. The checksum, written as white space, follows the root: that is the only place where releases up to 0.3.0
-    /// ignore white space, and they write none there.
-    /// </summary>
+    /// <summary>Whether the root's line has the format of releases up to 0.3.0, which wrote no checksum.</summary>
+    private static bool IsWithoutChecksum(string rootLine) => Enum.GetNames<ArchiveRoot>().Contains(rootLine);
+
     private static string Format(string lineage, string root, string place) =>
         $"{lineage}\n{root}{WhitespaceChecksum.Of($"{lineage}\n{root}\n{place}")}\n{place}";
 

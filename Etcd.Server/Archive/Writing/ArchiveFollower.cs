@@ -50,7 +50,6 @@ internal sealed class ArchiveFollower(ArchiveDependencies dependencies, ArchiveV
         dependencies.Bookmark.Save(own.Lineage.Id);
         dependencies.PinnedRestores.ReleaseThrough(own.NewestState);
         string tag = TagNames.Member(dependencies.Owner.Member);
-        // An older version would not delete the tag with its timeline.
         if (own.Last.Marks is not [.., var mark])
             return false;
 

@@ -29,8 +29,7 @@ internal static partial class ArchiveLogMessages
     [LoggerMessage(1127, LogLevel.Information, "deleting from the archive")]
     public static partial void Deleting(ILogger log, string timeline, string reason, int objects, string first, string last);
 
-    [LoggerMessage(1128, LogLevel.Warning,
-        "a member does not share this archive, or runs an older version; give all members the same --archive on shared storage")]
+    [LoggerMessage(1128, LogLevel.Warning, "a member does not share this archive; give all members the same --archive on shared storage")]
     public static partial void NotShared(ILogger log, string member, string archive);
 
     [LoggerMessage(1129, LogLevel.Error,

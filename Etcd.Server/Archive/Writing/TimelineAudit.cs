@@ -43,7 +43,7 @@ internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveVie
             return false;
         }
 
-        // An older version began the timeline, or the tag was deleted.
+        // The timeline is unmarked, or the tag was deleted.
         if (TagNames.LineageIn(timeline.Tags) is null)
             dependencies.Target.Write($"{timeline.Name}/{TagNames.Lineage(lineage)}", default);
 

@@ -47,7 +47,7 @@ internal sealed record Flag<TOptions>(
 /// <c>--f=v</c>; a boolean takes a value only with <c>=</c>; <c>--</c> ends the flags; the last of several values wins; other words are errors. A
 /// flag overrides its environment variable, which overrides the default. Empty variables are ignored.
 /// </summary>
-internal sealed partial class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
+internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 {
     private const int UnparsedExitCode = 2;
 
@@ -86,7 +86,7 @@ internal sealed partial class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> fl
             }
 
             (Flag<TOptions> flag, string value) = Take(arguments, ref i);
-            options = Set(flag, options, value, $"flag -{flag.Name}", UnparsedExitCode, warnings);
+            options = Set(flag, options, value, $"flag -{flag.Name}", UnparsedExitCode);
             set.Add(flag.Name);
             if (flag.IsSecret && words is null && i + 1 < arguments.Count && !arguments[i + 1].StartsWith('-'))
                 throw new FlagException($"the argument after --{flag.Name} is not a valid flag; quote a value that contains spaces");
@@ -160,7 +160,7 @@ internal sealed partial class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> fl
 
             try
             {
-                options = Set(flag, options, value, flag.EnvironmentVariable, exitCode: 1, warnings);
+                options = Set(flag, options, value, flag.EnvironmentVariable, exitCode: 1);
                 set.Add(flag.Name);
             }
             catch (FlagException e) when (flag.IsLegacy)
@@ -184,11 +184,8 @@ internal sealed partial class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> fl
 
     private static string NameOf(string argument) => argument.TrimStart('-').Split('=', 2)[0];
 
-    private TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode, List<string> warnings)
+    private TOptions Set(Flag<TOptions> flag, TOptions options, string value, string source, int exitCode)
     {
-        if (!flag.IsVerbatim)
-            value = DropUrlCredentials(value, source, warnings);
-
         if (!flag.IsVerbatim && Redaction.HasUrlCredentials(value))
             throw new FlagException($"invalid value for {source}: {Redaction.UrlRefusal}", exitCode);
 

@@ -1,6 +1,6 @@
 namespace Etcd.Server.Io.Os;
 
-/// <summary>How a file is locked. Each kind excludes etcd, and earlier releases of this server, on its system.</summary>
+/// <summary>How a file is locked. Each kind excludes etcd on its system.</summary>
 internal enum LockKind
 {
     /// <summary>Linux: F_OFD_SETLK on the whole file, as in etcd. It is independent of flock.</summary>

@@ -30,7 +30,7 @@ internal sealed class LeaseExpirer(
 
     // Snapshots for etcd 3.5 omit checkpoints. A member that installed one would not know to reset the others' on a renewal.
     private bool AllResetCheckpoints =>
-        cluster.Current is { AdmitsEtcd35: false } current && current.Members.All(static member => member.ResetsLeaseCheckpoints);
+        cluster.Current is { AdmitsEtcd35: false } current && current.Members.All(static member => member.HasExtensions);
 
     /// <summary>Call once per heartbeat interval. Thread-safe.</summary>
     public void Tick()

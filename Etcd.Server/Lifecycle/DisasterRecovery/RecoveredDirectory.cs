@@ -24,7 +24,7 @@ internal sealed record RecoveredStart(long Restored, long Revision, int Leases);
 /// Replaces <c>DATA/member</c> with the directory of a one-member cluster. The directory is built as <c>member.recovering</c>,
 /// and renaming it to <c>member.recovered</c> commits it. After a crash, the next start completes or deletes it.
 /// </summary>
-internal sealed partial class RecoveredDirectory(LifecycleDependencies dependencies)
+internal sealed class RecoveredDirectory(LifecycleDependencies dependencies)
 {
     private readonly string _member = dependencies.Folders.Member;
 
@@ -80,7 +80,6 @@ internal sealed partial class RecoveredDirectory(LifecycleDependencies dependenc
         var starts = new StartRecords(dependencies.Files, Unfinished, syncs: true);
         starts.Begin(self.Id, self.Id.ToString());
         starts.Accept(order.Accepted ?? []);
-        RetireSurvivors(starts, order);
         new TermsFile(dependencies.Files, Unfinished, syncs: true).Save(new CommittedTerms(TermsFile.Parse(order.Terms ?? "")));
         if (dependencies.Options.ForceNewCluster)
             starts.MarkForceUsed();

@@ -80,7 +80,7 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
         {
             string? change = other.Report switch
             {
-                null => other.IsUnsupported ? "responds, but cannot report its data. It needs this release and --auto-bootstrap" : null,
+                null => other.IsUnsupported ? "responds, but cannot report its data. It must run this server with --auto-bootstrap" : null,
                 { HasQuorum: true } => "has a quorum",
                 { Condition: MemberState.Recovering } => "is recovering too",
                 { Condition: MemberState.Waiting or MemberState.Removed or MemberState.Damaged } => null,

@@ -25,7 +25,7 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
         Refuse(members.Where(static s => s.Report?.HasQuorum == true), "the cluster has a quorum, and needs no recovery. It serves at {0}");
         Refuse(members.Where(static s => s.Report?.Condition == MemberState.Recovering), "a recovery is running at {0}");
         Refuse(members.Where(static s => s.Report?.Condition == MemberState.Starting), "{0}: still starting. Try again later");
-        Refuse(members.Where(static s => s.IsUnsupported), "{0}: cannot report its data. It needs this release and --auto-bootstrap; or stop it, and name it in --gone");
+        Refuse(members.Where(static s => s.IsUnsupported), "{0}: cannot report its data. Run this server there with --auto-bootstrap, or stop it and name it in --gone");
         ProbeResult[] running = [.. members.Where(static s => s.Report?.Condition == MemberState.Running)];
         // Only the newest log can win an election, and an older one may have an outdated list of voters.
         if (running.MaxBy(static s => (s.Report!.Term, s.Report.Index))?.Report is { } newest)

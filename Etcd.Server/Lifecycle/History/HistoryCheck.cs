@@ -13,15 +13,12 @@ namespace Etcd.Server.Lifecycle.History;
 /// <param name="cluster">The members.</param>
 /// <param name="report">Is called with proof that this process is a copy.</param>
 /// <param name="log">The log.</param>
-internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<LifecycleFacts> report, ILogger log) : IHistoryCheck
+internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<LifecycleFacts> report, ILogger log) : IHistoryCheck
 {
     // The number of spans in a header. If a peer is further behind, only this member can compare, and the peer learns the
     // result from the response.
     private const int SpansSent = 64;
     private const string Refused = "refused";
-
-    // This is not an ID, so older releases skip the terms after it. They would otherwise reject a forced member's terms, and
-    // never learn of their removal.
     private const string Removed = "removed";
 
     private readonly HashSet<MemberId> _refused = [];
@@ -67,9 +64,9 @@ internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, 
         snapshot with { Context = Encoding.ASCII.GetBytes($"{self};{TermsFile.Format(terms.Newest())};{Lineage()}") };
 
     /// <inheritdoc/>
-    public bool AdmitsSnapshot(ref Message message, string header)
+    public bool AdmitsSnapshot(ref Message message)
     {
-        string sent = SenderTermsOf(message, header);
+        string sent = Encoding.ASCII.GetString(message.Context.Span);
         if (message.Snapshot is { } snapshot && sent.Split(';') is [_, var text, .. var rest])
         {
             snapshot = snapshot with { SenderTerms = TermsFile.Parse(text), SenderLineage = rest.FirstOrDefault("") };
@@ -80,15 +77,14 @@ internal sealed partial class HistoryCheck(MemberId self, CommittedTerms terms, 
     }
 
     /// <inheritdoc/>
-    public bool BelievesRemoval(string incarnations, string? header)
+    public bool BelievesRemoval(string? header)
     {
-        ClusterState.Snapshot now = cluster.Current;
-        if (!PeerIdentity.TryParseId(incarnations.Split('=')[0], out MemberId peer) || now.Find(self) is null)
+        if (cluster.Current.Find(self) is null)
             return true;
 
         // A removal that is not accepted here is decided from the peer's report, which also shows whether a later epoch is this
         // member's successor.
-        return header?.Split(';') is [Removed, var text] ? IsSameHistory(TermsFile.Parse(text)) : BelievesRemovalWithoutTerms(peer, now);
+        return header?.Split(';') is [Removed, var text] && IsSameHistory(TermsFile.Parse(text));
     }
 
     /// <inheritdoc/>

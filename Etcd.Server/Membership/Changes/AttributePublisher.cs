@@ -7,11 +7,11 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Server.Membership.Changes;
 
 /// <summary>
-/// Publishes this member's attributes through the log (<see cref="AttributesCommand"/>): at startup, and again when a member without all attributes
-/// of this version gains one or leaves.
-/// <para>Older versions of this server drop an attribute that they do not know when they apply it, and send their state without it. Once the last of them is upgraded
-/// or removed, every other member publishes again, later in the log, so that all members learn it. This terminates, because a member reacts to each
-/// change of another one at most once.</para>
+/// Publishes this member's attributes through the log (<see cref="AttributesCommand"/>): at startup, and again when a member that ran etcd
+/// is converted or leaves.
+/// <para>etcd drops <see cref="Member.HasExtensions"/> when it applies the attributes, and sends its state without it. Once the last such member
+/// is converted or removed, every other member publishes again, later in the log, so that all members learn it. This terminates, because a
+/// member reacts to each change of another one at most once.</para>
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="cluster">The members.</param>
@@ -28,14 +28,14 @@ internal sealed class AttributePublisher(
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(Limits.HeartbeatMilliseconds);
 
     private IReadOnlyList<Member> _seen = [];
-    private (MemberId, string)[] _silent = [];
+    private MemberId[] _onEtcd = [];
     private volatile Task? _publication;
 
     /// <summary>Proposes the attributes until they are applied. Fails only if the member stops.</summary>
     public Task PublishAsync()
     {
         // Before the proposal, because later changes may follow it in the log.
-        _silent = Silent(cluster.Current.Members);
+        _onEtcd = OnEtcd(cluster.Current.Members);
         return _publication = ProposeUntilAppliedAsync();
     }
 
@@ -47,28 +47,16 @@ internal sealed class AttributePublisher(
             return;
 
         _seen = now;
-        (MemberId, string)[] silent = Silent(now);
-        if (_silent.Except(silent).Any())
-        {
+        MemberId[] onEtcd = OnEtcd(now);
+        if (_onEtcd.Except(onEtcd).Any())
             _ = PublishAgainAsync();
-        }
         else
-        {
-            _silent = silent;
-        }
+            _onEtcd = onEtcd;
     }
 
     // A member without client URLs has not published anything yet; initial members have names from the start.
-    private (MemberId Member, string Attribute)[] Silent(IReadOnlyList<Member> members) =>
-        [.. members.Where(m => m.Id != self && m.ClientUrls.Count > 0).SelectMany(Missing)];
-
-    private static IEnumerable<(MemberId, string)> Missing(Member member)
-    {
-        if (!member.ResetsLeaseCheckpoints || !member.SwitchesState)
-            yield return (member.Id, nameof(Member.SwitchesState));
-        if (!member.SwitchesKeepingLeases)
-            yield return (member.Id, nameof(Member.SwitchesKeepingLeases));
-    }
+    private MemberId[] OnEtcd(IReadOnlyList<Member> members) =>
+        [.. members.Where(m => m.Id != self && m.ClientUrls.Count > 0 && !m.HasExtensions).Select(static m => m.Id)];
 
     private async Task PublishAgainAsync()
     {

@@ -184,7 +184,7 @@ internal sealed class EntryApplier(NodeSharedState shared, NoSpaceAlarm noSpace)
 
     /// <summary>
     /// Makes raft drop an extension command from memory, so that a member that arrives later gets a snapshot instead. A member that
-    /// runs etcd or an older release would stop at a command that it does not know. No such command enters the log while such a
+    /// runs etcd would stop at a command that it does not know. No such command enters the log while such a
     /// member is present (<see cref="Owner.RestoreCommandGuard"/>), but one may join later or replace a member that was down.
     /// </summary>
     private void ForgetExtensionCommand(in Entry entry)

@@ -8,7 +8,7 @@ namespace Etcd.Server.Node.Owner;
 /// Admits each numbered batch of proposals at most once per term, so that a follower may send it again. A batch is bound to its term, and a
 /// leadership never survives a restart, so memory suffices. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
-internal sealed partial class BatchDeduplicator
+internal sealed class BatchDeduplicator
 {
     // Forgetting a gap only refuses its batches, which then time out.
     private const int GapsMax = 64;
@@ -20,7 +20,7 @@ internal sealed partial class BatchDeduplicator
     public bool Admit(in Message message, Term term)
     {
         if (!BinaryPrimitives.TryReadUInt64BigEndian(message.Context.Span, out ulong process))
-            return AdmitsUnnumbered(message);
+            return false;
 
         if (_term != term)
         {

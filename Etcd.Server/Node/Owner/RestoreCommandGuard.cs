@@ -6,9 +6,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Node.Owner;
 
 /// <summary>
-/// Passes proposals to raft, but keeps live-restore commands out of the log while any member may not know them: etcd members
-/// and older releases would stop at them. The proposer has already checked the members, so this only covers members that were
-/// added since, or about which the leader knows less. Only for the thread inside <see cref="RaftOwner"/>.
+/// Passes proposals to raft, but keeps live-restore commands out of the log while any member may not know them: etcd would stop
+/// at them. The proposer has already checked the members, so this only covers members that were added since, or
+/// about which the leader knows less. Only for the thread inside <see cref="RaftOwner"/>.
 /// </summary>
 /// <param name="cluster">The members.</param>
 internal sealed class RestoreCommandGuard(ClusterState cluster)
@@ -24,6 +24,8 @@ internal sealed class RestoreCommandGuard(ClusterState cluster)
     private LogIndex _lastRestoreCommand;
     private Term _lastTerm;
 
+    private bool AllHaveExtensions => cluster.Current.Members.All(static member => member.HasExtensions);
+
     /// <summary>Passes on a proposal.</summary>
     /// <returns>Raft's result. Accepted entries may be held back, or dropped, in which case their proposer times out.</returns>
     public StepResult Step(IRaft raft, in Message message)
@@ -32,7 +34,7 @@ internal sealed class RestoreCommandGuard(ClusterState cluster)
             return raft.Step(message);
 
         Entry[] all = message.Entries.ToArray();
-        if (_held.Count == 0 && raft.TakesChanges && all.Where(IsOwn).All(AllKnow))
+        if (_held.Count == 0 && raft.TakesChanges && AllHaveExtensions)
             return StepOwn(raft, message);
 
         Entry[] others = [.. all.Where(static entry => !IsOwn(entry))];
@@ -51,8 +53,7 @@ internal sealed class RestoreCommandGuard(ClusterState cluster)
         if (_held.Count == 0 || (raft.Role == RaftRole.Leader && !KnowsMembers(raft)))
             return;
 
-        _held.RemoveAll(entry => !AllKnow(entry));
-        if (raft.Role == RaftRole.Leader && _held.Count > 0
+        if (raft.Role == RaftRole.Leader && AllHaveExtensions
             && StepOwn(raft, new Message { Type = MessageType.Prop, From = raft.Id, Entries = _held.ToArray() }) != StepResult.Accepted)
         {
             return;
@@ -79,10 +80,6 @@ internal sealed class RestoreCommandGuard(ClusterState cluster)
 
         return result;
     }
-
-    private bool AllKnow(Entry entry) => CommandReader.PeekField(entry.Data.Span) == CommandFields.SwitchKeepingLeases
-        ? cluster.Current.Members.All(static member => member.SwitchesKeepingLeases)
-        : cluster.Current.Members.All(static member => member.SwitchesState);
 
     private static bool HasOwn(ReadOnlySpan<Entry> entries)
     {

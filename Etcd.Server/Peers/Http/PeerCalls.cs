@@ -113,7 +113,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             if (status != 404)
                 throw Unexpected(status, url, PeerPaths.FirstStart, body);
 
-            // etcd and older releases create their data immediately, so nothing has been agreed on until one member has published its URLs.
+            // etcd creates its data immediately, so nothing has been agreed on until one member has published its URLs.
             IReadOnlyList<Member> members = (await MembersAsync([url], cancellation)).Members;
             return new FirstStartResponse(
                 IsEmpty: members.All(static m => m.ClientUrls.Count == 0),
@@ -132,7 +132,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             return status switch
             {
                 200 => PeerJson.ReadReplacement(body, ClusterOf(headers) ?? throw new PeerCallException($"the response has no {PeerHeaders.ClusterId}")),
-                404 => throw new NotSupportedException("members of etcd, and of older versions of this server, cannot replace another one"),
+                404 => throw new NotSupportedException("a member that runs etcd cannot replace another one"),
                 409 => throw new ReplacementException(text, isFinal: false),
                 410 => throw new ReplacementException(text, isFinal: true),
                 _ => throw Unexpected(status, url, PeerPaths.Replacement, body),
@@ -196,7 +196,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             return status switch
             {
                 204 => true,
-                404 => throw new RestoreException(RestoreRefusal.NotSupported, "it runs etcd or an older version"),
+                404 => throw new RestoreException(RestoreRefusal.NotSupported, "it runs etcd"),
                 409 => throw new RestoreException(RestoreRefusal.NotNow, text),
                 422 => throw new RestoreException(RestoreRefusal.Damaged, text),
                 507 => throw new RestoreException(RestoreRefusal.NoSpace, text),

@@ -172,7 +172,7 @@ internal static class PeerEndpoints
 
         context.Metrics[message.From].CountReceived(taken);
         buffer.Take(taken);
-        if (context.Identity.History?.AdmitsSnapshot(ref message, http.Request.Headers[PeerHeaders.Terms].ToString()) == false)
+        if (context.Identity.History?.AdmitsSnapshot(ref message) == false)
         {
             await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status412PreconditionFailed, PeerAdmission.HistoryMismatch);
             return;

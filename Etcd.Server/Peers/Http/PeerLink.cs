@@ -61,7 +61,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>How long it has been connected; null if it is not.</summary>
     public TimeSpan? ActiveFor => _status.ActiveFor;
 
-    /// <summary>The process from which a stream is open; null if there is none, or it runs etcd or an older release.</summary>
+    /// <summary>The process from which a stream is open; null if there is none, or it runs etcd.</summary>
     public string? ProcessAtUrl => _readers.Select(static reader => reader.Process).FirstOrDefault(static process => process is not null);
 
     /// <summary>Queues a message; call <see cref="Kick"/> afterwards.</summary>

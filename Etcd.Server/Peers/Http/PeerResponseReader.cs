@@ -81,11 +81,9 @@ internal static class PeerResponseReader
     /// <summary>Acts on a response that says that this member was removed, and returns the request's error.</summary>
     public static HttpRequestException OnRemoved(PeerContext context, HttpResponseMessage answer)
     {
-        if (HeaderOf(answer, PeerHeaders.Incarnations) is { } incarnations
-            && context.Identity.History?.BelievesRemoval(incarnations, HeaderOf(answer, PeerHeaders.Terms)) == false)
-        {
+        bool isFromEtcd = HeaderOf(answer, PeerHeaders.Incarnations) is null;
+        if (!isFromEtcd && context.Identity.History?.BelievesRemoval(HeaderOf(answer, PeerHeaders.Terms)) == false)
             return new HttpRequestException(PeerAdmission.HistoryMismatch);
-        }
 
         context.Options.OnRemoved();
         return new HttpRequestException(ServerMember.RemovedText);

@@ -6,7 +6,7 @@ namespace Etcd.Server.Storage.Disk;
 
 /// <summary>
 /// The optional trailer of a run: the CRC-32C of each record's stored bytes, from which the history can be hashed without reading values.
-/// The manifest does not mention it, so older versions ignore it. If it is missing or corrupt, callers read the records instead.
+/// The manifest does not mention it. If it is missing or corrupt, callers read the records instead.
 /// An instance buffers the last trailer that it read. One thread at a time.
 /// </summary>
 internal sealed class RecordChecksums

@@ -6,7 +6,7 @@ namespace Etcd.Server.Storage.Times;
 /// <summary>The times as records of a bucket: a block under its first revision (8 bytes, big-endian), and the mark <c>end</c>.</summary>
 internal sealed class TimeRecords
 {
-    /// <summary>The bucket. etcd and older versions of this server carry it along without reading it.</summary>
+    /// <summary>The bucket. etcd carries it along without reading it.</summary>
     public const string Bucket = "revision_times";
 
     private static ReadOnlySpan<byte> EndKey => "end"u8;
@@ -14,7 +14,7 @@ internal sealed class TimeRecords
     public List<TimeBlock> Blocks { get; } = [];
 
     /// <summary>
-    /// The store's revision when the records were written. If the store has advanced since, a release that does not know these
+    /// The store's revision when the records were written. If the store has advanced since, a program that does not know these
     /// records has written to it, and the times of those revisions are missing.
     /// </summary>
     public long Revision { get; set; }

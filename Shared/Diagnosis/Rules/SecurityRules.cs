@@ -102,7 +102,7 @@ internal static class SecurityRules
             yield return Finding.Warning(
                 "not-checked",
                 $"The review of {(unseen.Length > 0 ? string.Join(", ", unseen) : "the cluster")} is incomplete.",
-                "Run it as root, with an endpoint for every member. etcd and releases up to 0.2.0 report too little: review their flags.");
+                "Run it as root, with an endpoint for every member. etcd reports too little: review its flags.");
         }
     }
 

@@ -262,7 +262,7 @@ internal sealed class ClusterSurvey(SurveyClients clients, EtcdClientOptions opt
         }
         catch (EtcdException e)
         {
-            string cause = e.Code == StatusCode.Unimplemented ? "its version does not report them"
+            string cause = e.Code == StatusCode.Unimplemented ? "etcd does not report them"
                 : e.ErrorId == EtcdErrorId.PermissionDenied ? "that needs the role root" : e.Message;
             return $"the clients and settings of {name}: {cause}";
         }

@@ -67,10 +67,10 @@ internal sealed record Observation(string Endpoint)
 
     public string Version => Status?.Version ?? Metrics?.Active("etcd_server_version", "server_version").FirstOrDefault() ?? "";
 
-    /// <summary>Null without metrics. All releases of this server report the same etcd version, but since 0.2.0 also their own.</summary>
+    /// <summary>Null without metrics. All releases of this server report the same etcd version, and also their own.</summary>
     public string? Program => Metrics is null ? null
         : Metrics.Value("etcd_server_go_version") is not null ? "etcd"
-        : $"Etcd.Server {Metrics.Active("etcd_server_build_info", "release").FirstOrDefault() ?? "0.1.0"} as etcd";
+        : $"Etcd.Server {Metrics.Active("etcd_server_build_info", "release").FirstOrDefault()} as etcd";
 
     /// <summary>The peers that it is connected to.</summary>
     public IEnumerable<ulong> Connected => (Metrics?.Active("etcd_network_active_peers", "Remote") ?? []).Select(IdOf);

@@ -28,7 +28,7 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
         if (own is not null && !HasCaughtUp(own))
         {
             throw new IOException(
-                $"the archive has not reached {point}: the leader cannot write it, has a slow clock or runs an older version. "
+                $"the archive has not reached {point}: the leader cannot write it, or has a slow clock. "
                 + $"The newest state in it is --to {EndOf(own).Revision}");
         }
 
@@ -69,7 +69,7 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
         Timeline last = own.Current;
         return point.Timeline is not null || (point.Revision != 0
             ? last.LastRevision >= Math.Min(point.Revision, cluster.Revision)
-            : last.LastSecondUpTo(reader.LatestPlausibleSecond) >= point.Second || (last.IsUnmarked && last.LastRevision >= cluster.Revision));
+            : last.LastSecondUpTo(reader.LatestPlausibleSecond) >= point.Second);
     }
 
     private Lineage? FindOwn() => reader.Tails.Lineages(cluster.Id)
@@ -110,7 +110,7 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
 /// <summary>The cluster that etcdctl talks to.</summary>
 /// <param name="Id">Its id.</param>
 /// <param name="Revision">Its revision when the command began.</param>
-/// <param name="Lineage">The name of its lineage; empty if it has no archive, and null if it runs an older version, which cannot tell.</param>
+/// <param name="Lineage">The name of its lineage; empty if it has no archive, and null if it runs etcd.</param>
 internal sealed record RunningCluster(ulong Id, long Revision, string? Lineage);
 
 /// <summary>How far a cluster has written its archive.</summary>

@@ -285,15 +285,10 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("gs://bucket", null)]
     [InlineData("bucket/prefix", "https://store.example")]
     [InlineData("s3://key:secret@bucket", null)]
+    [InlineData("s3://bucket", "http://key:secret@127.0.0.1:1")]
     [InlineData("s3://bucket", "http://127.0.0.1:1?signature=secret")]
     public async Task A_mistyped_bucket_or_one_with_credentials_is_refused(string location, string? endpoint) =>
         await Assert.ThrowsAsync<ArgumentException>(() => PublishAsync(builder => builder.AddEtcd("etcd").WithArchive(location, endpoint)));
-
-    [Fact]
-    public async Task Unused_credentials_in_the_archives_endpoint_are_not_published() => Assert.Contains(
-        "http://127.0.0.1:1",
-        await PublishAsync(static builder => builder.AddEtcd("etcd").PublishAsEtcdServer("image").WithArchive("s3://bucket", "http://key:hush@127.0.0.1:1")),
-        StringComparison.Ordinal);
 
     [Fact]
     public async Task A_service_gets_only_its_own_password_and_members_provision_its_user()

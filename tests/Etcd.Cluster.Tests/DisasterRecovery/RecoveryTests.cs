@@ -75,7 +75,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         await _cluster[0].WaitForLineAsync("may have this cluster's data, but cannot be read", Cancel);
         await _cluster.KillAsync(Deployment.All);
 
-        // Without --auto-bootstrap the members start empty, as all members of earlier releases did.
+        // Without --auto-bootstrap the members start empty.
         _cluster.Flags = [$"--archive={Archive}"];
         await _cluster.StartAsync(Deployment.All);
         await _cluster.PutAsync(0, "accident", 9);

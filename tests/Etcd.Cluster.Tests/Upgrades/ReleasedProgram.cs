@@ -4,16 +4,13 @@ using Etcd.TestKit.Processes;
 
 namespace Etcd.Cluster.Tests.Upgrades;
 
-public sealed class FirstRelease() : ReleasedServer("89f29ba", "ETCD_FIRST_SERVER");
+public sealed class ReleasedServer() : ReleasedProgram("Etcd.Server", "ETCD_RELEASED_SERVER")
+{
+    internal async Task<ServerProgram> GetAsync() => new($"release {Version}", await GetExecutableAsync());
+}
 
-public sealed class PreviousRelease() : ReleasedServer("8fabe3d1", "ETCD_PREVIOUS_SERVER");
-
-public sealed class Release020() : ReleasedServer("4a210bdd", "ETCD_0_2_0_SERVER");
-
-public sealed class Release030() : ReleasedServer("6b9eacd3", "ETCD_0_3_0_SERVER");
-
-/// <summary>Today's DeployedWorker on the SDK of 0.2.0.</summary>
-public sealed class Worker020() : ReleasedProgram("4a210bdd", Project, "ETCD_0_2_0_WORKER")
+/// <summary>Today's DeployedWorker on the released SDK.</summary>
+public sealed class ReleasedWorker() : ReleasedProgram(Project, "ETCD_RELEASED_WORKER")
 {
     private const string Project = "tests/Etcd.LockWorker";
 
@@ -25,18 +22,14 @@ public sealed class Worker020() : ReleasedProgram("4a210bdd", Project, "ETCD_0_2
     }
 }
 
-public abstract class ReleasedServer(string commit, string variable) : ReleasedProgram(commit, "Etcd.Server", variable)
+/// <summary>A program of the last release: the file that a variable names, or else a build from the Git history.</summary>
+public abstract class ReleasedProgram(string project, string variable) : IDisposable
 {
-    internal async Task<ServerProgram> GetAsync() => new($"release {Commit}", await GetExecutableAsync());
-}
+    internal const string Version = "0.4.0";
+    internal const string Commit = "e9e10dd7";
 
-/// <summary>A program of a release: the file that a variable names, or else a build from the git history.</summary>
-public abstract class ReleasedProgram(string commit, string project, string variable) : IDisposable
-{
     private readonly TempFolder _folder = new();
     private Task<string>? _build;
-
-    protected string Commit => commit;
 
     public void Dispose()
     {
@@ -57,13 +50,13 @@ public abstract class ReleasedProgram(string commit, string project, string vari
     {
         await using var process = CapturedProcess.Start(program, arguments, folder: folder);
         CommandResult result = await process.WaitForExitAsync(CapturedProcess.BuildTimeout, TestContext.Current.CancellationToken);
-        Assert.True(result.ExitCode == 0, $"Cannot build release {commit}. Fetch the whole history, or set {variable}.\n{result}");
+        Assert.True(result.ExitCode == 0, $"Cannot build release {Version}. Fetch the whole history, or set {variable}.\n{result}");
     }
 
     private async Task<string> BuildAsync()
     {
         (string zip, string source, string output) = (_folder.File("source.zip"), _folder.File("source"), _folder.File("program"));
-        await RunAsync(Repository.Root, "git", "archive", "-o", zip, commit);
+        await RunAsync(Repository.Root, "git", "archive", "-o", zip, Commit);
         await ZipFile.ExtractToDirectoryAsync(zip, source, TestContext.Current.CancellationToken);
         Prepare(Path.Combine(source, project));
 

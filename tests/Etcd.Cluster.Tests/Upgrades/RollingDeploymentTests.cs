@@ -1,20 +1,18 @@
-using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
-using Etcd.Configuration;
 using Etcd.TestKit.Processes;
 
 namespace Etcd.Cluster.Tests.Upgrades;
 
 /// <summary>
-/// Goal: instances of 0.2.0 and of this version share a schedule, partitions, a lock and an election. Method: three processes are replaced one by
+/// Goal: instances of the last release and of this version share a schedule, partitions, a lock and an election. Method: three processes are replaced one by
 /// one, and rolled back; then one of each version is killed in a run. The ledger that their own work prints is the oracle.
 /// </summary>
 [Collection(SerialCollection.Name)]
 [Trait("Category", "Slow")]
 [Needs("git", "etcd")]
-public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper output) : ClientSuite, IClassFixture<Worker020>
+public sealed class RollingDeploymentTests(ReleasedWorker release, ITestOutputHelper output) : ClientSuite, IClassFixture<ReleasedWorker>
 {
     private const int Partitions = 12;
 
@@ -57,48 +55,6 @@ public sealed class RollingDeploymentTests(Worker020 release, ITestOutputHelper 
         RequireEachOccurrenceOnce(await ReadSkipsAsync());
         foreach ((string work, int count) in Ledger.CountBy(static e => $"{e.Subject.Split('-')[0]}{(e.IsRepeat ? " repeat" : "")} on {e.Instance.Split('-')[0]}"))
             output.WriteLine($"{work}: {count}");
-    }
-
-    [Fact]
-    public async Task An_old_instance_continues_after_a_cancelled_run_and_a_pause_names_it()
-    {
-        string old = await release.GetExecutableAsync();
-        _url = Keep(await ServerProcess.StartAsync(ServerProgram.Ours, [], Token)).ClientUrl;
-        EtcdClient client = NewClient();
-        await AddAsync(Worker.Executable);
-        Assert.Empty((await client.PauseScheduleAsync("billing", Token))!.IgnoredBy);
-        await UntilAsync(async () =>
-        {
-            await client.TriggerScheduleAsync("billing", Token);
-            await client.CancelScheduleRunAsync("billing", null, Token);
-            return await client.GetScheduleAsync("billing", Token) is { LastRun.Result: EtcdRunResult.Cancelled };
-        });
-
-        await AddAsync(old);
-
-        Assert.Equal(["old-1"], (await client.PauseScheduleAsync("billing", Token))!.IgnoredBy);
-        Assert.Empty(_live[1].Errors);
-    }
-
-    [Fact]
-    public async Task An_old_instance_stops_a_sealed_value_and_does_not_count_as_applying_its_environment_layer()
-    {
-        string old = await release.GetExecutableAsync();
-        _url = Keep(await ServerProcess.StartAsync(ServerProgram.Ours, [], Token)).ClientUrl;
-        var store = new EtcdSettingsStore(NewClient(), "config/");
-        using var key = RSA.Create(2048);
-        string value = EtcdSealingKey.Parse(key.ExportSubjectPublicKeyInfoPem()).Seal("Db", "hunter2");
-        await AddAsync(old);
-        await UntilAsync(async () => (await store.GetInstancesAsync(Token)).Count == 1);
-
-        EtcdConfigurationException refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => SetAsync("Orders:Db"));
-        EtcdRollout rollout = await store.WaitForRolloutAsync(await SetAsync("Orders@Production:Db"), TimeSpan.Zero, Token);
-
-        Assert.Contains("by Orders old-0: its release", refusal.Message);
-        Assert.Equal("old-0", Assert.Single(rollout.WithoutLayer).Instance);
-
-        async Task<EtcdSettingsResult> SetAsync(string name) =>
-            await store.ApplyAsync(await store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token), "ann", null, Token);
     }
 
     private Task AddAsync(string program)

@@ -54,7 +54,7 @@ public sealed class RestoreMixedTests
 
         RpcException refused = await Assert.ThrowsAsync<RpcException>(() => RestoreClient.PrepareAsync(leader, snapshot, Token));
         Assert.Equal(StatusCode.FailedPrecondition, refused.StatusCode);
-        Assert.Contains($"member {joined.Name} runs etcd or an older version", refused.Status.Detail, StringComparison.Ordinal);
+        Assert.Contains($"member {joined.Name} runs etcd, which cannot", refused.Status.Detail, StringComparison.Ordinal);
         Assert.True(joined.IsActive);
         await cluster.MakeLeaderAsync(joined, Token);
         await Load.PutAsync(cluster, "last", Keys, Token);

@@ -146,7 +146,7 @@ public sealed class LifecycleRulesTests
     }
 
     [Fact]
-    public void A_verdict_of_the_previous_release_is_read() =>
+    public void A_stored_verdict_without_a_member_is_read() =>
         Assert.Equal(new HistoryVerdict(HistoryFault.RolledBack, "member 1 has acknowledged entry 9"), HistoryVerdict.Parse("RolledBack member 1 has acknowledged entry 9"));
 
     private static string Url(int id) => $"https://m{id}:2380";

@@ -128,18 +128,18 @@ public sealed class RestoreRefusalTests
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_member_of_an_older_version_is_named_and_ends_what_was_prepared()
+    public async Task A_member_that_runs_etcd_is_named_and_ends_what_was_prepared()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(3);
         RunningMember leader = await cluster.WaitForLeaderAsync();
         byte[] snapshot = await SavedSnapshot.OfAsync(leader.Member);
         PreparedSnapshot prepared = await leader.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
 
-        RunningMember older = cluster.Running.Values.First(m => m != leader);
-        await AnnounceAsync(leader, AttributesOfOlderVersion(older.Member.MemberId, older.Name));
+        RunningMember other = cluster.Running.Values.First(m => m != leader);
+        await AnnounceAsync(leader, AttributesOfEtcd(other.Member.MemberId, other.Name));
         RestoreException refused = await RefusedAsync(leader, snapshot);
         Assert.Equal(
-            (RestoreRefusal.NotSupported, $"member {older.Name} runs etcd or an older version, which cannot restore into the running cluster"),
+            (RestoreRefusal.NotSupported, $"member {other.Name} runs etcd, which cannot restore into the running cluster"),
             (refused.Why, refused.Message));
 
         // No command could end it any more.
@@ -149,36 +149,12 @@ public sealed class RestoreRefusalTests
     }
 
     [Fact]
-    [Trait("Category", "CI")]
-    public async Task Keeping_leases_is_refused_until_every_member_supports_it()
-    {
-        await using InProcessCluster cluster = await InProcessCluster.StartAsync(2);
-        RunningMember asked = cluster["m1"], older = cluster["m2"];
-        ILiveRestores liveRestores = asked.Member.Api.LiveRestores;
-        byte[] snapshot = await SavedSnapshot.OfAsync(asked.Member);
-        await asked.PutAsync("k", "new");
-        // Fields 1000 and 1001, as versions that only know the exact restore announce them.
-        await AnnounceAsync(asked, [.. AttributesOfOlderVersion(older.Member.MemberId, older.Name), 0xC0, 0x3E, 1, 0xC8, 0x3E, 1]);
-        PreparedSnapshot prepared = await liveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), 0, Cancel);
-
-        RestoreException refused = await Assert.ThrowsAsync<RestoreException>(() => liveRestores.SwitchKeepingLeasesAsync(prepared.Id, Cancel));
-        Assert.Equal(
-            (RestoreRefusal.NotSupported, "member m2 runs an older version, which cannot keep leases during a restore"),
-            (refused.Why, refused.Message));
-        Assert.Equal("new", await asked.GetAsync("k"));
-
-        await AnnounceAsync(asked, AttributesCommand.Encode(older.Member.MemberId, older.Name, ["http://upgraded:2379"]));
-        await liveRestores.SwitchKeepingLeasesAsync(prepared.Id, Cancel);
-        Assert.Null(await older.GetAsync("k"));
-    }
-
-    [Fact]
     public void Briefly_delayed_upgrade_announcement_does_not_refuse_the_restore()
     {
         var cluster = new TestCluster(3);
         cluster.Announce();
         TestMember asked = cluster.Elect(), upgraded = cluster.Running.First(member => member != asked);
-        cluster.Finish(asked.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, AttributesOfOlderVersion(upgraded.Id, "m"))));
+        cluster.Finish(asked.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, AttributesOfEtcd(upgraded.Id, "m"))));
         Task restore = asked.InOrder(() => asked.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces([]), 0, Cancel));
         cluster.Tick(2);
         Assert.False(restore.IsCompleted);
@@ -211,7 +187,7 @@ public sealed class RestoreRefusalTests
     private static Task<RestoreException> RefusedAsync(RunningMember member, byte[] snapshot) =>
         Assert.ThrowsAsync<RestoreException>(() => member.Member.Api.LiveRestores.PrepareAsync(SavedSnapshot.Pieces(snapshot), snapshot.Length, Cancel));
 
-    private static byte[] AttributesOfOlderVersion(MemberId id, string name) => new ClusterMemberAttrSetRequest
+    private static byte[] AttributesOfEtcd(MemberId id, string name) => new ClusterMemberAttrSetRequest
     {
         MemberID = id.Value,
         MemberAttributes = new Attributes { Name = name, ClientUrls = { "http://older:2379" } },

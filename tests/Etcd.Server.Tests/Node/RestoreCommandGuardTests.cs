@@ -57,7 +57,7 @@ public sealed class RestoreCommandGuardTests
         Propose(Change());
         Propose(Prepare());
         Write();
-        _cluster.Replace([Me, TestCluster.NewMember(2) with { SwitchesState = false }], [], null, null);
+        _cluster.Replace([Me, TestCluster.NewMember(2) with { HasExtensions = false }], [], null, null);
         Apply();
         _guard.Release(_raft);
         Propose(Prepare(), Put());
@@ -69,28 +69,20 @@ public sealed class RestoreCommandGuardTests
         Assert.Equal(RaftCommandKind.PrepareState, Kind(Assert.Single(Write())));
     }
 
-    [Fact]
-    public void Only_the_switch_that_a_member_does_not_know_is_dropped()
-    {
-        _cluster.Replace([Me, TestCluster.NewMember(2) with { SwitchesKeepingLeases = false }], [], null, null);
-        Propose(Command(RaftCommandKind.SwitchKeepingLeases, []), Command(RaftCommandKind.SwitchState, []));
-        Assert.Equal(RaftCommandKind.SwitchState, Kind(Assert.Single(Write())));
-    }
-
     /// <summary>The member that proposes the command may have applied more than the leader.</summary>
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_command_waits_for_committed_entries_that_may_tell_of_an_upgrade(bool isUpgraded)
     {
-        _cluster.Replace([Me, TestCluster.NewMember(2) with { SwitchesState = false }], [], null, null);
+        _cluster.Replace([Me, TestCluster.NewMember(2) with { HasExtensions = false }], [], null, null);
         Propose(Put());
         Write();
         Propose(Prepare());
         _guard.Release(_raft);
         Assert.Empty(Write());
 
-        _cluster.Replace([Me, TestCluster.NewMember(2) with { SwitchesState = isUpgraded }], [], null, null);
+        _cluster.Replace([Me, TestCluster.NewMember(2) with { HasExtensions = isUpgraded }], [], null, null);
         Apply();
         _guard.Release(_raft);
         Assert.Equal(isUpgraded ? [RaftCommandKind.PrepareState] : [], Write().Select(static entry => Kind(entry)));

@@ -92,9 +92,7 @@ internal sealed class TestCluster
     public static Member NewMember(ulong id, bool isLearner = false) =>
         new(new MemberId(id), [$"http://m{id}:2380"], isLearner, "", [])
         {
-            ResetsLeaseCheckpoints = true,
-            SwitchesState = true,
-            SwitchesKeepingLeases = true,
+            HasExtensions = true,
         };
 
     public static FakeTimeProvider NewClock() => new(new DateTimeOffset(2026, 5, 1, 12, 0, 0, TimeSpan.Zero));
@@ -271,7 +269,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
     /// <summary>What may wait to be applied, from the next boot on.</summary>
     public long UnappliedBytesMax { get; set; } = Limits.UnappliedBytesMax;
 
-    /// <summary>False to behave like etcd or an older release, from the next boot on.</summary>
+    /// <summary>False to behave like etcd, from the next boot on.</summary>
     public bool Extensions { get; set; } = true;
 
     public RaftNode Raft => (RaftNode)_host.Dependencies.Raft;
@@ -482,7 +480,7 @@ internal sealed class TestMember(TestCluster cluster, MemberId id, MemberBootstr
 
     private void Receive(Message message, ISnapshotContent content)
     {
-        Assert.True(_host.History.AdmitsSnapshot(ref message, header: ""));
+        Assert.True(_host.History.AdmitsSnapshot(ref message));
         string path = $"{Folders.Snapshots}/received{++_received}.tmp";
         using (var file = new DataFileStream(Disk.Open(path, FileOpenMode.CreateOrTruncate)))
             content.WriteTo(file);

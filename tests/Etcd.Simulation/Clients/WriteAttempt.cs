@@ -85,7 +85,7 @@ internal sealed class WriteAttempt(Requester client, SimMemberProcess simMemberP
         {
             // Responses are small here, so only a change of user or a small heap hides one.
             WriteTrailer.Lost => Failover.AppliedAttempt(write.Identity.Id) != Command.Id && Cluster.Options is { RightsRate: > 0 } or { HeapBytesMin: > 0 },
-            WriteTrailer.Unsupported => Cluster.Options.OldReleaseShare > 0,
+            WriteTrailer.Unsupported => Cluster.Options.EtcdShare > 0,
             WriteTrailer.Final => Error is not null,
             _ => true,
         };

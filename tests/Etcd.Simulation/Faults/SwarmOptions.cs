@@ -166,11 +166,11 @@ internal sealed record SwarmOptions
     /// <summary>How often an operator saves the state, or brings the running cluster back to a saved one.</summary>
     public double RestoreRate { get; init; }
 
-    /// <summary>The probability, at each start, that a member lacks the failover extensions, like etcd or an older release.</summary>
-    public double OldReleaseShare { get; init; }
+    /// <summary>The probability, at each start, that a member lacks the failover extensions, like etcd.</summary>
+    public double EtcdShare { get; init; }
 
     /// <summary>If no member has the extensions, nothing is drawn for them, so regression seeds keep their runs.</summary>
-    public bool UsesExtensions => OldReleaseShare < 1;
+    public bool UsesExtensions => EtcdShare < 1;
 
     /// <summary>How many clients write through oncepb.KV.</summary>
     public int RetryingClients { get; init; }
@@ -195,7 +195,7 @@ internal sealed record SwarmOptions
         HeapBytesMin = 0,
         DiskLossRate = 0,
         RestoreRate = 0,
-        OldReleaseShare = 1,
+        EtcdShare = 1,
         RetryingClients = 0,
         CancelShare = 0,
     };
@@ -293,7 +293,7 @@ internal sealed record SwarmOptions
             Rejoins = random.Chance(0.7),
             RestoreRate = Sometimes(0.35, 0.3, 3),
             CatchUpBytesMax = random.Chance(0.3) ? random.LogUniform(2000, 50_000) : Limits.CatchUpBytesMax,
-            OldReleaseShare = Sometimes(0.35, 0.15, 0.8),
+            EtcdShare = Sometimes(0.35, 0.15, 0.8),
             RetryingClients = random.Chance(0.7) ? random.Next(1, 4) : 0,
             RememberedWrites = random.Pick([4096, 4096, 32, 4, 1]),
             RememberWritesSeconds = random.Pick([60, 60, 1]),

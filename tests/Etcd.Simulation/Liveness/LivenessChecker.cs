@@ -119,7 +119,7 @@ internal sealed class LivenessChecker(SimCluster cluster, long slowSync)
 
     private bool IsServed(Probe probe)
     {
-        // Any failover may fail a read. A write may be lost only with an old release, if the leader is gone. Keep-alives must be retried.
+        // Any failover may fail a read. A write may be lost only with etcd, if the leader is gone. Keep-alives must be retried.
         bool keepsWrites = _wasHandover || (_lastLeaderHadExtensions && probe.Machine.SimMemberProcess is { HasExtensions: true });
         bool mustSurvive = probe.Kind == ProbeKind.KeepAlive || (probe.Kind == ProbeKind.Write && keepsWrites);
         bool metFailover = Leader is null || probe.SentAt <= _changedAt;

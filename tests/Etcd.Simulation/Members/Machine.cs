@@ -169,7 +169,7 @@ internal sealed class Machine : INetworkMember
             _cluster.History.Failover.Count(FailoverPath.ReleaseChanged);
 
         _hadExtensions = simMemberProcess.HasExtensions;
-        Say((simMemberProcess.HasExtensions ? "started: " : "started as an old release: ") + simMemberProcess.Describe());
+        Say((simMemberProcess.HasExtensions ? "started: " : "started as etcd: ") + simMemberProcess.Describe());
         Do(simMemberProcess, simMemberProcess.Start);
     }
 

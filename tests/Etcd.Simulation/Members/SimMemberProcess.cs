@@ -49,7 +49,7 @@ internal sealed class SimMemberProcess : SimProcess, IMemberHost, ICompletionSch
         : base(machine)
     {
         _cluster = cluster;
-        HasExtensions = cluster.Options.UsesExtensions && !random.Chance(cluster.Options.OldReleaseShare);
+        HasExtensions = cluster.Options.UsesExtensions && !random.Chance(cluster.Options.EtcdShare);
         _clock = new ProcessClock(this, machine.Clock);
         _peers = new SimPeers(machine, this, cluster);
         _threads = Array.ConvertAll(Enum.GetValues<MemberStep>(), step => new SimThread(this, cluster.Scheduler, step, RunStep));
@@ -59,7 +59,7 @@ internal sealed class SimMemberProcess : SimProcess, IMemberHost, ICompletionSch
 
     public static MemberFolders Folders { get; } = new(Wal, Snap);
 
-    /// <summary>False if it stands for etcd or an older release, which also lack oncepb.KV.</summary>
+    /// <summary>False if it stands for etcd, which also lacks oncepb.KV.</summary>
     public bool HasExtensions { get; }
 
     public IRaft Raft { get; private set; } = null!;

@@ -9,7 +9,7 @@ namespace Etcd.Simulation.Mutations;
 internal abstract class FollowerReadMutation : Mutation
 {
     public override SwarmOptions Adjust(SwarmOptions options) =>
-        options with { Members = 3, OldReleaseShare = 0, Clients = 10, ThinkMsMax = 50, TransferRate = 0.6 };
+        options with { Members = 3, EtcdShare = 0, Clients = 10, ThinkMsMax = 50, TransferRate = 0.6 };
 }
 
 /// <summary>

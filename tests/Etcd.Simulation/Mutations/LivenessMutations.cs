@@ -11,7 +11,7 @@ internal sealed class ProposeWhenIdle : Mutation
     public override bool BreaksOnlyLiveness => true;
 
     // With the extensions, a follower's proposals bypass its raft core.
-    public override SwarmOptions Adjust(SwarmOptions options) => options with { OldReleaseShare = 1 };
+    public override SwarmOptions Adjust(SwarmOptions options) => options with { EtcdShare = 1 };
 
     public override IRaft Wrap(Machine machine, RaftNode raft) => new Raft(raft);
 

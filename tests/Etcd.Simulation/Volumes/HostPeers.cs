@@ -91,7 +91,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         copy = History.WithOwnHistory(copy);
         Request(
             Observe(copy) ?? "",
-            other => other.History.AdmitsSnapshot(ref copy, header: "") && other.Receive(copy, log, state),
+            other => other.History.AdmitsSnapshot(ref copy) && other.Receive(copy, log, state),
             (status, _) => Inbox.ReportSnapshot(copy.To, status == Status.Accepted));
     }
 
@@ -258,7 +258,7 @@ internal sealed class HostPeers(VolumeCluster cluster, HostMember process, PeerI
         if (status == Status.Removed)
         {
             process.Checker.OnRemoved(process.Member.Applied, response.Log);
-            if (History.BelievesRemoval(response.Incarnations, response.Terms))
+            if (History.BelievesRemoval(response.Terms))
                 onRemoved();
         }
 

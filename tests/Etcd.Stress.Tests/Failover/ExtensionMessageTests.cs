@@ -10,7 +10,7 @@ using Google.Protobuf;
 namespace Etcd.Stress.Tests.Failover;
 
 /// <summary>
-/// Goal: a member that restarts as an older server neither appends nor forwards an extension message that was still queued for it.
+/// Goal: a member that restarts as etcd neither appends nor forwards an extension message that was still queued for it.
 /// Method: the leader and each follower get such messages, and then an ordinary proposal, which shows that only the type differs.
 /// </summary>
 [Collection(SerialCollection.Name)]
@@ -20,12 +20,10 @@ public sealed class ExtensionMessageTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [InlineData(OldServers.Original)]
-    [InlineData(OldServers.Release)]
-    public async Task Old_server_drops_extension_messages_and_keeps_serving(string old)
+    [Fact]
+    public async Task Etcd_drops_extension_messages_and_keeps_serving()
     {
-        await using ServerCluster cluster = await ServerCluster.StartAsync(OldServers.Named(old), 3, Token);
+        await using ServerCluster cluster = await ServerCluster.StartAsync(ServerProgram.Real, 3, Token);
         ClusterMember leader = await cluster.WaitForLeaderAsync(Token);
         foreach (ClusterMember member in cluster.Members)
         {

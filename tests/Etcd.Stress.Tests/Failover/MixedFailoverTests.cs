@@ -13,12 +13,10 @@ public sealed class MixedFailoverTests
 {
     private static CancellationToken Token => TestContext.Current.CancellationToken;
 
-    [Theory]
-    [InlineData(OldServers.Original)]
-    [InlineData(OldServers.Release)]
-    public async Task A_cluster_is_upgraded_member_by_member_while_leaders_of_both_kinds_die_and_hang(string old)
+    [Fact]
+    public async Task A_cluster_of_etcd_is_converted_member_by_member_while_leaders_of_both_kinds_die_and_hang()
     {
-        await using var cluster = ServerCluster.Create(OldServers.Named(old), MemberAddresses.OnLoopback(3));
+        await using var cluster = ServerCluster.Create(ServerProgram.Real, MemberAddresses.OnLoopback(3));
         await cluster.StartAsync(Token);
         await using var writers = new SdkWriters(cluster);
         var faults = new ProcessFaults(cluster, writers);

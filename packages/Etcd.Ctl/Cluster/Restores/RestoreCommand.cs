@@ -162,18 +162,9 @@ internal sealed class RestoreCommand : ClientCommand
         Invocation call, EtcdPreparedRestore prepared, EtcdCallOptions? options, IPreRestoreBackup? back, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        bool isExact = call.Get(_exact);
         try
         {
-            return await (isExact ? prepared.SwitchAsync(options, cancellation) : prepared.SwitchKeepingLeasesAsync(options, cancellation));
-        }
-        catch (EtcdException e) when (!isExact && e is { ErrorId: null, Code: StatusCode.Unimplemented or StatusCode.FailedPrecondition })
-        {
-            string cause = e.Code == StatusCode.FailedPrecondition && Explain(e) is { } refusal
-                ? refusal.Message
-                : "a member runs an older version, which cannot keep leases during a restore";
-            throw new CommandFailedException(
-                ExitCodes.Error, $"{cause}. Nothing was changed. Upgrade all members, or stop all users of locks and add --exact", e);
+            return await (call.Get(_exact) ? prepared.SwitchAsync(options, cancellation) : prepared.SwitchKeepingLeasesAsync(options, cancellation));
         }
         catch (Exception e) when (e is OperationCanceledException or EtcdException { OutcomeUnknown: true })
         {

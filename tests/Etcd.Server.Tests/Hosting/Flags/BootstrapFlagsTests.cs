@@ -96,14 +96,11 @@ public sealed class BootstrapFlagsTests
         Assert.Equal(grant, ServerFlags.Flags.Parse(new(), [$"--managed-users={grant}"], new Dictionary<string, string>()).Options.ManagedUserGrants);
 
     [Theory]
-    [InlineData("user:hush@collector:4317", "collector:4317")]
-    [InlineData("https://hush@a,http://user:hush@b:1", "https://a,http://b:1")]
-    public void Credentials_in_a_url_are_dropped_with_a_warning(string given, string used)
-    {
-        FlagSet<ServerOptions>.Result parsed = ServerFlags.Parse([$"--distributed-tracing-address={given}"], new Dictionary<string, string>());
-        Assert.Equal(used, parsed.Options.DistributedTracing.Address);
-        Assert.Contains("are ignored", Assert.Single(parsed.Warnings), StringComparison.Ordinal);
-    }
+    [InlineData("user:hush@collector:4317")]
+    [InlineData("https://hush@a,http://user:hush@b:1")]
+    public void Credentials_in_a_url_are_refused_and_not_shown(string url) => Assert.Equal(
+        "invalid value for flag -distributed-tracing-address: a URL must not contain credentials or a query",
+        Assert.Throws<FlagException>(() => ServerFlags.Parse([$"--distributed-tracing-address={url}"], new Dictionary<string, string>())).Message);
 
     [Theory]
     [InlineData("")]

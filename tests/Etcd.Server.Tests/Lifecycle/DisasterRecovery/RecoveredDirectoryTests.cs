@@ -74,7 +74,6 @@ public sealed class RecoveredDirectoryTests
         {
             Assert.True(member.Log.Applied.Value >= RecoveryOrder.Margin);
             Assert.True(disk.FileExists(member.Snapshots.DatabasePath(member.Log.Applied)));
-            Assert.True(new StartRecords(disk, Folders.Member, syncs: true).IsRetired(new MemberId(5)));
         }
 
         return member.Id;

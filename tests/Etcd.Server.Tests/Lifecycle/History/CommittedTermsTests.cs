@@ -41,10 +41,10 @@ public sealed class CommittedTermsTests : IDisposable
     });
 
     [Theory]
-    [InlineData(60, true)]
-    [InlineData(10_000, false)]
+    [InlineData(60)]
+    [InlineData(10_000)]
     [Trait("Category", "CI")]
-    public void A_snapshot_leaves_the_record_that_its_entries_would_have_whatever_header_arrives_last(int entries, bool sendsOnlyHeader)
+    public void A_snapshot_leaves_the_record_that_its_entries_would_have_whatever_header_arrives_last(int entries)
     {
         for (int seed = 0; seed < 100; seed++)
         {
@@ -61,8 +61,8 @@ public sealed class CommittedTermsTests : IDisposable
 
             Assert.True(receiver.AdmitsRequest(sender.Header, out _));
             var message = new Message { Type = MessageType.Snap, Snapshot = Recovered(log, sent, sent).Snapshot };
-            message = sendsOnlyHeader ? message : sender.WithOwnHistory(message);
-            Assert.True(receiver.AdmitsSnapshot(ref message, sender.Header));
+            message = sender.WithOwnHistory(message);
+            Assert.True(receiver.AdmitsSnapshot(ref message));
             Assert.True(receiver.AdmitsRequest(delayed, out _));
             follower.AddSnapshot(message.Snapshot!);
             follower.Add(log.AsSpan(sent));
@@ -118,7 +118,7 @@ public sealed class CommittedTermsTests : IDisposable
 
     private TermsFile FileIn(string name) => new(OsFileSystem.Instance, Directory.CreateDirectory(_folder.File(name)).FullName, syncs: false);
 
-    /// <summary>Commits a log with checkpoints and restarts. Skipping stands for a snapshot, and for an older release that saves nothing.</summary>
+    /// <summary>Commits a log with checkpoints and restarts. Skipping stands for a snapshot, and for a start that saves nothing.</summary>
     private CommittedTerms Follow(Entry[] log, Random random, string name, bool skips)
     {
         TermsFile file = FileIn(name);

@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace Etcd.Server.Tests.Membership.Changes;
 
 /// <summary>
-/// Goal: after the last member of an older version has been replaced, every member knows of every other one that it ends the checkpoints of
-/// leases. Method: an older version is simulated by what it does, which is to say nothing of it and to keep nothing of it.
+/// Goal: after the last member that runs etcd has been replaced, every member knows that all others have the extensions.
+/// Method: etcd is simulated by what it does, which is to neither announce that attribute nor keep it.
 /// </summary>
 [Collection(nameof(Clusters.ClusterTests))]
 public sealed class AttributePublisherTests
@@ -22,20 +22,20 @@ public sealed class AttributePublisherTests
     private const string Url = "http://m:2379";
 
     private readonly TestCluster _cluster = new(Members);
-    private readonly HashSet<TestMember> _older = [];
+    private readonly HashSet<TestMember> _onEtcd = [];
     private readonly Dictionary<TestMember, AttributePublisher> _current = [];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task After_a_rolling_upgrade_each_member_knows_all_others()
+    public async Task After_a_rolling_conversion_each_member_knows_all_others()
     {
-        await StartOlderAsync();
+        await StartOnEtcdAsync();
         foreach (TestMember member in _cluster.Members.Values)
         {
             Assert.DoesNotContain(_cluster.Members.Values, KnowsAll);
-            _older.Remove(member);
+            _onEtcd.Remove(member);
             await StartAsync(member);
             await SettleAsync();
         }
@@ -45,12 +45,12 @@ public sealed class AttributePublisherTests
     }
 
     [Fact]
-    public async Task After_the_last_older_member_has_left_each_knows_all_others()
+    public async Task After_the_last_etcd_member_has_left_each_knows_all_others()
     {
-        await StartOlderAsync();
+        await StartOnEtcdAsync();
         foreach (TestMember member in new[] { _cluster[1], _cluster[2] })
         {
-            _older.Remove(member);
+            _onEtcd.Remove(member);
             await StartAsync(member);
             await SettleAsync();
         }
@@ -64,7 +64,7 @@ public sealed class AttributePublisherTests
 
     /// <summary>The first members have names before they have said anything, and need not say it twice.</summary>
     [Fact]
-    public async Task Without_older_members_each_start_is_one_entry()
+    public async Task Without_etcd_members_each_start_is_one_entry()
     {
         _cluster.Elect();
         Array.ForEach([.. _cluster.Members.Values], Forget);
@@ -79,24 +79,24 @@ public sealed class AttributePublisherTests
     /// <summary>A running member does it by itself: its own word is lost, and it speaks again when another one is upgraded.</summary>
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Member_republishes_its_attributes_when_an_older_one_is_upgraded()
+    public async Task Member_republishes_its_attributes_when_one_that_ran_etcd_is_converted()
     {
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(Members);
         RunningMember at = await cluster.WaitForLeaderAsync();
         MemberId lost = cluster["m1"].Member.MemberId;
         MemberId other = cluster["m2"].Member.MemberId;
-        var said = new Queue<Func<RaftCommand>>([() => OfOlder(lost)]);
+        var said = new Queue<Func<RaftCommand>>([() => OfEtcd(lost)]);
         var sinceChange = Stopwatch.StartNew();
-        bool isOlder = false;
+        bool isOnEtcd = false;
         await UntilAsync(async () =>
         {
             // Each lasts for some of the members' ticks.
             if (sinceChange.ElapsedMilliseconds > 2 * Limits.HeartbeatMilliseconds)
             {
                 sinceChange.Restart();
-                isOlder = !isOlder;
-                said.Enqueue(isOlder
-                    ? () => OfOlder(other)
+                isOnEtcd = !isOnEtcd;
+                said.Enqueue(isOnEtcd
+                    ? () => OfEtcd(other)
                     : () => RaftCommand.Create(RaftCommandKind.ClusterMemberAttrSet, AttributesCommand.Encode(other, "m2", [Url])));
             }
 
@@ -111,15 +111,15 @@ public sealed class AttributePublisherTests
                 return false;
             }
 
-            return cluster.Running.Values.All(m => m.Member.Members.Single(known => known.Id == lost).ResetsLeaseCheckpoints);
+            return cluster.Running.Values.All(m => m.Member.Members.Single(known => known.Id == lost).HasExtensions);
         }, "the member to speak again");
     }
 
-    private static RaftCommand OfOlder(MemberId id) => RaftCommand.Create(
+    private static RaftCommand OfEtcd(MemberId id) => RaftCommand.Create(
         RaftCommandKind.ClusterMemberAttrSet,
         new ClusterMemberAttrSetRequest { MemberID = id.Value, MemberAttributes = new Attributes { Name = $"m{id}", ClientUrls = { Url } } }.ToByteArray());
 
-    private static bool KnowsAll(TestMember member) => member.State.Current.Members.All(m => m.ResetsLeaseCheckpoints);
+    private static bool KnowsAll(TestMember member) => member.State.Current.Members.All(m => m.HasExtensions);
 
     private static void Forget(TestMember member)
     {
@@ -127,16 +127,16 @@ public sealed class AttributePublisherTests
             member.State.SetAttributes(known.Id, $"m{known.Id}", known.ClientUrls);
     }
 
-    private async Task StartOlderAsync()
+    private async Task StartOnEtcdAsync()
     {
         TestMember leader = _cluster.Elect();
         foreach (MemberId id in _cluster.Members.Keys)
         {
-            Task published = leader.Node.ProposeAsync(OfOlder(id));
+            Task published = leader.Node.ProposeAsync(OfEtcd(id));
             await TickUntilAsync(() => published.IsCompletedSuccessfully);
         }
 
-        _older.UnionWith(_cluster.Members.Values);
+        _onEtcd.UnionWith(_cluster.Members.Values);
     }
 
     private async Task StartAsync(TestMember member)
@@ -172,8 +172,8 @@ public sealed class AttributePublisherTests
         foreach (AttributePublisher attributes in _current.Values)
             attributes.Tick();
 
-        foreach (TestMember older in _older)
-            Forget(older);
+        foreach (TestMember member in _onEtcd)
+            Forget(member);
 
         return false;
     }, "the members' attributes");
