@@ -105,7 +105,7 @@ users.{{ $name }} would lose {{ splitList `"` . | first }}. Keep its namespace a
 
 {{/* upgrade.force would not do: a change that restarts nothing keeps the generation, so it would apply again. */}}
 {{- define "etcd.requireNoLockout" -}}
-{{- with and (include "etcd.live" . | fromJson) (ne (int (.Values.upgrade).allowLockout) .Release.Revision) (include "etcd.lockouts" .) }}
+{{- with and (include "etcd.live" . | fromJson) (ne (int .Values.upgrade.allowLockout) .Release.Revision) (include "etcd.lockouts" .) }}
 {{- fail (printf "This upgrade would lock clients out. Nothing was changed.%s\nTo accept that, add: --set upgrade.allowLockout=%d" . $.Release.Revision) }}
 {{- end }}
 {{- end }}

@@ -46,7 +46,7 @@
 {{- end }}
 {{- end }}
 
-{{/* Variables, because an older image refuses flags that it lacks. With --reuse-values, the values may be missing. extraEnv wins. */}}
+{{/* Variables, so that extraEnv can override them. */}}
 {{- define "etcd.fairShares" -}}
 {{- $limits := list }}
 {{- range $user, $own := .Values.userLimits }}
@@ -56,8 +56,8 @@
 {{- end }}
 {{- end }}
 {{- $variables := dict
-  "ETCD_QUOTA_RESERVE_PERCENT" (hasKey .Values "quotaReservePercent" | ternary .Values.quotaReservePercent 10 | int | toString)
-  "ETCD_QUOTA_AUTO_DISARM" (ne (toString .Values.quotaAutoDisarm) "false" | toString)
+  "ETCD_QUOTA_RESERVE_PERCENT" (int .Values.quotaReservePercent | toString)
+  "ETCD_QUOTA_AUTO_DISARM" (toString .Values.quotaAutoDisarm)
   "ETCD_USER_LIMITS" (join "," $limits) }}
 {{- range .Values.extraEnv }}
 {{- $_ := unset $variables .name }}
@@ -77,7 +77,7 @@
 {{- $variables = dict "ETCD_ISSUING_CA_FILE" "/etc/etcd/issuing-ca/tls.crt" "ETCD_ISSUING_CA_KEY_FILE" "/etc/etcd/issuing-ca/tls.key"
   "ETCD_ISSUED_CERT_HOSTS" (include "etcd.serviceHosts" .) }}
 {{- end }}
-{{- if (.Values.audit).enabled }}{{ $_ := set $variables "ETCD_AUDIT_LOG" "stdout" }}{{ end }}
+{{- if .Values.audit.enabled }}{{ $_ := set $variables "ETCD_AUDIT_LOG" "stdout" }}{{ end }}
 {{- if and .Values.auth.enabled (kindIs "map" .Values.users) }}
 {{- $grants := "" }}
 {{- $tokenUsers := list }}
@@ -130,8 +130,7 @@ kubernetes:
   valueFrom:
     secretKeyRef: {name: {{ include "etcd.joinSecret" . | quote }}, key: secret}
 {{- end }}
-{{- /* With --reuse-values, a release of an older chart lacks the value. */}}
-{{- if and (or .Values.archive.s3.url .Values.archive.existingClaim) (ne (toString .Values.archive.autoRestore) "false") }}
+{{- if and (or .Values.archive.s3.url .Values.archive.existingClaim) .Values.archive.autoRestore }}
 - name: ETCD_AUTO_RESTORE
   value: "true"
 {{- end }}

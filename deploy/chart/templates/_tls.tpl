@@ -1,8 +1,8 @@
-{{/* TLS on the client port. With --reuse-values, a release of an older chart lacks most of these values. */}}
+{{/* TLS on the client port. */}}
 
 {{/* The stage of the move to TLS: the value tls.client.plaintext, or "only" without a certificate. */}}
 {{- define "etcd.plaintext" -}}
-{{ if or .Values.tls.client.auto (include "etcd.tlsSecret" (list . "client")) }}{{ .Values.tls.client.plaintext | default "refused" }}{{ else }}only{{ end }}
+{{ if or .Values.tls.client.auto (include "etcd.tlsSecret" (list . "client")) }}{{ .Values.tls.client.plaintext }}{{ else }}only{{ end }}
 {{- end }}
 
 {{/* (list ROOT USE): the client URL of the pod named POD, for its "own" etcdctl, for "clients", or as "advertised". They change in this order. */}}
@@ -27,7 +27,7 @@
 {{- define "etcd.generatedCas" -}}
 {{- $names := list }}
 {{- if and .Values.tls.client.auto (not .Values.tls.client.existingCaSecret) }}
-{{- range .Values.tls.client.caVersions | default (list 1) }}{{ $names = append $names (printf "%s-ca-%d" (include "etcd.name" $) (int .)) }}{{ end }}
+{{- range .Values.tls.client.caVersions }}{{ $names = append $names (printf "%s-ca-%d" (include "etcd.name" $) (int .)) }}{{ end }}
 {{- end }}
 {{- toJson $names }}
 {{- end }}
@@ -49,7 +49,7 @@
 {{- $pem = print $pem (index (include "etcd.generated" $ | fromJson) . "tls.crt" | b64dec) }}
 {{- end }}
 {{- with $tls.existingCaSecret }}{{ $pem = include "etcd.existingEntry" (list $ . "tls.crt") }}{{ end }}
-{{- $supplied := and (or .Values.users (.Values.browser).enabled) (include "etcd.tlsSecret" (list . "client")) }}
+{{- $supplied := and (or .Values.users .Values.browser.enabled) (include "etcd.tlsSecret" (list . "client")) }}
 {{- with $supplied }}{{ $pem = lookup "v1" "Secret" $.Release.Namespace . | dig "data" "ca.crt" "" | b64dec }}{{ end }}
 {{- range include "etcd.certificates" (print $pem ($tls.caBundle | default "")) | fromJsonArray | uniq }}
 {{- print . "\n" }}

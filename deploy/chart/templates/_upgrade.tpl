@@ -13,11 +13,6 @@ replaced, but ignores the health of the others. So an update must not begin whil
 {{ if gt (include "etcd.live" . | fromJson | dig "spec" "replicas" 0 | int) (int .Values.replicas) }}true{{ end }}
 {{- end }}
 
-{{/* With --reuse-values, a release of an older chart lacks the value. */}}
-{{- define "etcd.forcedGeneration" -}}
-{{ .Values.upgrade | default dict | dig "force" 0 | int }}
-{{- end }}
-
 {{/* The commands that pause and resume the rolling update. The chart does not set updateStrategy, so upgrades leave it as it is. */}}
 {{- define "etcd.pause" -}}
 kubectl -n {{ .Release.Namespace }} patch statefulset {{ include "etcd.name" . }} -p '{"spec":{"updateStrategy":{"type":"OnDelete","rollingUpdate":null}}}'
@@ -60,7 +55,7 @@ kubectl -n {{ (first .).Release.Namespace }} wait statefulset {{ include "etcd.n
 {{- define "etcd.requireSpareMember" -}}
 {{- $generation := include "etcd.live" $ | fromJson | dig "metadata" "generation" 0 | int }}
 {{- $restarts := and (include "etcd.changesPods" $) (not (include "etcd.isPaused" $)) }}
-{{- if and $restarts (ne (include "etcd.forcedGeneration" $ | int) $generation) }}
+{{- if and $restarts (ne (int $.Values.upgrade.force) $generation) }}
 {{- $pods := include "etcd.eachMember" (list $ "POD") | splitList "," }}
 {{- $sick := $pods }}
 {{- range $name := $pods }}

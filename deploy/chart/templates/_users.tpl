@@ -77,7 +77,7 @@
 
 {{/* Each release has its own, so that it cannot pass the tokens that it receives to another. */}}
 {{- define "etcd.audience" -}}
-{{ (.Values.auth.kubernetes).audience | default (print (include "etcd.name" .) "." .Release.Namespace) }}
+{{ .Values.auth.kubernetes.audience | default (print (include "etcd.name" .) "." .Release.Namespace) }}
 {{- end }}
 
 {{/* The issuers of external tokens, as JSON. */}}
@@ -93,7 +93,7 @@
 {{- if $rules }}
 {{- /* The member's own token goes only to the API server, never to an issuer outside. */}}
 {{- $keys := dict "keysUrl" "https://kubernetes.default.svc/openid/v1/jwks" "caFile" "/etc/etcd/kubernetes/ca.crt" "tokenFile" "/etc/etcd/kubernetes/token" }}
-{{- with (.Values.auth.kubernetes).issuer }}{{ $keys = dict "issuer" . }}{{ end }}
+{{- with .Values.auth.kubernetes.issuer }}{{ $keys = dict "issuer" . }}{{ end }}
 {{- $issuers = list (merge (dict "audience" (include "etcd.audience" .) "rules" $rules) $keys) }}
 {{- end }}
 {{- range .Values.auth.issuers }}

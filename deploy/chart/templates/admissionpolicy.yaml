@@ -1,5 +1,5 @@
 {{- /* The checks of _upgrade.tpl, _lockout.tpl and shrink-job.yaml need Helm's view of the cluster. For other tools, the API server makes them. */}}
-{{- $setting := .Values.upgrade | default dict | dig "admissionPolicy" "auto" | toString }}
+{{- $setting := toString .Values.upgrade.admissionPolicy }}
 {{- if or (eq $setting "true") (and
   (eq $setting "auto") (.Capabilities.APIVersions.Has "admissionregistration.k8s.io/v1/ValidatingAdmissionPolicy")
   (not (include "etcd.seesCluster" .))) }}

@@ -1,13 +1,12 @@
-{{- /* With --reuse-values, a release of an older chart lacks the defaults. */}}
-{{- if (.Values.browser).enabled }}
+{{- if .Values.browser.enabled }}
 {{- $browser := .Values.browser }}
-{{- $oidc := $browser.oidc | default dict }}
+{{- $oidc := $browser.oidc }}
 {{- $name := print (include "etcd.name" .) "-browser" }}
 {{- $labels := include "etcd.browserLabels" . | fromYaml }}
 {{- $issuerCa := and $oidc.issuer .Values.auth.issuerCaConfigMap }}
 {{- $image := dict "pullPolicy" .Values.image.pullPolicy
-  "repository" (($browser.image).repository | default (print .Values.image.repository "-browser"))
-  "tag" (include "etcd.text" ($browser.image).tag | default (include "etcd.text" .Values.image.tag | splitList "@" | first)) }}
+  "repository" ($browser.image.repository | default (print .Values.image.repository "-browser"))
+  "tag" (include "etcd.text" $browser.image.tag | default (include "etcd.text" .Values.image.tag | splitList "@" | first)) }}
 # Not the members' account, labels or annotations, which may give access to the archive.
 apiVersion: v1
 kind: ServiceAccount
@@ -83,7 +82,7 @@ spec:
   selector: {{ toJson $labels }}
   ports:
     - {name: http, port: 8379}
-{{- if ($browser.ingress).enabled }}
+{{- if $browser.ingress.enabled }}
 {{- $host := (urlParse ($browser.url | default "")).hostname }}
 ---
 apiVersion: networking.k8s.io/v1

@@ -1,9 +1,9 @@
-{{- $policy := .Values.networkPolicy | default dict }}
+{{- $policy := .Values.networkPolicy }}
 {{- if $policy.enabled }}
 {{- $members := dict "podSelector" (dict "matchLabels" (include "etcd.selector" . | fromYaml)) }}
 {{- $shrinkJob := dict "podSelector" (dict "matchLabels" (include "etcd.shrinkLabels" . | fromYaml)) }}
 {{- $own := list $members $shrinkJob }}
-{{- if (.Values.browser).enabled }}
+{{- if .Values.browser.enabled }}
 {{- $own = append $own (dict "podSelector" (dict "matchLabels" (include "etcd.browserLabels" . | fromYaml))) }}
 {{- end }}
 {{- /* A mesh tunnels each connection to a port of its own, but keeps the source. */}}
@@ -30,7 +30,7 @@ spec:
     # By default this rule admits everybody, who must not get a tunnel to the other ports.
     - ports: [{port: 2381, protocol: TCP}{{ if $policy.metrics }}{{ $mesh }}{{ end }}]
       from: {{ include "etcd.strings" (concat (list $members) ($policy.metrics | default (list (dict "namespaceSelector" dict)))) }}
-{{- if (.Values.browser).enabled }}
+{{- if .Values.browser.enabled }}
 ---
 # Otherwise any pod could reach the members through the browser.
 apiVersion: networking.k8s.io/v1

@@ -11,8 +11,8 @@ metadata:
     {{- /* For the admission policy. When Helm shrinks the cluster, its hook has removed the surplus members. */}}
     {{- if include "etcd.isShrinking" . }}
     etcd-dotnet/force: {{ (include "etcd.live" . | fromJson).metadata.generation | int | quote }}
-    {{- else if include "etcd.forcedGeneration" . | int }}
-    etcd-dotnet/force: {{ include "etcd.forcedGeneration" . | quote }}
+    {{- else if int .Values.upgrade.force }}
+    etcd-dotnet/force: {{ int .Values.upgrade.force | quote }}
     {{- end }}
 spec:
   replicas: {{ .Values.replicas }}

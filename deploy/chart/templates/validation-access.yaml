@@ -1,9 +1,9 @@
 {{- /* Rules for TLS, users, issuers and the browser. A new cluster's members start together, so what the server would refuse is refused here. */}}
 {{- $tls := .Values.tls.client }}
-{{- $browser := .Values.browser | default dict }}
-{{- $oidc := $browser.oidc | default dict }}
-{{- $plaintext := $tls.plaintext | default "refused" }}
-{{- $hasVersions := ne (join "," ($tls.caVersions | default (list 1))) "1" }}
+{{- $browser := .Values.browser }}
+{{- $oidc := $browser.oidc }}
+{{- $plaintext := $tls.plaintext }}
+{{- $hasVersions := ne (join "," $tls.caVersions) "1" }}
 {{- $issuers := .Values.auth.issuers }}
 {{- $audiences := list }}
 {{- range $issuers }}{{ $audiences = append $audiences (include "etcd.text" .audience) }}{{ end }}
@@ -20,8 +20,8 @@
   "browser.oidc needs issuer, clientId and browser.url" (and $browser.enabled (values $oidc | compact) (not (and $oidc.issuer $oidc.clientId $browser.url)))
   "browser.oidc.issuer needs an entry in auth.issuers" (and $browser.enabled $oidc.issuer (not $issuers))
   "browser.oidc.token=id needs an entry in auth.issuers whose audience is the clientId" (and $browser.enabled (eq (toString $oidc.token) "id") (not (has (include "etcd.text" $oidc.clientId) $audiences)))
-  "browser.ingress needs networkPolicy.browser, to admit the ingress controller" (and $browser.enabled ($browser.ingress).enabled (.Values.networkPolicy).enabled (not .Values.networkPolicy.browser))
-  "browser.ingress needs a browser.url with https" (and $browser.enabled ($browser.ingress).enabled (not (hasPrefix "https" (toString $browser.url)))) }}
+  "browser.ingress needs networkPolicy.browser, to admit the ingress controller" (and $browser.enabled $browser.ingress.enabled .Values.networkPolicy.enabled (not .Values.networkPolicy.browser))
+  "browser.ingress needs a browser.url with https" (and $browser.enabled $browser.ingress.enabled (not (hasPrefix "https" (toString $browser.url)))) }}
 {{- if $isBroken }}{{ fail $message }}{{ end }}
 {{- end }}
 
