@@ -13,7 +13,7 @@ namespace Etcd.Client;
 internal sealed class EtcdConnection : IAsyncDisposable
 {
     // A member's limit for all headers of a call.
-    private const int TokenCharsMax = 32 * 1024;
+    private const int TokenBytesMax = 64 * 1024;
 
     private static readonly TimeSpan LongestTokenWait = TimeSpan.FromDays(1);
 
@@ -142,7 +142,7 @@ internal sealed class EtcdConnection : IAsyncDisposable
 
     private static async ValueTask<string?> ReadTokenAsync(string path, CancellationToken cancellation)
     {
-        SecretFile.Content file = await new SecretFile(path, TokenCharsMax).ReadAsync(SecretFile.Grace, cancellation).ConfigureAwait(false);
+        SecretFile.Content file = await new SecretFile(path, TokenBytesMax).ReadAsync(SecretFile.Grace, cancellation).ConfigureAwait(false);
         return file.Secret?.Trim() is { Length: > 0 } token && !token.AsSpan().ContainsAnyExceptInRange(' ', '~')
             ? token
             : throw ErrorMapper.Make(new Failure

@@ -14,7 +14,7 @@ namespace Etcd.Client;
 internal sealed class PasswordFileSignIn(string path, Func<string, CancellationToken, ValueTask<string?>> authenticate, ILogger log)
 {
     // A generous limit: servers accept passwords of up to 72 bytes.
-    private readonly SecretFile _file = new(path, charsMax: 1024);
+    private readonly SecretFile _file = new(path, bytesMax: 4096);
     private string? _accepted;
     private string? _reported;
 

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Client;
 
@@ -6,8 +7,8 @@ namespace Etcd.Client;
 /// A file with a password or a token. It is opened for each read, so it may be replaced, as may a symbolic link in its path.
 /// </summary>
 /// <param name="path">The file.</param>
-/// <param name="charsMax">The maximum number of characters to read, in case the path names the wrong file.</param>
-internal sealed class SecretFile(string path, int charsMax)
+/// <param name="bytesMax">The maximum number of bytes to read, in case the path names the wrong file.</param>
+internal sealed class SecretFile(string path, int bytesMax)
 {
     /// <summary>How long a file may be missing or empty while it is rewritten.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(2);
@@ -30,15 +31,15 @@ internal sealed class SecretFile(string path, int charsMax)
     {
         try
         {
-            using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
-            Span<char> text = new char[charsMax];
-            int length = reader.ReadBlock(text);
-            text = text[..length].TrimEnd("\r\n");
-            string? problem = length == charsMax ? "is too long"
-                : text.IsEmpty ? "is empty"
-                : text.ContainsAny('\0', '\uFFFD') ? "is neither UTF-8 nor UTF-16 with a byte order mark"
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            byte[] bytes = new byte[bytesMax];
+            int length = file.ReadAtLeast(bytes, bytesMax, throwOnEndOfStream: false);
+            string? text = TextInput.Decode(bytes.AsSpan(0, length))?.TrimEnd('\r', '\n');
+            string? problem = length == bytesMax ? "is too long"
+                : text is null || text.Contains('\0', StringComparison.Ordinal) ? TextInput.Refusal
+                : text.Length == 0 ? "is empty"
                 : null;
-            return new Content(problem is null ? text.ToString() : null, problem);
+            return new Content(problem is null ? text : null, problem);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

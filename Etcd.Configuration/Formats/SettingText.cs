@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Etcd.Client;
-using Etcd.Configuration.Parsing;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Configuration.Formats;
 
@@ -20,17 +20,10 @@ internal static class SettingText
     private const int RecordedBytesMax = 96 * 1024;
 
     /// <summary>The text that a provider reads; null if the value is binary.</summary>
-    public static string? Decode(EtcdValue value)
-    {
-        try
-        {
-            return TextDecoding.WithoutLineEnd(Encoding.UTF8.GetString(TextDecoding.ToUtf8(value.Memory).Span));
-        }
-        catch (FormatException)
-        {
-            return null;
-        }
-    }
+    public static string? Decode(EtcdValue value) => TextInput.Decode(value.Span) is { } text ? WithoutLineEnd(text) : null;
+
+    /// <summary>Removes one final line end. Editors and <c>echo</c> add it, and .NET's provider for one file per value removes it too.</summary>
+    public static string WithoutLineEnd(string text) => text is [.., '\r', '\n'] ? text[..^2] : text is [.., '\n'] ? text[..^1] : text;
 
     /// <summary>Providers strip one byte order mark and one line end, so a text that has either gets a second one.</summary>
     public static EtcdValue Encode(string text) => (text.StartsWith('\uFEFF') ? "\uFEFF" : "") + text + (text.EndsWith('\n') ? "\n" : "");

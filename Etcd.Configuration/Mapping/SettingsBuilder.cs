@@ -4,6 +4,7 @@ using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Parsing;
+using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Mapping;
@@ -164,17 +165,16 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
 
     private IEnumerable<KeyValuePair<string, string?>> Parse(SettingNameMapper selection, string key, string name, EtcdKeyValue item)
     {
-        ReadOnlyMemory<byte> value = TextDecoding.ToUtf8(item.Value.Memory);
-        string text = Encoding.UTF8.GetString(value.Span);
+        string text = TextInput.Decode(item.Value.Span) ?? throw new FormatException($"the value {TextInput.Refusal}");
         DocumentRoot top = selection.AllowedRootOf(key);
         return selection.FormatOf(key) switch
         {
             EtcdValueFormat.Json when FlagValues.IsSwitch(name) && FlagValues.ParseSwitch(text) is { } on => [new("", on.ToString())],
             // JSON has no False, but that is how .NET, PowerShell and Python print it.
             EtcdValueFormat.Json when top == DocumentRoot.Any && bool.TryParse(text, out bool on) => [new("", on.ToString())],
-            EtcdValueFormat.Json => JsonValues.Read(value, top),
+            EtcdValueFormat.Json => JsonValues.Read(text, top),
             EtcdValueFormat.Yaml => WarnOfTags(key, YamlValues.Read(text, top)),
-            _ => [new("", TextDecoding.WithoutLineEnd(text))],
+            _ => [new("", SettingText.WithoutLineEnd(text))],
         };
     }
 

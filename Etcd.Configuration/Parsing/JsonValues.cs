@@ -11,7 +11,7 @@ internal static class JsonValues
     private static readonly JsonDocumentOptions Options = new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
     /// <exception cref="FormatException">The value is not valid JSON, or its outermost value is not allowed.</exception>
-    public static DocumentSettings Read(ReadOnlyMemory<byte> json, DocumentRoot allowed = DocumentRoot.Any, bool isFile = false)
+    public static DocumentSettings Read(string json, DocumentRoot allowed = DocumentRoot.Any, bool isFile = false)
     {
         try
         {

@@ -14,7 +14,7 @@ public static class Prompt
     {
         terminal.Output.Write(question);
         terminal.Output.Flush();
-        string secret = Console.IsInputRedirected || !terminal.IsOfProcess ? terminal.ReadLine() ?? "" : ReadHidden();
+        string secret = Console.IsInputRedirected || !terminal.IsOfProcess ? terminal.Input.ReadLine() ?? "" : ReadHidden();
         terminal.Output.WriteLine();
         terminal.Output.Flush();
         return secret;

@@ -10,29 +10,13 @@ namespace Etcd.CommandLine;
 /// <param name="Output">Its stdout.</param>
 /// <param name="Error">Its stderr.</param>
 /// <param name="Variables">Its environment variables.</param>
-public sealed record Terminal(Stream Input, ByteOutput Output, ByteOutput Error, IReadOnlyDictionary<string, string> Variables)
+public sealed record Terminal(StandardInput Input, ByteOutput Output, ByteOutput Error, IReadOnlyDictionary<string, string> Variables)
 {
-    private LineReader _lines = new(Input);
-
-    /// <summary>Its stdin.</summary>
-    public Stream Input
-    {
-        get;
-        init
-        {
-            field = value;
-            _lines = new LineReader(value);
-        }
-    } = Input;
-
     /// <summary>Its stderr. Lines are not buffered, so a warning appears while the user can still interrupt the command.</summary>
     public ByteOutput Error { get; } = Error.AsStandardError();
 
     /// <summary>Whether this is the process's own terminal, from which single key presses can be read.</summary>
     public bool IsOfProcess { get; private init; }
-
-    /// <summary>Reads exactly one line of stdin; null at the end.</summary>
-    public string? ReadLine() => _lines.ReadLine();
 
     /// <summary>Creates the terminal of this process.</summary>
     public static Terminal OfProcess()
@@ -41,7 +25,7 @@ public sealed record Terminal(Stream Input, ByteOutput Output, ByteOutput Error,
             ShowUnicode();
 
         return new Terminal(
-            new BufferedStream(
+            new StandardInput(
                 IsTerminal(Console.IsInputRedirected) ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0) : Console.OpenStandardInput()),
             new ByteOutput(IsTerminal(Console.IsOutputRedirected) ? new TerminalStream(1) : Console.OpenStandardOutput()) { HasNoReader = FileDescriptorPoll.OutputHasNoReader },
             new ByteOutput(IsTerminal(Console.IsErrorRedirected) ? new TerminalStream(2) : Console.OpenStandardError()),

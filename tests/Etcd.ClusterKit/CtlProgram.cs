@@ -92,7 +92,7 @@ internal abstract class CtlProgram
             using var output = new MemoryStream();
             using var error = new MemoryStream();
             using var stdin = new MemoryStream(Encoding.UTF8.GetBytes(input));
-            var terminal = new Terminal(stdin, new ByteOutput(output), new ByteOutput(error), variables);
+            var terminal = new Terminal(new(stdin), new ByteOutput(output), new ByteOutput(error), variables);
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
             limit.CancelAfter(Patience);
             int exitCode = await program.RunAsync(words, terminal, limit.Token);

@@ -26,7 +26,7 @@ internal static class Ctl
         using var output = new MemoryStream();
         using var error = new MemoryStream();
         using var stdin = new MemoryStream(RawText.Encode(input));
-        var terminal = new Terminal(stdin, new ByteOutput(output), new ByteOutput(error), variables ?? new Dictionary<string, string>());
+        var terminal = new Terminal(new(stdin), new ByteOutput(output), new ByteOutput(error), variables ?? new Dictionary<string, string>());
         int exitCode = await program.RunAsync(arguments, terminal, TestContext.Current.CancellationToken);
         return new CommandResult(exitCode, RawText.Decode(output.ToArray()), RawText.Decode(error.ToArray()));
     }

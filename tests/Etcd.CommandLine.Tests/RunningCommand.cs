@@ -18,7 +18,7 @@ internal sealed class RunningCommand : IAsyncDisposable
     public RunningCommand(params string[] arguments)
     {
         _lines = new StreamReader(_output.Reader.AsStream());
-        var terminal = new Terminal(_input.Reader.AsStream(), new ByteOutput(_output.Writer.AsStream()), new ByteOutput(_error), new Dictionary<string, string>());
+        var terminal = new Terminal(new(_input.Reader.AsStream()), new ByteOutput(_output.Writer.AsStream()), new ByteOutput(_error), new Dictionary<string, string>());
         _running = Task.Run(() => new EtcdctlCommand().RunAsync(arguments, terminal, _ending.Token));
     }
 

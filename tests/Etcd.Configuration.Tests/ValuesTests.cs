@@ -121,5 +121,5 @@ public sealed class ValuesTests
         Assert.Equal("x", Assert.Single(YamlValues.Read(deep)).Value);
     }
 
-    private static IEnumerable<KeyValuePair<string, string?>> Json(string json) => JsonValues.Read(Encoding.UTF8.GetBytes(json));
+    private static IEnumerable<KeyValuePair<string, string?>> Json(string json) => JsonValues.Read(json);
 }

@@ -12,7 +12,7 @@ internal static class Utl
     {
         using var stdout = new MemoryStream();
         using var stderr = new MemoryStream();
-        var terminal = new Terminal(Stream.Null, new ByteOutput(stdout), new ByteOutput(stderr), new Dictionary<string, string>());
+        var terminal = new Terminal(new(Stream.Null), new ByteOutput(stdout), new ByteOutput(stderr), new Dictionary<string, string>());
         int exitCode = await new UtlCommand().RunAsync(arguments, terminal, TestContext.Current.CancellationToken);
         return new CommandResult(exitCode, Encoding.UTF8.GetString(stdout.ToArray()), Encoding.UTF8.GetString(stderr.ToArray()));
     }

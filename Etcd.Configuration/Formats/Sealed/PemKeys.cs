@@ -1,7 +1,7 @@
 using System.Buffers.Text;
 using System.Security.Cryptography;
 using System.Text;
-using Etcd.Configuration.Parsing;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Configuration.Formats;
 
@@ -43,7 +43,7 @@ internal static class PemKeys
         List<RSA> keys = [];
         try
         {
-            string pem = Base64.IsValid(text) ? Encoding.UTF8.GetString(TextDecoding.ToUtf8(Convert.FromBase64String(text)).Span) : text;
+            string pem = Base64.IsValid(text) ? TextInput.FromBase64(text) : text;
             if (kind == "PUBLIC" && pem.Contains("PRIVATE KEY", StringComparison.Ordinal))
                 throw new EtcdConfigurationException($"{origin} has a private key. Use only its public key: openssl pkey -in FILE -pubout");
             // Concatenated files may have a byte order mark or no line end between them.

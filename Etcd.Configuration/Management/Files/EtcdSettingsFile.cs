@@ -1,6 +1,6 @@
-using System.Text;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Parsing;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Configuration;
 
@@ -78,8 +78,7 @@ public static class EtcdSettingsFile
     {
         try
         {
-            ReadOnlyMemory<byte> utf8 = TextDecoding.ToUtf8(content);
-            string text = Encoding.UTF8.GetString(utf8.Span);
+            string text = TextInput.Decode(content.Span) ?? throw new FormatException($"it {TextInput.Refusal}");
             // Probably the output of a failed command. With pruning, it would delete every setting.
             if (string.IsNullOrWhiteSpace(text))
                 throw new FormatException("it is empty");
@@ -90,7 +89,7 @@ public static class EtcdSettingsFile
                 return EnvFile.Read(text);
             DocumentSettings document = format switch
             {
-                EtcdSettingsFormat.Json => JsonValues.Read(utf8, DocumentRoot.Object, isFile: true),
+                EtcdSettingsFormat.Json => JsonValues.Read(text, DocumentRoot.Object, isFile: true),
                 EtcdSettingsFormat.Yaml => YamlValues.Read(text, DocumentRoot.Object, isFile: true),
                 _ => throw new ArgumentOutOfRangeException(nameof(format)),
             };

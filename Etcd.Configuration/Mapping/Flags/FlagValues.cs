@@ -1,4 +1,3 @@
-using System.Text;
 using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration.Mapping;
@@ -48,7 +47,7 @@ internal static class FlagValues
         if (ParseSwitch(value) is { } on)
             return [new(name, on.ToString())];
         return value.TrimStart().StartsWith('{')
-            ? JsonValues.Read(Encoding.UTF8.GetBytes(value)).SelectMany(s => Read(SettingName.Join(name, s.Key), s.Value))
+            ? JsonValues.Read(value).SelectMany(s => Read(SettingName.Join(name, s.Key), s.Value))
             : throw new FormatException($"the feature flag '{name}' must be true, false, on, off, yes, no, 1, 0 or a JSON object");
     }
 

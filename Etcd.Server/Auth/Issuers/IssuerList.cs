@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Auth.Issuers;
 
@@ -16,9 +17,8 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
     public static IssuerList None { get; } = new([]);
 
     /// <summary>Reads a file, or decodes its contents after "base64:".</summary>
-    public static string ReadText(string source) => source.StartsWith(Base64, StringComparison.Ordinal)
-        ? Encoding.UTF8.GetString(Convert.FromBase64String(source[Base64.Length..])).TrimStart('\uFEFF')
-        : File.ReadAllText(source);
+    public static string ReadText(string source) =>
+        source.StartsWith(Base64, StringComparison.Ordinal) ? TextInput.FromBase64(source[Base64.Length..]) : File.ReadAllText(source);
 
     /// <summary>Serializes the list. Lists with equal contents give equal text.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);

@@ -1,4 +1,3 @@
-using System.Text;
 using Etcd.Server.Auth;
 using Etcd.Server.Auth.Issuers;
 using Etcd.Server.Primitives;
@@ -10,8 +9,6 @@ namespace Etcd.Server.Hosting.Flags;
 internal static class BootstrapFlags
 {
     private const int JoinSecretCharsMin = 16;
-
-    private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: true, throwOnInvalidBytes: true);
 
     /// <summary>Returns the options with the contents of the secrets' files.</summary>
     /// <exception cref="FlagException">A check failed.</exception>
@@ -62,12 +59,8 @@ internal static class BootstrapFlags
     {
         try
         {
-            return new Secret(File.ReadAllText(path, StrictUtf8).TrimEnd('\r', '\n'));
-        }
-        catch (DecoderFallbackException)
-        {
-            // The exception's message would quote the content.
-            throw new FlagException($"--{flag}: {path} is not UTF-8 text");
+            string text = TextInput.Decode(File.ReadAllBytes(path)) ?? throw new FlagException($"--{flag}: {path} {TextInput.Refusal}");
+            return new Secret(text.TrimEnd('\r', '\n'));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using System.Text.RegularExpressions;
 using Etcd.Server.Primitives;
 
@@ -92,9 +91,7 @@ internal sealed class SignInFlags
         var authorities = new X509Certificate2Collection();
         try
         {
-            authorities.ImportFromPem(file.Split(':', 2) is ["base64", var data]
-                ? Encoding.UTF8.GetString(Convert.FromBase64String(data)).TrimStart('\uFEFF')
-                : File.ReadAllText(file));
+            authorities.ImportFromPem(file.Split(':', 2) is ["base64", var data] ? TextInput.FromBase64(data) : File.ReadAllText(file));
         }
         catch (FormatException)
         {

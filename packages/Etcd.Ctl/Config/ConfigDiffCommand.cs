@@ -26,7 +26,7 @@ internal sealed class ConfigDiffCommand : ConfigCommand
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
-        IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
+        IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
         // A file without settings may not prune, but it can be compared. A copy is no longer a file.
         if (settings.Values.All(value => value is null))
             settings = new Dictionary<string, string?>(settings);

@@ -44,7 +44,7 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         if (call.Has(_unchangedSince) && call.Get(_unchangedSince) <= 0)
             throw new CommandFailedException(ExitCodes.BadArguments, "--if-unchanged-since needs a positive revision");
 
-        IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
+        IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
         return await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);
     }
 

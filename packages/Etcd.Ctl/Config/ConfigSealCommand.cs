@@ -1,8 +1,8 @@
-using System.Text;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Ctl.Config;
 
@@ -34,14 +34,14 @@ internal sealed class ConfigSealCommand : ConsoleCommand
           etcdctl config seal ConnectionStrings:Db --public-key orders.pem < value.txt
         """;
 
-    public override async Task RunAsync(Invocation call, CancellationToken cancellation)
+    public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments is not [string name] || !call.Has(_publicKey))
             throw new CommandFailedException(ExitCodes.BadArguments, "expected: config seal <name> --public-key <file>, with the value on standard input");
         try
         {
             var key = EtcdSealingKey.Read(call.Get(_publicKey));
-            string input = await ReadAsync(call.Terminal, cancellation);
+            string input = Read(call.Terminal);
             string value = call.Has(_resealWith) ? EtcdSealingKey.Open(name, input, call.Get(_resealWith))
                 : call.Get(_keepWhitespace) ? input
                 : WithoutLineEnd(input);
@@ -58,6 +58,8 @@ internal sealed class ConfigSealCommand : ConsoleCommand
         {
             throw new CommandFailedException(ExitCodes.Error, e.Message, e);
         }
+
+        return Task.CompletedTask;
     }
 
     // cmd's echo also passes the space before a pipe.
@@ -68,13 +70,12 @@ internal sealed class ConfigSealCommand : ConsoleCommand
             : throw new EtcdConfigurationException("The value starts or ends with whitespace. Remove it, or pass --keep-whitespace.");
     }
 
-    private static async Task<string> ReadAsync(Terminal terminal, CancellationToken cancellation)
+    private static string Read(Terminal terminal)
     {
         if (terminal.IsOfProcess && !Console.IsInputRedirected)
             return Prompt.AskSecret(terminal with { Output = terminal.Error }, "Value: ");
 
-        using var reader = new StreamReader(terminal.Input, Encoding.UTF8, leaveOpen: true);
-        string text = await reader.ReadToEndAsync(cancellation);
-        return text.AsSpan().ContainsAny('\0', '\uFFFD') ? throw new EtcdConfigurationException("The value is not UTF-8 text.") : text;
+        string? text = TextInput.Decode(terminal.Input.ReadToEnd());
+        return text?.Contains('\0', StringComparison.Ordinal) == false ? text : throw new EtcdConfigurationException($"The value {TextInput.Refusal}.");
     }
 }

@@ -37,7 +37,7 @@ internal sealed class ConfigSeedCommand : ConfigCommand
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
-        IReadOnlyDictionary<string, string?> settings = await SettingsFiles.ReadAsync(call, _format, cancellation);
+        IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
         string comment = call.Has(_comment) ? call.Get(_comment)
             : $"Seed from {(call.Arguments[1] == "-" ? "standard input" : Path.GetFileName(call.Arguments[1]))}";
         ChangeOutput.Warn(call, await store.ReviewSealedSeedAsync(settings, cancellation));

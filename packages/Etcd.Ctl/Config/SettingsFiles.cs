@@ -14,16 +14,11 @@ internal static class SettingsFiles
     public static EtcdSettingsFormat ParseFormat(string name) =>
         EtcdSettingsFile.FormatOf("." + name) ?? throw new CommandFailedException(ExitCodes.BadArguments, "--format must be json, yaml or env");
 
-    public static async Task<IReadOnlyDictionary<string, string?>> ReadAsync(Invocation call, Flag<string> flag, CancellationToken cancellation)
+    public static IReadOnlyDictionary<string, string?> Read(Invocation call, Flag<string> flag)
     {
         string path = call.Arguments[1];
         EtcdSettingsFormat format = call.Has(flag) ? ParseFormat(call.Get(flag)) : EtcdSettingsFile.FormatOf(path)
             ?? throw new CommandFailedException(ExitCodes.BadArguments, $"the file '{path}' is not .json, .yaml or .env; set --format");
-        if (path != "-")
-            return EtcdSettingsFile.Read(path, format);
-
-        using var content = new MemoryStream();
-        await call.Terminal.Input.CopyToAsync(content, cancellation);
-        return EtcdSettingsFile.Parse(content.ToArray(), format);
+        return path == "-" ? EtcdSettingsFile.Parse(call.Terminal.Input.ReadToEnd(), format) : EtcdSettingsFile.Read(path, format);
     }
 }

@@ -71,7 +71,7 @@ internal sealed class PutCommand : ClientCommand
 
     private static ByteString ReadValue(Terminal terminal)
     {
-        var value = ByteString.FromStream(terminal.Input);
+        var value = ByteString.CopyFrom(terminal.Input.ReadToEnd());
         return value.Length > 0 ? value : throw new CommandFailedException(ExitCodes.BadArguments, ArgumentsMissing);
     }
 

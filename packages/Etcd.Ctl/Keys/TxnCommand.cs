@@ -73,7 +73,7 @@ internal sealed class TxnCommand : ClientCommand
     {
         while (true)
         {
-            string line = terminal.ReadLine() ?? throw new CommandFailedException(ExitCodes.InvalidInput, "EOF");
+            string line = terminal.Input.ReadLine() ?? throw new CommandFailedException(ExitCodes.InvalidInput, "EOF");
             line = line.Trim();
             if (line.Length == 0)
                 yield break;
@@ -89,7 +89,7 @@ internal sealed class TxnCommand : ClientCommand
             throw new CommandFailedException(ExitCodes.InvalidInput, $"invalid txn compare request: {line}");
 
         // A value that is missing must not be taken from the lines that follow.
-        Terminal withoutInput = terminal with { Input = Stream.Null };
+        Terminal withoutInput = terminal with { Input = new StandardInput(Stream.Null) };
         string[] arguments = [.. words.Skip(1)];
         try
         {

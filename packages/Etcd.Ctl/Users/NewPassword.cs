@@ -10,7 +10,7 @@ internal static class NewPassword
     public static string Read(Terminal terminal, string user, bool isInteractive)
     {
         if (!isInteractive)
-            return terminal.ReadLine() ?? "";
+            return terminal.Input.ReadLine() ?? "";
 
         string password = Prompt.AskSecret(terminal, $"Password of {user}: ");
         if (password.Length == 0)

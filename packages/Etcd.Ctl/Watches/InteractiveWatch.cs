@@ -38,7 +38,7 @@ internal sealed class InteractiveWatch(ServerConnection server, Terminal termina
     private async Task<string?> ReadLineAsync(List<Task> shown)
     {
         // A read of stdin blocks its thread.
-        Task<string?> line = Task.Run(terminal.ReadLine, CancellationToken.None);
+        Task<string?> line = Task.Run(terminal.Input.ReadLine, CancellationToken.None);
         while (await Task.WhenAny([line, .. shown]) is var ended && ended != line)
         {
             shown.Remove(ended);

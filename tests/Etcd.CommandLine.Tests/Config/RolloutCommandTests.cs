@@ -121,7 +121,7 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         await RunAsync(0, Import);
         await RunAsync(0, "put app/Limit 0");
         using MemoryStream file = new("Limit=2"u8.ToArray()), screen = new();
-        var terminal = new Terminal(file, new ByteOutput(screen), new ByteOutput(screen), new Dictionary<string, string>());
+        var terminal = new Terminal(new(file), new ByteOutput(screen), new ByteOutput(screen), new Dictionary<string, string>());
 
         await new EtcdctlCommand().RunAsync(["--endpoints", _member.Endpoint, .. Import.Split(' ')], terminal, TestContext.Current.CancellationToken);
 

@@ -109,7 +109,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         var output = new ByteOutput(Stream.Null) { HasNoReader = InterruptAtFirstLine };
         int exitCode = await new EtcdctlCommand().RunAsync(
             [$"--endpoints={_member.Url}", "restore", _temp.File("old.db"), "--backup", _temp.File("saved.db")],
-            new Terminal(Stream.Null, output, new ByteOutput(error), new Dictionary<string, string>()),
+            new Terminal(new(Stream.Null), output, new ByteOutput(error), new Dictionary<string, string>()),
             interruption.Token);
 
         Assert.Equal((ExitCodes.Interrupted, "Error: interrupted; nothing was changed\n"), (exitCode, RawText.Decode(error.ToArray())));
@@ -310,7 +310,7 @@ public sealed class RestoreCommandTests : IAsyncLifetime
         var output = new ByteOutput(Stream.Null) { HasNoReader = PauseBeforeSwitch };
         Task<int> restore = new EtcdctlCommand().RunAsync(
             [$"--endpoints={proxy.Url}", "restore", "--archive", Archive, "--to", "2", .. flags],
-            new Terminal(Stream.Null, output, new ByteOutput(error), new Dictionary<string, string>()),
+            new Terminal(new(Stream.Null), output, new ByteOutput(error), new Dictionary<string, string>()),
             token);
 
         Assert.True(await paused.WaitAsync(Patience, token));

@@ -223,10 +223,10 @@ public abstract class MappingSuite : ConfigurationSuite
     }
 
     [Theory]
-    [InlineData(EtcdValueFormat.Raw, new byte[] { 0xff, 0xfe }, "the value is not UTF-8")]
-    [InlineData(EtcdValueFormat.Raw, new byte[] { 0xff, 0xfe, 0x00, 0xd8 }, "the value is not UTF-16, though its byte order mark says so")]
+    [InlineData(EtcdValueFormat.Raw, new byte[] { 0x61, 0xc3 }, "the value is neither UTF-8 nor UTF-16 with a byte order mark")]
+    [InlineData(EtcdValueFormat.Raw, new byte[] { 0xff, 0xfe, 0x00, 0xd8 }, "the value is neither UTF-8 nor UTF-16 with a byte order mark")]
     [InlineData(EtcdValueFormat.Json, new byte[] { 0x7b, 0x78 }, "it is not valid JSON at line 1, byte 2")]
-    [InlineData(EtcdValueFormat.Json, new byte[] { 0x22, 0xff, 0x22 }, "the value is not UTF-8")]
+    [InlineData(EtcdValueFormat.Json, new byte[] { 0x22, 0xff, 0x22 }, "the value is neither UTF-8 nor UTF-16 with a byte order mark")]
     [InlineData(EtcdValueFormat.Yaml, new byte[] { 0x5b, 0x78 }, "it is not valid YAML at line")]
     public async Task A_value_that_cannot_be_read_is_named_and_not_shown(EtcdValueFormat format, byte[] value, string why)
     {

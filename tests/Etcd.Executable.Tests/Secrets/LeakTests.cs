@@ -180,7 +180,7 @@ public sealed partial class LeakTests : IDisposable
     {
         using var output = new MemoryStream();
         using var error = new MemoryStream();
-        var terminal = new Terminal(Stream.Null, new ByteOutput(output), new ByteOutput(error), variables ?? []);
+        var terminal = new Terminal(new(Stream.Null), new ByteOutput(output), new ByteOutput(error), variables ?? []);
         int exitCode = await program.RunAsync(arguments, terminal, Cancel).WaitAsync(Patience, Cancel);
         var result = new CommandResult(exitCode, Encoding.UTF8.GetString(output.ToArray()), Encoding.UTF8.GetString(error.ToArray()));
         _secretMarkers.Search($"the output of {program.Name}", result.Output);

@@ -120,7 +120,7 @@ public sealed partial class SealingTests : IDisposable
     private async Task<string> EtcdctlAsync(string[] arguments, string input = "", int exitCode = 0)
     {
         using MemoryStream given = new(Encoding.UTF8.GetBytes(input)), output = new();
-        var terminal = new Terminal(given, new ByteOutput(output), new ByteOutput(output), new Dictionary<string, string>());
+        var terminal = new Terminal(new(given), new ByteOutput(output), new ByteOutput(output), new Dictionary<string, string>());
         int actual = await new EtcdctlCommand().RunAsync(arguments, terminal, Cancel);
         string text = Encoding.UTF8.GetString(output.ToArray());
         Assert.True(actual == exitCode, $"{string.Join(' ', arguments)} exited with {actual}: {text}");

@@ -19,7 +19,7 @@ public sealed class BootstrapFlagsTests
 
     [Theory]
     [InlineData("\r\n", "1 to 72 bytes")]
-    [InlineData("päss", "is not UTF-8 text")]
+    [InlineData("päss", "is neither UTF-8 nor UTF-16 with a byte order mark")]
     public void An_unusable_password_file_is_refused(string text, string error) =>
         Assert.EndsWith(error, Assert.Throws<FlagException>(() => FromFile(Encoding.Latin1.GetBytes(text))).Message, StringComparison.Ordinal);
 
