@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Completion;
@@ -41,8 +40,7 @@ internal sealed class EtcdctlCommand : ProgramCommand
             new VersionCommand(Name, CommandGroups.Utility), new OptionsCommand(CommandGroups.Utility), new CompletionCommand(Name, CommandGroups.Utility),
             new HelpCommand(CommandGroups.Utility),
         ];
-        foreach (ConsoleCommand command in all)
-            Add((Command)command);
+        Add(all);
     }
 
     /// <summary>The flags of all commands.</summary>

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Completion;
@@ -28,12 +27,7 @@ internal sealed class UtlCommand : ProgramCommand
     {
         ShowsOnlyUsage = true;
         RepeatsErrors = true;
-        foreach (Option flag in new Option[] { _timeout, _writeOut })
-        {
-            flag.Recursive = true;
-            Add(flag);
-        }
-
+        Add(_timeout, _writeOut);
         ConsoleCommand[] all =
         [
             new ParentCommand(
@@ -48,8 +42,7 @@ internal sealed class UtlCommand : ProgramCommand
             new CompletionCommand(Name),
             new HelpCommand(),
         ];
-        foreach (ConsoleCommand command in all)
-            Add((Command)command);
+        Add(all);
     }
 
     /// <summary>How long a command waits for files that are in use.</summary>

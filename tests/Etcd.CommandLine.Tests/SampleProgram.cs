@@ -15,8 +15,6 @@ internal sealed class SampleProgram : ProgramCommand
     {
         VariablePrefix = "SAMPLE";
         OtherVariables = ["SAMPLE_API"];
-        _timeout.Recursive = true;
-        _places.Recursive = true;
         Add(_timeout);
         Add(_places);
         Add(new ShowCommand(this));

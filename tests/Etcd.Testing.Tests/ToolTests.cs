@@ -36,7 +36,7 @@ public sealed class ToolTests
         string[] notices = Directory.GetFiles(Path.Combine(folder, "tools"), ThirdPartyNotices.FileName, SearchOption.AllDirectories);
         Assert.Equal(2, notices.Length);
         Assert.All(notices, file => Assert.Contains(
-            "Permission is hereby granted", new ThirdPartyNotices(File.ReadAllText(file)).Of("System.CommandLine"), StringComparison.Ordinal));
+            "Permission is hereby granted", new ThirdPartyNotices(File.ReadAllText(file)).Of("YamlDotNet"), StringComparison.Ordinal));
 
         await using EtcdTestServer server = await EtcdTestServer.StartAsync(cancellationToken: Token);
         string[] access = ["--endpoints", server.Url];

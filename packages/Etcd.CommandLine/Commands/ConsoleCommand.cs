@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Etcd.CommandLine.Parsing;
 
 namespace Etcd.CommandLine.Commands;
@@ -15,24 +14,39 @@ namespace Etcd.CommandLine.Commands;
 /// }
 /// </code>
 /// </example>
-public abstract class ConsoleCommand : Command
+public abstract class ConsoleCommand
 {
-    // The catch-all argument in which System.CommandLine collects everything that is not a flag.
-    private readonly Argument<string[]> _arguments = new("arguments") { Arity = ArgumentArity.ZeroOrMore, DefaultValueFactory = _ => [] };
+    private readonly List<IFlag> _flags = [];
+    private readonly List<ConsoleCommand> _subcommands = [];
 
     /// <summary>Creates a command.</summary>
     /// <param name="usage">Its name and arguments: <c>get [options] &lt;key&gt; [range_end]</c>.</param>
     /// <param name="summary">One line for the list of commands.</param>
     /// <param name="group">Its section in the list of commands; null for a subcommand.</param>
     protected ConsoleCommand(string usage, string summary, CommandGroup? group = null)
-        : base(usage.Split(' ')[0], summary)
     {
+        Name = usage.Split(' ')[0];
         Usage = usage;
+        Summary = summary;
         Group = group;
-        Add(_arguments);
         Help = Flag.Switch("help", $"help for {Name}", 'h');
         Add(Help);
     }
+
+    /// <summary>The word that calls it.</summary>
+    public string Name { get; }
+
+    /// <summary>One line for the list of commands.</summary>
+    public string Summary { get; }
+
+    /// <summary>The command above this one; null for a program.</summary>
+    public ConsoleCommand? Parent { get; private set; }
+
+    /// <summary>The commands below this one.</summary>
+    public IReadOnlyList<ConsoleCommand> Subcommands => _subcommands;
+
+    /// <summary>Its own flags. Those of a program apply to all of its commands.</summary>
+    public IReadOnlyList<IFlag> OwnFlags => _flags;
 
     /// <summary>The usage line: the name and the arguments.</summary>
     public string Usage { get; }
@@ -65,15 +79,25 @@ public abstract class ConsoleCommand : Command
     /// <summary>The <c>--help</c> flag.</summary>
     internal Flag<bool> Help { get; }
 
-    /// <summary>Its own flags.</summary>
-    internal IEnumerable<IFlag> OwnFlags => Options.OfType<IFlag>();
-
     /// <summary>Its flags and the program's.</summary>
     internal IReadOnlyList<IFlag> AllFlags =>
         [.. OwnFlags, .. Path.Take(1).Where(p => p != this).SelectMany(p => p.OwnFlags).Where(f => f.LongName != Help.LongName)];
 
     /// <summary>The program, the commands above this one, and this one.</summary>
-    internal IEnumerable<ConsoleCommand> Path => [.. Parents.OfType<ConsoleCommand>().SelectMany(p => p.Path), this];
+    internal IEnumerable<ConsoleCommand> Path => [.. Parent?.Path ?? [], this];
+
+    /// <summary>Adds flags.</summary>
+    public void Add(params IEnumerable<IFlag> flags) => _flags.AddRange(flags);
+
+    /// <summary>Adds commands below this one.</summary>
+    public void Add(params IEnumerable<ConsoleCommand> commands)
+    {
+        foreach (ConsoleCommand command in commands)
+        {
+            command.Parent = this;
+            _subcommands.Add(command);
+        }
+    }
 
     /// <summary>Runs the command.</summary>
     /// <param name="call">The parsed command line.</param>
@@ -90,6 +114,4 @@ public abstract class ConsoleCommand : Command
         (IReadOnlyList<GivenFlag> given, IReadOnlyList<string> arguments, int? beforeSeparator) = FlagReader.Read(AllFlags, input);
         return new Invocation(this, given, arguments, terminal) { BeforeSeparator = beforeSeparator };
     }
-
-    internal string[] ArgumentsOf(ParseResult values) => values.GetValue(_arguments) ?? [];
 }

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Etcd.CommandLine.Parsing;
 using Etcd.Server.Primitives;
 
@@ -7,19 +6,12 @@ namespace Etcd.CommandLine.Commands;
 /// <summary>A parsed command line: the command, its flags and arguments, and its terminal.</summary>
 public sealed class Invocation
 {
-    private static readonly ParserConfiguration Plain = new() { EnablePosixBundling = false, ResponseFileTokenReplacer = null };
-
-    private readonly ParseResult _values;
-
     internal Invocation(ConsoleCommand command, IReadOnlyList<GivenFlag> given, IReadOnlyList<string> arguments, Terminal terminal)
     {
         Command = command;
         Given = given;
         Terminal = terminal;
-        ConsoleCommand[] path = [.. command.Path];
-        IEnumerable<GivenFlag> counting = given.Where((g, i) => g.Flag.IsList || !given.Skip(i + 1).Any(later => later.Flag == g.Flag));
-        _values = path[0].Parse([.. path.Skip(1).Select(c => c.Name), .. counting.SelectMany(g => g.Tokens), "--", .. arguments], Plain);
-        Arguments = command.ArgumentsOf(_values);
+        Arguments = arguments;
     }
 
     /// <summary>The command.</summary>
@@ -46,14 +38,16 @@ public sealed class Invocation
     internal int? BeforeSeparator { get; init; }
 
     /// <summary>The value of a flag.</summary>
-    public T Get<T>(Flag<T> flag) => _values.GetValue(flag)!;
+    public T Get<T>(Flag<T> flag)
+        where T : notnull =>
+        Given.Where(g => g.Flag == flag).Select(g => (T)g.Value).DefaultIfEmpty(flag.Default).Aggregate(flag.Merge);
 
     /// <summary>The value of a flag as it was given, or its default, with secrets and URL credentials masked.</summary>
     public string TextOf(IFlag flag) => Redaction.OfValue(TextsOf(flag).LastOrDefault() ?? flag.DefaultText);
 
     /// <summary>Each value of a repeatable flag as it was given, with secrets masked.</summary>
     public IEnumerable<string> TextsOf(IFlag flag) =>
-        Given.Where(g => g.Flag == flag).Select(g => flag.IsSecret ? Redaction.Mask : g.Value);
+        Given.Where(g => g.Flag == flag).Select(g => flag.IsSecret ? Redaction.Mask : g.Text);
 
     /// <summary>Whether the command line or an environment variable has the flag.</summary>
     public bool Has(IFlag flag) => Given.Any(g => g.Flag == flag);

@@ -1,5 +1,3 @@
-using System.CommandLine;
-
 namespace Etcd.CommandLine.Commands;
 
 /// <summary>A command that only has subcommands, such as lease in <c>lease grant</c>. By itself it shows its help.</summary>
@@ -11,11 +9,7 @@ public sealed class ParentCommand : ConsoleCommand
     /// <param name="group">Its section in the list of commands.</param>
     /// <param name="commands">The subcommands.</param>
     public ParentCommand(string usage, string summary, CommandGroup? group, params IEnumerable<ConsoleCommand> commands)
-        : base(usage, summary, group)
-    {
-        foreach (ConsoleCommand command in commands)
-            Add((Command)command);
-    }
+        : base(usage, summary, group) => Add(commands);
 
     /// <summary>Whether a mistyped subcommand is an error. etcd's tools show the help and exit with 0, which a pipeline takes for success.</summary>
     public bool RejectsUnknownCommands { get; init; }

@@ -58,7 +58,7 @@ internal static class ShellCompletions
 
         return
         [
-            .. command.Subcommands.OfType<ConsoleCommand>().OrderBy(c => c.Name, StringComparer.Ordinal).Select(c => (c.Name, c.Description ?? "")),
+            .. command.Subcommands.OrderBy(c => c.Name, StringComparer.Ordinal).Select(c => (c.Name, c.Summary)),
             .. command.ArgumentChoices.Select(c => (c, "")),
         ];
     }

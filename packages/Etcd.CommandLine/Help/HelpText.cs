@@ -11,7 +11,7 @@ public static class HelpText
     /// <summary>The whole help: what the command does, and how it is used.</summary>
     public static string Of(ConsoleCommand command, ProgramCommand program)
     {
-        string what = program.ShowsOnlyUsage ? "" : (command.Details ?? command.Description)!.TrimEnd() + "\n\n";
+        string what = program.ShowsOnlyUsage ? "" : (command.Details ?? command.Summary).TrimEnd() + "\n\n";
         return $"{what}{UsageOf(command, program)}{(program.HelpFooter is { } end ? end + "\n" : "")}";
     }
 
@@ -26,12 +26,9 @@ public static class HelpText
             text.Append($"\n  {parents}{command.Usage}{(command.NamesFlagsInUsage && !command.Usage.Contains("[flags]", StringComparison.Ordinal) ? " [flags]" : "")}");
         }
 
-        ConsoleCommand[] below = [.. command.Subcommands.OfType<ConsoleCommand>().Where(c => !c.Hidden).OrderBy(c => c.Name, StringComparer.Ordinal)];
+        ConsoleCommand[] below = [.. command.Subcommands.OrderBy(c => c.Name, StringComparer.Ordinal)];
         if (below.Length > 0)
             text.Append($"\n  {path} [command]");
-
-        if (command.Aliases.Count > 0)
-            text.Append($"\n\nAliases:\n  {string.Join(", ", command.Aliases.Prepend(command.Name))}");
 
         AppendCommands(text, below, command == program ? program.Groups : []);
         AppendFlags(text, "Flags", command.OwnFlags.Where(f => command != program || (program.ListsOwnFlags && f != program.Help)));
@@ -51,7 +48,7 @@ public static class HelpText
         {
             text.Append("\n\n").Append(group.Title);
             foreach (ConsoleCommand command in commands.Where(c => groups.Count == 0 || c.Group == group))
-                text.Append($"\n  {command.Name.PadRight(width)} {command.Description}");
+                text.Append($"\n  {command.Name.PadRight(width)} {command.Summary}");
         }
     }
 

@@ -71,11 +71,10 @@ internal static class CommandSearch
 
     private static ConsoleCommand? Match(ConsoleCommand command, string word)
     {
-        ConsoleCommand[] all = [.. command.Subcommands.OfType<ConsoleCommand>()];
-        if (all.FirstOrDefault(c => c.Name == word || c.Aliases.Contains(word)) is { } exact)
+        if (command.Subcommands.FirstOrDefault(c => c.Name == word) is { } exact)
             return exact;
 
-        return all.Where(c => c.Name.StartsWith(word, StringComparison.Ordinal)).Take(2).ToArray() is [var single] ? single : null;
+        return command.Subcommands.Where(c => c.Name.StartsWith(word, StringComparison.Ordinal)).Take(2).ToArray() is [var single] ? single : null;
     }
 
     private static string Propose(ConsoleCommand parent, string word)

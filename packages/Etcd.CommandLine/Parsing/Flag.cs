@@ -1,30 +1,29 @@
-using System.CommandLine;
 using Etcd.CommandLine.Output;
 using Etcd.Server.Primitives;
 
 namespace Etcd.CommandLine.Parsing;
 
 /// <summary>A flag of a command, with its value's type.</summary>
-public sealed class Flag<T> : Option<T>, IFlag
+public sealed class Flag<T> : IFlag
+    where T : notnull
 {
     private readonly Func<string, T> _parse;
 
     internal Flag(string name, string description, string valueName, T value, string defaultText, Func<string, T> parse)
-        : base("--" + name)
     {
         _parse = parse;
         LongName = name;
         ValueName = valueName;
         DefaultText = defaultText;
         Description = description;
-        Arity = ArgumentArity.ExactlyOne;
-        AllowMultipleArgumentsPerToken = false;
-        DefaultValueFactory = _ => value;
-        CustomParser = result => parse(result.Tokens[^1].Value);
+        Default = value;
     }
 
     /// <inheritdoc/>
     public string LongName { get; }
+
+    /// <summary>The name as users type it, with its dashes.</summary>
+    public string Name => "--" + LongName;
 
     /// <inheritdoc/>
     public char? Letter { get; init; }
@@ -38,10 +37,16 @@ public sealed class Flag<T> : Option<T>, IFlag
     /// <inheritdoc/>
     public IReadOnlyList<string> Choices { get; init; } = [];
 
-    string IFlag.Description => Description!;
+    /// <inheritdoc/>
+    public string Description { get; }
+
+    internal T Default { get; }
+
+    /// <summary>Combines two values of a flag that is given twice. By default, the last one wins.</summary>
+    internal Func<T, T, T> Merge { get; init; } = static (_, last) => last;
 
     /// <inheritdoc/>
-    public void Check(string value) => _parse(value);
+    public object Parse(string text) => _parse(text);
 }
 
 /// <summary>Creates flags.</summary>
@@ -76,9 +81,5 @@ public static class Flag
 
     /// <summary>Creates a flag with texts, separated by commas or given one by one.</summary>
     public static Flag<IReadOnlyList<string>> Texts(string name, string description, params IReadOnlyList<string> value) =>
-        new(name, description, "strings", value, $"[{string.Join(',', value)}]", CommaList.Parse)
-        {
-            Arity = ArgumentArity.OneOrMore,
-            CustomParser = result => [.. result.Tokens.SelectMany(t => CommaList.Parse(t.Value))],
-        };
+        new(name, description, "strings", value, $"[{string.Join(',', value)}]", CommaList.Parse) { Merge = static (first, next) => [.. first, .. next] };
 }

@@ -6,7 +6,7 @@ namespace Etcd.CommandLine.Parsing;
 /// <summary>
 /// Reads arguments by the rules of Go's pflag, which etcd's tools follow: flags stand anywhere before <c>--</c>, as <c>--flag=value</c>,
 /// <c>--flag value</c>, <c>-f value</c>, <c>-fvalue</c> or <c>-f=value</c>; switches take a value only after <c>=</c>; <c>-ab</c> is <c>-a -b</c>.
-/// System.CommandLine has other rules, so it gets the result in a form that means the same to both.
+/// .NET's parsers have other rules, and scripts match pflag's error texts.
 /// </summary>
 internal sealed class FlagReader
 {
@@ -97,14 +97,12 @@ internal sealed class FlagReader
 
         try
         {
-            flag.Check(value);
+            _given.Add(new GivenFlag(flag, value));
         }
         catch (FormatException e)
         {
             string name = flag.Letter is { } letter ? $"-{letter}, --{flag.LongName}" : $"--{flag.LongName}";
             throw new UsageException($"invalid argument {GoText.Quote(Redaction.OfValue(value))} for {GoText.Quote(name)} flag: {e.Message}");
         }
-
-        _given.Add(new GivenFlag(flag, value));
     }
 }

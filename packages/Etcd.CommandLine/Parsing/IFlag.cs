@@ -30,7 +30,7 @@ public interface IFlag
     /// <summary>Whether its value must never be shown.</summary>
     bool IsSecret => this is Flag<SecretValue>;
 
-    /// <summary>Validates a value.</summary>
+    /// <summary>Parses a value.</summary>
     /// <exception cref="FormatException">The value is invalid; the message says why, in Go's wording.</exception>
-    void Check(string value);
+    object Parse(string text);
 }

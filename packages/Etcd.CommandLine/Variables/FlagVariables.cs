@@ -35,9 +35,9 @@ internal static class FlagVariables
                 ToolLog.WriteOfVariable(call.Terminal.Error, "fatal", Conflict, name);
                 throw new CommandFailedException(ExitCodes.Error);
             }
-            else if (value.Length > 0 && IsUsable(flag, name, value, call.Terminal))
+            else if (value.Length > 0 && Parse(flag, name, value, call.Terminal) is { } parsed)
             {
-                given.Add(new GivenFlag(flag, value) { Variable = name });
+                given.Add(parsed);
             }
         }
 
@@ -45,17 +45,16 @@ internal static class FlagVariables
     }
 
     // etcd's tools silently continue with the default if a variable is invalid.
-    private static bool IsUsable(IFlag flag, string name, string value, Terminal terminal)
+    private static GivenFlag? Parse(IFlag flag, string name, string value, Terminal terminal)
     {
         try
         {
-            flag.Check(value);
-            return true;
+            return new GivenFlag(flag, value) { Variable = name };
         }
         catch (FormatException e)
         {
             ToolLog.WriteOfVariable(terminal.Error, "warn", $"ignored an environment variable with an invalid value: {e.Message}", name);
-            return false;
+            return null;
         }
     }
 }

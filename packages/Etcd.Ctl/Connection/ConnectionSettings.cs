@@ -115,7 +115,7 @@ internal sealed class ConnectionSettings
     };
 
     /// <summary>In etcd's etcdctl, a timeout of zero has already expired, but these commands do not apply it.</summary>
-    private static TimeSpan ZeroTimeoutOf(ConsoleCommand command) => (command.Parents.FirstOrDefault()?.Name, command.Name)
+    private static TimeSpan ZeroTimeoutOf(ConsoleCommand command) => (command.Parent?.Name, command.Name)
         is (_, "lock" or "elect" or "watch" or "txn" or "make-mirror") or ("user" or "role", _) or ("lease", "list" or "timetolive" or "keep-alive")
         ? Timeout.InfiniteTimeSpan
         : TimeSpan.FromTicks(1);

@@ -1,4 +1,3 @@
-using System.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 
@@ -36,18 +35,12 @@ internal sealed class GlobalFlags
     /// <summary>Adds them to the program.</summary>
     public GlobalFlags(ProgramCommand program)
     {
-        Option[] all =
+        All =
         [
             Endpoints, Debug, WriteOut, Hex, DialTimeout, CommandTimeout, KeepAliveTime, KeepAliveTimeout, MaxRequestBytes, MaxReceiveBytes, InsecureTransport,
             InsecureDiscovery, SkipVerify, Certificate, Key, Authorities, AuthoritiesData, Token, User, Password, TokenFile, DiscoveryDomain, DiscoveryName,
         ];
-        foreach (Option flag in all)
-        {
-            flag.Recursive = true;
-            program.Add(flag);
-        }
-
-        All = [.. all.Cast<IFlag>()];
+        program.Add(All);
     }
 
     /// <summary>All of them.</summary>

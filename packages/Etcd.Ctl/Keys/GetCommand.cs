@@ -35,13 +35,9 @@ internal sealed class GetCommand : ClientCommand
     public GetCommand()
         : base("get [options] <key> [range_end]", "Reads a key or a range of keys", CommandGroups.Keys)
     {
-        System.CommandLine.Option[] flags =
-        [
+        Add(
             _consistency, _order, _sortBy, _limit, _prefix, _fromKey, _revision, _keysOnly, _countOnly, _valueOnly, _minCreate, _maxCreate, _minModify, _maxModify,
-            _stream,
-        ];
-        foreach (System.CommandLine.Option flag in flags)
-            Add(flag);
+            _stream);
     }
 
     /// <summary>Makes the request that the arguments ask for.</summary>

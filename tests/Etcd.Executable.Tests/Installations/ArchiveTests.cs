@@ -35,7 +35,7 @@ public sealed partial class ArchiveTests(ServerArchive archive) : IClassFixture<
     [Theory]
     [InlineData("etcd", "YamlDotNet")]
     [InlineData("etcdctl", "Polly.Core")]
-    [InlineData("etcdutl", "System.CommandLine")]
+    [InlineData("etcdutl", "Google.Protobuf")]
     public async Task Tarball_contains_the_library_and_runtime_licenses(string program, string library)
     {
         await using InstalledMachine machine = await InstallAsync();

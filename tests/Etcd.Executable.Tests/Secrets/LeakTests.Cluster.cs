@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.IO.Compression;
 using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
@@ -187,16 +186,16 @@ public sealed partial class LeakTests
 
         foreach ((string[] words, ConsoleCommand command) in Commands(new EtcdctlCommand()))
         {
-            string[] secrets = [.. command.Options.Where(IsSecret).Select(flag => $"{flag.Name}={ValueOf(flag)}")];
+            string[] secrets = [.. SecretFlags(command).Select(flag => $"{flag}={ValueOf(flag)}")];
             if (words.Length > 0 && secrets.Length > 0)
                 await EtcdctlAsync(["--user=root", "--password", RootPassword, .. words, .. secrets, ClientUrl(1)]);
         }
 
-        foreach (Option flag in new EtcdctlCommand().Options.Where(IsSecret))
+        foreach (string flag in SecretFlags(new EtcdctlCommand()))
         {
-            string variable = "ETCDCTL_" + flag.Name[2..].ToUpperInvariant().Replace('-', '_');
-            string value = $"ann:{_secretMarkers[flag.Name]}";
-            Assert.NotEqual(0, (await EtcdctlAsync(["--user=ann", flag.Name, value, "get", "a"])).ExitCode);
+            string variable = "ETCDCTL_" + flag[2..].ToUpperInvariant().Replace('-', '_');
+            string value = $"ann:{_secretMarkers[flag]}";
+            Assert.NotEqual(0, (await EtcdctlAsync(["--user=ann", flag, value, "get", "a"])).ExitCode);
             Assert.NotEqual(0, (await EtcdctlAsync(["get", "a"], new() { [variable] = value, [variable + "X"] = value })).ExitCode);
         }
 
@@ -209,7 +208,10 @@ public sealed partial class LeakTests
             _secretMarkers.Search($"the bundle's {entry.Name}", await entry.OpenAsync(Cancel));
 
         // Beside a flag for the password, that for the user is only a name.
-        string ValueOf(Option flag) => flag.Name.EndsWith("-user", StringComparison.Ordinal) ? "ann" : _secretMarkers[flag.Name];
+        string ValueOf(string flag) => flag.EndsWith("-user", StringComparison.Ordinal) ? "ann" : _secretMarkers[flag];
+
+        static IEnumerable<string> SecretFlags(ConsoleCommand command) =>
+            command.OwnFlags.Where(static flag => flag.IsSecret).Select(static flag => "--" + flag.LongName);
     }
 
     private async Task UseOtherProgramsAsync(FakeS3 s3, Dictionary<string, string> environment)

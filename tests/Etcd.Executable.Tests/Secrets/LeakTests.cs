@@ -1,4 +1,3 @@
-using System.CommandLine;
 using System.Reflection;
 using System.Text;
 using System.Text.RegularExpressions;
@@ -37,11 +36,12 @@ public sealed partial class LeakTests : IDisposable
     [Fact]
     public void A_flag_or_option_that_looks_like_a_secret_is_declared_as_one()
     {
-        IEnumerable<Option> tools = Commands(new EtcdctlCommand()).Concat(Commands(new UtlCommand())).SelectMany(static c => c.Command.Options);
+        IEnumerable<CommandLine.Parsing.IFlag> tools = Commands(new EtcdctlCommand()).Concat(Commands(new UtlCommand())).SelectMany(static c => c.Command.OwnFlags);
         string[] plain =
         [
             .. ServerFlags.All.Where(static flag => !flag.IsSecret && !flag.IsBool).Select(static flag => "--" + flag.Name),
-            .. tools.Concat(BrowserFlags).Where(static flag => !IsSecret(flag) && flag.ValueType != typeof(bool)).Select(static flag => flag.Name),
+            .. tools.Where(static flag => !flag.IsSecret && !flag.IsSwitch).Select(static flag => "--" + flag.LongName),
+            .. BrowserFlags.Where(static flag => !IsSecret(flag) && flag.ValueType != typeof(bool)).Select(static flag => flag.Name),
             .. LibraryOptions.Where(static option => !IsSecret(option)).Select(static option => option.Name),
         ];
 
@@ -88,7 +88,7 @@ public sealed partial class LeakTests : IDisposable
         string[] offline = [Nowhere, "--debug", "--command-timeout=1ms", "--dial-timeout=1ms"];
         foreach ((string[] words, ConsoleCommand command) in Commands(new EtcdctlCommand()))
         {
-            foreach (string name in command.Options.Where(IsSecret).Select(static flag => flag.Name[2..]))
+            foreach (string name in command.OwnFlags.Where(static flag => flag.IsSecret).Select(static flag => flag.LongName))
             {
                 // Surplus arguments keep a command from taking a stray value for a name, which it may show.
                 string[] rest = words.Length == 0 ? ["get", "a"] : ["a", "b"];

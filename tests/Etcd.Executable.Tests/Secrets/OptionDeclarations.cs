@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.ComponentModel;
 using System.Reflection;
 using Etcd.CommandLine.Commands;
-using Etcd.CommandLine.Parsing;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Primitives;
 using Etcd.TestKit;
@@ -34,9 +33,9 @@ internal static class OptionDeclarations
 
     public static bool IsSecret(PropertyInfo option) => option.GetCustomAttribute<PasswordPropertyTextAttribute>() is { Password: true };
 
-    public static bool IsSecret(Option flag) => flag is IFlag { IsSecret: true } || flag.ValueType.FullName == typeof(Secret).FullName;
+    public static bool IsSecret(Option flag) => flag.ValueType.FullName == typeof(Secret).FullName;
 
     /// <summary>A command and all below it, each with the words that call it.</summary>
     public static IEnumerable<(string[] Words, ConsoleCommand Command)> Commands(ConsoleCommand command, params string[] words) =>
-        command.Subcommands.OfType<ConsoleCommand>().SelectMany(below => Commands(below, [.. words, below.Name])).Prepend((words, command));
+        command.Subcommands.SelectMany(below => Commands(below, [.. words, below.Name])).Prepend((words, command));
 }

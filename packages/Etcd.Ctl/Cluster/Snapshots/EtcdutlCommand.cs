@@ -1,6 +1,4 @@
-using System.CommandLine;
 using Etcd.CommandLine.Commands;
-using Etcd.CommandLine.Parsing;
 using Etcd.Utl;
 
 namespace Etcd.Ctl.Cluster.Snapshots;
@@ -14,11 +12,10 @@ internal sealed class EtcdutlCommand : ConsoleCommand
 
     /// <summary>Wraps a command that works on files.</summary>
     public EtcdutlCommand(ConsoleCommand command)
-        : base(command.Usage, $"{command.Description} (as etcdutl does)")
+        : base(command.Usage, $"{command.Summary} (as etcdutl does)")
     {
         _command = command;
-        foreach (Option flag in command.Options.Where(o => o is IFlag { LongName: not "help" }))
-            Add(flag);
+        Add(command.OwnFlags.Where(static flag => flag.LongName != "help"));
     }
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)

@@ -32,12 +32,8 @@ internal sealed class MakeMirrorCommand : ClientCommand
     public MakeMirrorCommand()
         : base("make-mirror [options] <destination>", "Continuously mirrors keys to another cluster", CommandGroups.Utility)
     {
-        System.CommandLine.Option[] flags =
-        [
-            _prefix, _revision, _operations, _destinationPrefix, _noPrefix, _certificate, _key, _authorities, _insecure, _user, _password,
-        ];
-        foreach (System.CommandLine.Option flag in flags)
-            Add(flag);
+        Add(
+            _prefix, _revision, _operations, _destinationPrefix, _noPrefix, _certificate, _key, _authorities, _insecure, _user, _password);
     }
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
