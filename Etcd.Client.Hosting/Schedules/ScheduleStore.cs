@@ -28,7 +28,7 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
             Runs(view.Leased(keys.Runs)).ToDictionary(),
             [.. Below(view, keys.Cancels).Select(key => keys.Runs + key.Key.ToString()[keys.Cancels.Length..])],
             view.Find(keys.Trigger) is { } trigger
-                ? (trigger.ModRevision, trigger.Value.ToString() == ScheduleKeys.RestoredLegacyTrigger, Parse(trigger, json.ScheduleTrigger)?.Time)
+                ? (trigger.ModRevision, trigger.Value.ToString() == ScheduleKeys.RestoredUntimedTrigger, Parse(trigger, json.ScheduleTrigger)?.Time)
                 : null);
     }
 
@@ -53,11 +53,11 @@ internal sealed class ScheduleStore(ScheduleKeys keys)
         // A cancellation that arrives meanwhile must prevent the repeat.
         foreach (string ended in found.State?.Running.Keys.Except(wanted.State.Running.Keys) ?? [])
             write.If(Unchanged(view, keys.Cancel(ended)));
-        bool hasLegacyTrigger = found.Trigger is { Time: null };
-        if (decision.TakesTrigger || (decision.IsRepair && hasLegacyTrigger))
+        bool hasUntimedTrigger = found.Trigger is { Time: null };
+        if (decision.TakesTrigger || (decision.IsRepair && hasUntimedTrigger))
         {
             write.If(Unchanged(view, keys.Trigger))
-                .Then(decision.TakesTrigger ? EtcdOp.Delete(keys.Trigger) : EtcdOp.Put(keys.Trigger, ScheduleKeys.RestoredLegacyTrigger));
+                .Then(decision.TakesTrigger ? EtcdOp.Delete(keys.Trigger) : EtcdOp.Put(keys.Trigger, ScheduleKeys.RestoredUntimedTrigger));
         }
 
         return write;

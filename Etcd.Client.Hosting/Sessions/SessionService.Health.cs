@@ -50,9 +50,9 @@ internal abstract partial class SessionService : IHealthCheck
 
     protected void CountResult(bool succeeded) => _observer?.OnResult(Title, succeeded);
 
-    /// <summary>Adds this instance's service and version to the value of its member key.</summary>
+    /// <summary>Adds this instance's service to the value of its member key.</summary>
     protected T WithServiceInfo<T>(T member)
-        where T : WorkMember => member with { Version = WorkMember.CurrentVersion, Service = _service, IsShared = _options.IsShared };
+        where T : WorkMember => member with { Service = _service, IsShared = _options.IsShared };
 
     /// <summary>
     /// Checks whether other services use the same name. Call it with the <c>Gate</c> lock held, whenever the keys have changed.

@@ -8,7 +8,4 @@ public sealed class EtcdScheduleChange
     /// progress, which continue.
     /// </summary>
     public IReadOnlyList<EtcdScheduleRun> Runs { get; init; } = [];
-
-    /// <summary>The instances that ignore the request, because they run version 0.2.0.</summary>
-    public IReadOnlyList<string> IgnoredBy { get; init; } = [];
 }

@@ -15,9 +15,6 @@ public sealed class EtcdScheduleStatus
     /// <summary>The instances that take part, oldest first. Without any, nothing runs.</summary>
     public IReadOnlyList<string> Instances { get; init; } = [];
 
-    /// <summary>Those of <see cref="Instances"/> that run version 0.2.0, and so ignore pauses and cancellations.</summary>
-    public IReadOnlyList<string> OutdatedInstances { get; init; } = [];
-
     /// <summary>Whether occurrences are skipped until the schedule is resumed.</summary>
     public bool IsPaused { get; init; }
 

@@ -67,7 +67,7 @@ public static class EtcdWorkExtensions
     }
 
     /// <summary>Skips a schedule's occurrences until it is resumed. Runs in progress continue, repeats wait, and triggers still work.</summary>
-    /// <returns>Null if there is no such schedule. Check <see cref="EtcdScheduleChange.IgnoredBy"/>.</returns>
+    /// <returns>Null if there is no such schedule.</returns>
     /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
     public static ValueTask<EtcdScheduleChange?> PauseScheduleAsync(this IEtcdClient client, string name, CancellationToken cancellationToken = default)
     {
@@ -96,7 +96,7 @@ public static class EtcdWorkExtensions
     /// <param name="name">The schedule's name.</param>
     /// <param name="occurrence">The run's occurrence, to the second; null (the default) for all runs.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Null if there is no such schedule. Check <see cref="EtcdScheduleChange.IgnoredBy"/>.</returns>
+    /// <returns>Null if there is no such schedule.</returns>
     /// <exception cref="EtcdException">The schedule's state is corrupt, or the request failed.</exception>
     public static ValueTask<EtcdScheduleChange?> CancelScheduleRunAsync(
         this IEtcdClient client, string name, DateTimeOffset? occurrence = null, CancellationToken cancellationToken = default)

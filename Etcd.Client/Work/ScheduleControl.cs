@@ -56,8 +56,7 @@ internal static class ScheduleControl
             EtcdTxnResult result = await client.Kv.CommitAsync(write, null, cancellation).ConfigureAwait(false);
             if (!result.Succeeded)
                 continue;
-            EtcdScheduleStatus status = WorkStatus.Schedules(result.ResultOf(read).Items).Single();
-            return new() { Runs = status.Running, IgnoredBy = isPaused ? status.OutdatedInstances : [] };
+            return new() { Runs = WorkStatus.Schedules(result.ResultOf(read).Items).Single().Running };
         }
 
         return null;
@@ -92,7 +91,7 @@ internal static class ScheduleControl
             }
 
             if ((await client.Kv.CommitAsync(write, null, cancellation).ConfigureAwait(false)).Succeeded)
-                return new() { Runs = [.. runs, .. repeats], IgnoredBy = [.. status.OutdatedInstances.Intersect(runs.Select(static run => run.Instance))] };
+                return new() { Runs = [.. runs, .. repeats] };
         }
 
         return null;

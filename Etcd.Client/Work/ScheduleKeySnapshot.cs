@@ -41,7 +41,7 @@ internal sealed class ScheduleKeySnapshot(SchedulePrefix folder, IReadOnlyList<E
             yield break;
         bool isAnswered = found.RevisionOf(folder.State) > switched && Nullable.Compare(found.LastTriggered, LastTriggered) > 0;
         if (Find(folder.Trigger) is { } trigger && !isAnswered)
-            yield return EtcdOp.Put(folder.Trigger, trigger.Value.Length == 0 ? ScheduleKeys.RestoredLegacyTrigger : trigger.Value);
+            yield return EtcdOp.Put(folder.Trigger, trigger.Value.Length == 0 ? ScheduleKeys.RestoredUntimedTrigger : trigger.Value);
         else if (order >= 0)
             yield return EtcdOp.Delete(folder.Trigger);
     }

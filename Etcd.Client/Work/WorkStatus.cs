@@ -69,7 +69,6 @@ internal static class WorkStatus
             Name = name,
             Schedule = state?.Schedule ?? "",
             Instances = [.. members.Select(static member => member.Instance)],
-            OutdatedInstances = [.. members.Where(static member => member.IsLegacy).Select(static member => member.Instance)],
             IsPaused = WorkJson.Read(found.GetValueOrDefault(keys.Pause), WorkJson.Default.SchedulePause) is { IsPaused: true },
             Clash = WorkMember.FindClash(found.Values),
             History = history,

@@ -39,14 +39,10 @@ internal static class ScheduleText
         { Problem: { } problem } => problem,
         _ when status.LastOccurrence - now > FutureMargin =>
             $"an occurrence in the future has been claimed, so none runs until then; correct the clocks, then delete the key {status.KeyPrefix}state",
-        { IsPaused: true, OutdatedInstances: [] } => null,
-        { IsPaused: true } => Ignored("pause", status.OutdatedInstances),
+        { IsPaused: true } => null,
         _ when now - status.NextRun > OverdueMargin => $"the next run is overdue; {AdviceFor(status)}",
         _ => null,
     };
-
-    public static string Ignored(string request, IEnumerable<string> instances) =>
-        $"the {request} is stored, but instances of version 0.2.0 ignore it; upgrade or stop {string.Join(", ", instances)}";
 
     private static string AdviceFor(EtcdScheduleStatus status) =>
         status.Instances is [] ? $"start an instance, or delete the prefix {status.KeyPrefix} if it is no longer used" : "the instances' health checks and logs say why";

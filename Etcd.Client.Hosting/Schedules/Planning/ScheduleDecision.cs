@@ -34,11 +34,6 @@ internal sealed record ScheduleMemory
     /// <summary>The schedule as last stored, merged with everything that the instance has seen before.</summary>
     public StoredSchedule? Known { get; init; }
 
-    /// <summary>
-    /// Results that release 0.2.0 wrote only to the state. Their absence from the history does not indicate a restore.
-    /// </summary>
-    public EtcdScheduleRun[] LegacyResults { get; init; } = [];
-
     /// <summary>When the instance first took part in the schedule.</summary>
     public DateTimeOffset? Joined { get; init; }
 

@@ -30,7 +30,7 @@ internal sealed record ScheduleFacts(
 /// <param name="Self">This instance's member, or null if it has no member key.</param>
 /// <param name="Runs">The runs whose leased keys exist, by key.</param>
 /// <param name="Cancelled">The keys of the runs that an operator has cancelled.</param>
-/// <param name="Trigger">The pending request for a run. Release 0.2.0 writes it without a time.</param>
+/// <param name="Trigger">The pending request for a run. An untimed trigger has a null time.</param>
 internal sealed record ScheduleSnapshot(
     long Revision,
     ScheduleState? State,

@@ -53,7 +53,6 @@ internal sealed partial class SchedulePlanner
         return memory with
         {
             Known = known,
-            LegacyResults = FindLegacyResults(found, memory, known),
             Joined = Times.Min(facts.Now, memory.Joined),
             ReconnectedAt = hasReconnected ? facts.Uptime : memory.ReconnectedAt,
             OrphanedSince = hasOrphanedRun ? memory.OrphanedSince ?? facts.Uptime : null,
@@ -122,11 +121,11 @@ internal sealed partial class SchedulePlanner
 
         // If the job was never called, another instance gets the occurrence, whatever the interruption policy is.
         if (!report.WasCalled && !isCancelled)
-            return isClaimed ? stored.WithRepeat(WithLegacyResult(report.Run)).Normalized() : stored;
+            return isClaimed ? stored.WithRepeat(InStateFormat(report.Run)).Normalized() : stored;
 
         StoredSchedule ended = RecordOutcome(stored, report.Run, isClaimed);
         if (isClaimed && !isCancelled && ShouldRepeat(report))
-            ended = ended.WithRepeat(WithLegacyResult(report.Run) with { IsRepeat = true });
+            ended = ended.WithRepeat(InStateFormat(report.Run) with { IsRepeat = true });
         return ended.Normalized();
     }
 
@@ -136,9 +135,13 @@ internal sealed partial class SchedulePlanner
         bool isNewOutcome = !ReferenceEquals(recorded, stored);
         bool correctsLastRun = stored.State.LastRun is { } last && StoredSchedule.IsSameOccurrence(last, run);
         return isNewOutcome && (isClaimed || correctsLastRun)
-            ? recorded with { State = recorded.State with { LastRun = WithLegacyResult(run) } }
+            ? recorded with { State = recorded.State with { LastRun = InStateFormat(run) } }
             : recorded;
     }
+
+    /// <summary>The state key stores a cancelled or crashed run as interrupted. Only the history tells them apart.</summary>
+    private static EtcdScheduleRun InStateFormat(EtcdScheduleRun run) =>
+        run.Result is EtcdRunResult.Cancelled or EtcdRunResult.Unknown ? run with { Result = EtcdRunResult.Interrupted } : run;
 
     private bool ShouldRepeat(RunReport report)
     {

@@ -8,7 +8,7 @@ internal sealed partial class SchedulePlanner
     {
         if (facts.Keys.State is null)
             stored = RestartFrom(facts.Now, stored);
-        stored = ImportLegacyResult(stored);
+        stored = WithLastRunInHistory(stored);
 
         // An operator undoes the claims of a fast clock by deleting the state, so those must not be written back.
         bool isRepair = false;
@@ -40,6 +40,15 @@ internal sealed partial class SchedulePlanner
         return restarted.WithNext(timetable.After(now));
     }
 
+    /// <summary>Adds the state's last run to the history. A schedule that release 0.2.0 stored has that result only in its state.</summary>
+    private StoredSchedule WithLastRunInHistory(StoredSchedule stored)
+    {
+        if (stored.State.LastRun is not { } last)
+            return stored;
+        EtcdScheduleRun outcome = last.Ended is null ? last with { Result = EtcdRunResult.Unknown } : last;
+        return stored.WithOutcome(outcome, timetable).Normalized();
+    }
+
     // An operator's fast clock must not prolong the pause.
     private static StoredSchedule ClampPauseEnd(StoredSchedule stored, DateTimeOffset now) =>
         stored.Pause?.Ended > now ? stored with { Pause = stored.Pause with { Ended = now } } : stored;
@@ -48,9 +57,7 @@ internal sealed partial class SchedulePlanner
     private (StoredSchedule Schedule, bool IsRepair) Merge(ScheduleFacts facts, StoredSchedule stored, StoredSchedule known)
     {
         StoredSchedule combined = known.History.Aggregate(stored, MergeOutcome).Normalized();
-        bool hasLostOutcomes = combined.History.Except(stored.History)
-            .Except(UnwrittenLegacyResults(facts.Memory, stored, known))
-            .Any(static run => run.Result != EtcdRunResult.Unknown);
+        bool hasLostOutcomes = combined.History.Except(stored.History).Any(static run => run.Result != EtcdRunResult.Unknown);
         bool isRewound = IsRewound(facts, stored, known, hasLostOutcomes);
         (StoredSchedule newer, StoredSchedule older) = isRewound ? (known, stored) : (stored, known);
 
@@ -62,7 +69,7 @@ internal sealed partial class SchedulePlanner
             Summary = newer.Summary with { LastSuccess = lastSuccess },
             Pause = hasLostPauseRequest ? known.Pause : stored.Pause,
         };
-        merged = DropEndedClaims(facts, merged, stored);
+        merged = DropEndedClaims(facts, merged);
         merged = RecordLostClaims(facts, merged, older);
         return (merged, isRewound || hasLostOutcomes || hasLostPauseRequest);
     }
@@ -73,15 +80,11 @@ internal sealed partial class SchedulePlanner
             : Nullable.Compare(known.State.Last, stored.State.Last) > 0;
 
     /// <summary>Removes the claims of runs that have ended, which would be repeated if they were written back.</summary>
-    private static StoredSchedule DropEndedClaims(ScheduleFacts facts, StoredSchedule merged, StoredSchedule stored)
+    private static StoredSchedule DropEndedClaims(ScheduleFacts facts, StoredSchedule merged)
     {
         foreach ((string key, EtcdScheduleRun run) in OrphanedRuns(facts, merged))
         {
-            if (merged.OutcomeOf(run) is not { } outcome || outcome.Started != run.Started)
-                continue;
-            if (WasEndedByLegacyInstance(stored, key, outcome))
-                merged = AdoptLegacyEnd(merged, stored, run).WithoutRunning(key);
-            else if (!WasCutShort(outcome))
+            if (merged.OutcomeOf(run) is { } outcome && outcome.Started == run.Started && !WasCutShort(outcome))
                 merged = merged.WithoutRunning(key);
         }
 

@@ -96,7 +96,8 @@ internal sealed partial class SchedulePlanner
         if (facts.Keys.Trigger is not { } trigger || facts.Keys.Runs.Count > 0)
             return null;
 
-        DateTimeOffset requested = trigger.Time ?? EstimateLegacyTriggerTime(stored, facts.Now);
+        // A trigger without a time may be new, so it counts as old only if its timetable has been replaced too.
+        DateTimeOffset requested = trigger.Time ?? (HasOwnTimetable(stored) ? facts.Now : stored.State.Next);
         bool hasSeenItArrive = facts.Memory.UntriggeredAt > 0;
         bool isRecent = Times.Min(agreed, facts.Memory.Joined) - requested < DeploymentMax;
         if (hasSeenItArrive || isRecent)
@@ -117,7 +118,9 @@ internal sealed partial class SchedulePlanner
     {
         ScheduleState state = stored.State;
         DateTimeOffset? firstUnclaimed = state.Last is { } last ? timetable.Following(stored.Local(last, timetable)) : null;
-        DateTimeOffset next = HasLegacyClaimedNext(state)
+        // A state that release 0.2.0 stored can have this in a time zone with negative daylight saving.
+        bool isNextClaimed = state.Next <= state.Last;
+        DateTimeOffset next = isNextClaimed
             ? firstUnclaimed!.Value
             : Times.Min(state.Next, Times.Max(timetable.After(facts.Now), firstUnclaimed));
         return next == state.Next ? null : new(facts.Memory) { Write = stored.WithNext(next) };

@@ -111,8 +111,6 @@ internal sealed partial class SchedulePlanner(Timetable timetable, EtcdScheduleO
     /// <summary>Returns the most important warning for the operator, or null if there is none.</summary>
     private string? FindConcern(ScheduleFacts facts, StoredSchedule stored, string effective, DateTimeOffset agreed)
     {
-        if (FindLegacyInstanceConcern(facts.Keys.Members, stored) is { } legacy)
-            return legacy;
         if (effective != timetable.Text)
             return $"This instance has {timetable.Text}, but {effective} applies until the older instances have stopped.";
 

@@ -3,11 +3,10 @@ using System.Globalization;
 namespace Etcd.Client;
 
 /// <summary>
-/// The keys of a schedule. Version 0.2.0 knows the first four. It drops unknown fields when it rewrites the state, and cannot read results after
-/// Interrupted, so everything else has a key of its own.
+/// The keys of a schedule.
 /// <code language="text">
 /// schedules/report/state                      ScheduleState
-/// schedules/report/trigger                    ScheduleTrigger, or empty from 0.2.0; exists until its run starts
+/// schedules/report/trigger                    ScheduleTrigger, or untimed; exists until its run starts
 /// schedules/report/members/694d77aa9e38260f   ScheduleMember, on the instance's lease
 /// schedules/report/runs/694d77aa9e38260f-1    EtcdScheduleRun, on the instance's lease; the run's fence
 /// schedules/report/cancel/694d77aa9e38260f-1  exists until that run has ended
@@ -23,8 +22,9 @@ internal sealed class ScheduleKeys(string name)
     // Writing all outcomes must fit into a transaction's 128 operations.
     public const int HistoryMax = 50;
 
-    // Marks a trigger of release 0.2.0, which has no time, if its run may already have happened before a restore.
-    public const string RestoredLegacyTrigger = "restored";
+    // An untimed trigger is an empty value, as release 0.2.0 stored it. No time identifies its run, so this value replaces it if that
+    // run may already have happened before a restore.
+    public const string RestoredUntimedTrigger = "restored";
 
     public string All { get; } = $"{Root}{WorkNames.Escape(name)}/";
 
@@ -58,7 +58,7 @@ internal sealed class ScheduleKeys(string name)
 /// <param name="Instance">The instance's name.</param>
 /// <param name="Schedule">Its expression and time zone, or its interval.</param>
 /// <param name="Reached">A time that the instance's clock has already passed.</param>
-/// <param name="Joined">When its process first took part; null for version 0.2.0.</param>
+/// <param name="Joined">When its process first took part.</param>
 internal sealed record ScheduleMember(string Instance, string Schedule, DateTimeOffset Reached, DateTimeOffset? Joined = null) : WorkMember;
 
 /// <summary>The value of the pause key. A resume keeps the key, so that instances can tell it from a restore.</summary>

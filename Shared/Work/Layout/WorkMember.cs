@@ -1,21 +1,10 @@
-using System.Text.Json.Serialization;
-
 namespace Etcd.Client;
 
-/// <summary>
-/// The fields that every member key of an election, a schedule or a partition group has about its instance. Release 0.2.0 does
-/// not write them.
-/// </summary>
+/// <summary>The fields that every member key of an election, a schedule or a partition group has about its instance.</summary>
 internal record WorkMember
 {
-    public const int CurrentVersion = 1;
-
-    /// <summary>Which stored formats and requests the instance understands.</summary>
-    public int Version { get; init; }
-
-    /// <summary>Whether the instance runs release 0.2.0, which writes no version.</summary>
-    [JsonIgnore]
-    public bool IsLegacy => Version == 0;
+    /// <summary>The version of the stored formats. Release 0.4.0 reports a member without it as one that ignores pauses.</summary>
+    public int Version { get; } = 1;
 
     public string? Service { get; init; }
 

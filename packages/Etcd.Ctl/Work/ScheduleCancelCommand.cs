@@ -23,7 +23,7 @@ internal sealed class ScheduleCancelCommand : WorkCommand
         Fires the cancellation tokens of a schedule's runs, and returns without waiting for them. They are not repeated.
         Interrupted runs that wait to be repeated are dropped.
 
-        Exits with 1 if there is nothing to cancel, or if a run is on an instance of version 0.2.0, which ignores the request.
+        Exits with 1 if there is nothing to cancel.
         """;
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
@@ -33,8 +33,6 @@ internal sealed class ScheduleCancelCommand : WorkCommand
         EtcdScheduleChange change = await server.Client.CancelScheduleRunAsync(name!, occurrence, cancellation) ?? throw NoSchedule(name!);
         if (change.Runs is [])
             throw new CommandFailedException(ExitCodes.Error, $"{name} has no {(occurrence is null ? "run" : "such run")} in progress");
-        if (change.IgnoredBy is not [])
-            throw new CommandFailedException(ExitCodes.Error, KeyText.Of(ScheduleText.Ignored("cancellation", change.IgnoredBy)));
 
         server.Print(new CommandOutput
         {

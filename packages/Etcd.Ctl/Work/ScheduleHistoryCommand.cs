@@ -25,8 +25,6 @@ internal sealed class ScheduleHistoryCommand() : WorkCommand("history <name>", "
         });
         if (status.Problem is { } problem)
             call.Terminal.Error.WriteLine($"Warning: {KeyText.Of(problem)}");
-        if (status.OutdatedInstances is not [])
-            call.Terminal.Error.WriteLine("Warning: instances of version 0.2.0 keep no history, so runs may be missing");
     }
 
     private static string[] CellsOf(EtcdScheduleRun run) =>

@@ -1,5 +1,4 @@
 using Etcd.Client;
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
@@ -13,17 +12,12 @@ internal sealed class SchedulePauseCommand() : WorkCommand("pause <name>", "Skip
     public override string Details => """
         Skips a schedule's occurrences until "schedule resume". Runs in progress continue, and "schedule trigger" still works.
         What is due or overdue during the pause does not run later, even if no instance was running.
-
-        Exits with 1 if an instance of version 0.2.0 would still run the job. The pause is stored even then.
         """;
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {
         RequireSimpleOrJson(server);
         EtcdScheduleChange change = await server.Client.PauseScheduleAsync(name!, cancellation) ?? throw NoSchedule(name!);
-        if (change.IgnoredBy is not [])
-            throw new CommandFailedException(ExitCodes.Error, KeyText.Of(ScheduleText.Ignored("pause", change.IgnoredBy)));
-
         server.Print(new CommandOutput
         {
             Simple = output => output.WriteLine($"Paused {name}"),

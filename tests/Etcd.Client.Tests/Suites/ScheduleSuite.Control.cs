@@ -12,7 +12,7 @@ public abstract partial class ScheduleSuite
         Assert.Null(await Client.PauseScheduleAsync(Name, Token));
         IEtcdSchedule schedule = (await JoinAsync()).Get<IEtcdSchedule>();
 
-        Assert.Empty((await schedule.PauseAsync(Token)).IgnoredBy);
+        Assert.Empty((await schedule.PauseAsync(Token)).Runs);
         await schedule.TriggerAsync(Token);
         await StatusAsync(static status => status is { IsPaused: true, LastRun: not null });
         for (int hour = 0; hour < 2; hour++)
@@ -45,8 +45,6 @@ public abstract partial class ScheduleSuite
         Assert.Single((await schedule.CancelRunAsync(Noon, Token)).Runs);
 
         Assert.Equal(EtcdRunResult.Cancelled, (await EndedAsync(0)).LastRun!.Result);
-        // Version 0.2.0 could not read it.
-        Assert.DoesNotContain("Cancelled", (await Client.Kv.GetAsync($"{Keys}state", null, Token))!.Value.ToString(), StringComparison.Ordinal);
         await UntilKeysAsync($"{Keys}cancel/", 0);
         await SetTimeAsync(Noon.AddHours(1));
         await EndedAsync(1);
@@ -54,23 +52,13 @@ public abstract partial class ScheduleSuite
     }
 
     [Fact]
-    public async Task A_released_instance_is_named_as_ignoring_requests_and_its_runs_enter_the_history()
+    public async Task A_member_key_has_a_version()
     {
-        const string Run = """ "occurrence":"2030-01-01T11:00:00Z","instance":"old","started":"2030-01-01T11:00:00Z" """;
-        const string State = """ "schedule":"0 * * * * (UTC)","next":"2030-01-01T12:00:00Z","last":"2030-01-01T11:00:00Z" """;
-        var leased = new EtcdPutOptions { Lease = Keep(await Client.Leases.CreateSessionAsync(TimeToLive, Token)).LeaseId };
-        await Client.Kv.PutAsync($"{Keys}members/1", """{"instance":"old","schedule":"0 * * * * (UTC)","reached":"2030-01-01T11:00:00Z"}""", leased, Token);
-        await Client.Kv.PutAsync($"{Keys}runs/1-1", $"{{{Run}}}", leased, Token);
-        await Client.Kv.PutAsync($"{Keys}state", $$"""{ {{State}},"running":{"{{Keys}}runs/1-1":{ {{Run}} } } }""", null, Token);
-        WorkInstance instance = await JoinAsync();
+        await JoinAsync();
+        await UntilKeysAsync($"{Keys}members/", 1);
 
-        Assert.Equal(["old"], (await Client.PauseScheduleAsync(Name, Token))!.IgnoredBy);
-        Assert.Equal(["old"], (await Client.CancelScheduleRunAsync(Name, null, Token))!.IgnoredBy);
-        await ComplainsAsync(instance, "old runs version 0.2.0");
-
-        string ended = $$"""{ {{State}},"running":{},"lastRun":{ {{Run}},"result":"Succeeded","ended":"2030-01-01T11:20:00Z"} }""";
-        await Client.Kv.CommitAsync(new EtcdTxn().Then(EtcdOp.Put($"{Keys}state", ended), EtcdOp.Delete($"{Keys}runs/1-1")), null, Token);
-        await StatusAsync(static status => status is { IsPaused: true, History: [{ Instance: "old", Result: EtcdRunResult.Succeeded }] });
+        EtcdRangeResult members = await Client.Kv.GetRangeAsync(EtcdRange.Prefix($"{Keys}members/"), null, Token);
+        Assert.Equal(1, (int?)JsonNode.Parse(members.Items[0].Value.ToString())!["version"]);
     }
 
     [Fact]

@@ -41,7 +41,6 @@ public sealed class TimetableTests
         }
     });
 
-    // Version 0.2.0 asks Cronos, and may share the schedule.
     [Theory]
     [InlineData("30 2 * * *")]
     [InlineData("0,30 1,2,3 * * *")]

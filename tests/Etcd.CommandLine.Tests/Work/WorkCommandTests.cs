@@ -10,9 +10,6 @@ public sealed class WorkCommandTests : IAsyncLifetime
 {
     private const string State = """{"schedule":"daily","next":"2130-01-06T03:00:00Z","running":{}}""";
 
-    // The fields that a member of 0.2.0 lacks.
-    private const string Current = ""","version":1,"joined":"2130-01-01T00:00:00Z" """;
-
     private CtlTestMember _member = null!;
 
     public async ValueTask InitializeAsync() => _member = await CtlTestMember.StartAsync();
@@ -75,7 +72,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_pause_shows_until_the_schedule_is_resumed()
     {
-        await AddRunsAsync(Current);
+        await AddRunsAsync();
 
         CommandResult paused = await _member.RunAsync(["schedule", "pause", "a"]);
 
@@ -169,7 +166,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
     [Fact]
     public async Task Cancel_asks_only_the_named_run_to_stop()
     {
-        await AddRunsAsync(Current);
+        await AddRunsAsync();
 
         Assert.Equal(
             new CommandResult(1, "", "Error: a has no such run in progress\n"),
@@ -182,21 +179,9 @@ public sealed class WorkCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_request_that_an_old_instance_ignores_fails()
-    {
-        const string Ignored = "is stored, but instances of version 0.2.0 ignore it; upgrade or stop host\n";
-        await AddRunsAsync("");
-
-        Assert.Equal(new CommandResult(1, "", $"Error: the pause {Ignored}"), await _member.RunAsync(["schedule", "pause", "a"]));
-        Assert.Equal(new CommandResult(1, "", $"Error: the cancellation {Ignored}"), await _member.RunAsync(["schedule", "cancel", "a"]));
-        Assert.Contains(Ignored, await _member.AskAsync("schedule", "list"));
-        Assert.Contains("runs may be missing", (await _member.RunAsync(["schedule", "history", "a"])).Stderr);
-    }
-
-    [Fact]
     public async Task The_history_lists_runs_and_skipped_spans_newest_first()
     {
-        await AddRunsAsync(Current);
+        await AddRunsAsync();
         await _member.AskAsync("put", "schedules/a/history/1", Run(1, ""","result":"Failed","ended":"2130-01-01T03:00:04Z","error":"\u001b" """));
         await _member.AskAsync(
             "put", "schedules/a/history/2", Run(2, ""","result":"Skipped","skippedUntil":"2130-01-03T03:00:00Z","skipReason":"paused" """));
@@ -224,7 +209,7 @@ public sealed class WorkCommandTests : IAsyncLifetime
             string lease = (await _member.AskAsync("lease", "grant", "3600")).Split(' ')[1];
             await _member.AskAsync("put", "--lease=" + lease, $"elections/a/{lease}", service);
             foreach (string prefix in new[] { "schedules/a/members/", "partitions/a/1/members/", "elections/a@hosted/members/lease-" })
-                await _member.AskAsync("put", "--lease=" + lease, prefix + lease, Member($",\"service\":\"{service}\"{Current}"));
+                await _member.AskAsync("put", "--lease=" + lease, prefix + lease, Member($",\"service\":\"{service}\""));
         }
 
         foreach (string command in new[] { "schedule", "partition", "locks" })
@@ -285,17 +270,17 @@ public sealed class WorkCommandTests : IAsyncLifetime
         Assert.Empty(await _member.AskAsync("get", "", "--prefix"));
     }
 
-    private static string Member(string more) => $$"""{"instance":"host","schedule":"daily","reached":"2130-01-01T00:00:00Z"{{more}}}""";
+    private static string Member(string more = "") => $$"""{"instance":"host","schedule":"daily","reached":"2130-01-01T00:00:00Z"{{more}}}""";
 
     private static string Run(int day, string more = "") =>
         $$"""{"occurrence":"2130-01-0{{day}}T03:00:00Z","instance":"host","started":"2130-01-0{{day}}T03:00:00Z"{{more}}}""";
 
     /// <summary>Adds the schedule "a" with one instance, which has two runs in progress.</summary>
-    private async Task AddRunsAsync(string memberFields)
+    private async Task AddRunsAsync()
     {
         string lease = "--lease=" + (await _member.AskAsync("lease", "grant", "3600")).Split(' ')[1];
         await _member.AskAsync("put", "schedules/a/state", State);
-        await _member.AskAsync("put", lease, "schedules/a/members/1", Member(memberFields));
+        await _member.AskAsync("put", lease, "schedules/a/members/1", Member());
         await _member.AskAsync("put", lease, "schedules/a/runs/1-4", Run(4));
         await _member.AskAsync("put", lease, "schedules/a/runs/1-5", Run(5));
     }

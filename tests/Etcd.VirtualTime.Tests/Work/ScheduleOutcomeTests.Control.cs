@@ -100,11 +100,11 @@ public sealed partial class ScheduleOutcomeTests
     [InlineData(Nightly, 90, true, 1)]
     [InlineData("0 0 1 6 *", 90, false, 0)]
     [InlineData("0 0 1 6 *", 90, true, 0)]
-    public async Task A_leftover_trigger_expires_with_a_record(string cron, int days, bool isReleased, int runs)
+    public async Task A_leftover_trigger_expires_with_a_record(string cron, int days, bool isUntimed, int runs)
     {
         await (await JoinAsync("old")).StopAsync();
         await Client.TriggerScheduleAsync(Name, Token);
-        if (isReleased)
+        if (isUntimed)
             await Client.Kv.PutAsync($"schedules/{Name}/trigger", "", null, Token);
         await ReachAsync(24 * days);
 
