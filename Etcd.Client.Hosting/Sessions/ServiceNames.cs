@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
 
@@ -18,12 +17,5 @@ internal static class ServiceNames
         : services.GetService<IHostEnvironment>()?.ApplicationName is { Length: > 0 } application ? application
         : AppDomain.CurrentDomain.FriendlyName;
 
-    public static string Expand(string name, IServiceProvider services)
-    {
-        string expanded = WorkNames.Expand(name, Of(services));
-        ILogger log = services.GetRequiredService<ILoggerFactory>().CreateLogger("Etcd.Client.Hosting");
-        if (WorkNames.HasPlaceholder(name))
-            WorkLog.NameExpanded(log, name, expanded);
-        return expanded;
-    }
+    public static string Expand(string name, IServiceProvider services) => WorkNames.Expand(name, Of(services));
 }

@@ -61,7 +61,4 @@ internal static partial class WorkLog
 
     [LoggerMessage(154, LogLevel.Warning, "Schedule '{Schedule}': {Concern}")]
     public static partial void Concern(ILogger log, string schedule, string concern);
-
-    [LoggerMessage(160, LogLevel.Information, "'{Written}' stands for '{Name}'. To share its work with instances of 0.2.0, which take it literally, write [[service]].")]
-    public static partial void NameExpanded(ILogger log, string written, string name);
 }

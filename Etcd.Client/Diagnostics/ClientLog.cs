@@ -92,9 +92,6 @@ internal static partial class ClientLog
     [LoggerMessage(65, LogLevel.Warning, "[service] in lock names is taken literally, so other services may share these locks. Set EtcdLocksOptions.ServiceName, or write [[service]] to keep the names.")]
     public static partial void NoServiceName(ILogger log);
 
-    [LoggerMessage(66, LogLevel.Information, "[service] in lock names stands for '{Service}'. To share locks with instances of 0.2.0, which take it literally, write [[service]].")]
-    public static partial void LockNamesExpanded(ILogger log, string service);
-
     [LoggerMessage(70, LogLevel.Warning, "A key contains [service] literally. Only IEtcdLocks and the names of hosted elections, schedules and partitions expand it; elsewhere, write the service's name. Ignore this if you have written [[service]] there.")]
     public static partial void PlaceholderInKey(ILogger log);
 

@@ -112,13 +112,9 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         // Warn only once, not once per name, because names may contain IDs.
-        if (!_hasLoggedPlaceholder && WorkNames.HasPlaceholder(name) && !Interlocked.Exchange(ref _hasLoggedPlaceholder, true))
-        {
-            if (string.IsNullOrEmpty(_serviceName))
-                ClientLog.NoServiceName(_log);
-            else
-                ClientLog.LockNamesExpanded(_log, _serviceName);
-        }
+        bool isUnexpanded = string.IsNullOrEmpty(_serviceName) && WorkNames.HasPlaceholder(name);
+        if (isUnexpanded && !Interlocked.Exchange(ref _hasLoggedPlaceholder, true))
+            ClientLog.NoServiceName(_log);
 
         string expanded = WorkNames.Expand(name, _serviceName);
         if (expanded.Contains("[service]", StringComparison.OrdinalIgnoreCase))
