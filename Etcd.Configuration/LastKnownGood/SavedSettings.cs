@@ -9,7 +9,7 @@ namespace Etcd.Configuration.LastKnownGood;
 /// The content of a last known good file. Format 1 has the settings: <c>"settings":{"Color":"blue","None":null}</c>. Format 2 has what etcd holds,
 /// so that nothing is saved that a parser has decrypted: <c>"keys":[{"key":BASE64,"value":BASE64,"created":3,"modified":7,"version":2}]</c>. Both
 /// also have <c>format</c>, <c>selection</c>, <c>revision</c> and <c>savedAt</c>. Formats 3 and 4 are the same with sealed values, which stay
-/// sealed. Release 0.2.0 ignores such a file, instead of using the ciphertext.
+/// sealed.
 /// </summary>
 /// <param name="Revision">The revision.</param>
 /// <param name="Settings">The settings in format 1; otherwise null.</param>
@@ -52,10 +52,10 @@ internal sealed record SavedSettings(long Revision, IDictionary<string, string?>
 
     /// <summary>The sealed settings, and the names that they must be sealed for, unless those were checked before saving.</summary>
     public (string Setting, string[]? Names)[] FindSealed() =>
-        HasSealed ? [.. Settings!.Where(s => EtcdSealingKey.IsSealed(s.Value)).Select(s => (s.Key, (string[]?)null))] : FindLegacySealed();
+        HasSealed ? [.. Settings!.Where(s => EtcdSealingKey.IsSealed(s.Value)).Select(s => (s.Key, (string[]?)null))] : FindSealedInFormat1();
 
-    // Release 0.2.0 saved sealed values like any other text, without checking their names.
-    private (string Setting, string[]? Names)[] FindLegacySealed() =>
+    // A file of format 1 from release 0.2.0 can have sealed values as ordinary text, with names that were never checked.
+    private (string Setting, string[]? Names)[] FindSealedInFormat1() =>
         [.. Settings!.Where(s => SealedValue.OccursIn(s.Value)).Select(s => (s.Key, (string[]?)[s.Key]))];
 
     public void WriteContent(Utf8JsonWriter writer)

@@ -35,7 +35,7 @@ public sealed partial class EtcdSettingsStore
 
     /// <summary>
     /// Returns the instances that do not get the keys in their environment-specific layer, such as
-    /// <c>config/Orders@Production/</c>, because they run release 0.2.0 or may not read the layer. They take no part in that
+    /// <c>config/Orders@Production/</c>, for example because they may not read it. They take no part in that
     /// layer's checks and gradual rollouts.
     /// </summary>
     /// <param name="keys">Full keys; null (the default) for all that are stored below the prefix.</param>

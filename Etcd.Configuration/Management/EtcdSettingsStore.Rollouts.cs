@@ -125,7 +125,7 @@ public sealed partial class EtcdSettingsStore
             await Task.Delay(WatchInterval, _clock, cancellationToken).ConfigureAwait(false);
         }
 
-        if (last is { Stages.Count: > 0 })
+        if (last is not null)
             yield return RolloutRecords.EndOf(last, await ReadAsync(GetHistoryAsync).ConfigureAwait(false), "Its history was deleted.", EtcdSettingsFailure.Other);
 
         async Task<T> ReadAsync<T>(Func<CancellationToken, Task<T>> read)

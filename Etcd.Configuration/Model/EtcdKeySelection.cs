@@ -45,7 +45,7 @@ public sealed record EtcdKeySelection
     public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser { get; init; }
 
     /// <summary>
-    /// Whether the selection is skipped if the user may not read it. Permissions granted by release 0.2.0 do not cover a service's
+    /// Whether the selection is skipped if the user may not read it. A service's permissions need not cover its
     /// environment-specific layer.
     /// </summary>
     internal bool IsSkippedIfDenied { get; init; }

@@ -23,15 +23,15 @@ public sealed record EtcdInstanceReport(
     [JsonInclude]
     internal RolloutReport? Rollout { get; init; }
 
-    /// <summary>The instance's verdicts on recent checks; null if it does not accept check requests, as in release 0.2.0.</summary>
+    /// <summary>The instance's verdicts on recent checks; null if it may not read check requests.</summary>
     [JsonInclude]
     internal IReadOnlyList<CheckVerdict>? Checks { get; init; }
 
-    /// <summary>Null if the provider does not say, as in release 0.2.0.</summary>
+    /// <summary>Null if the provider cannot tell.</summary>
     [JsonInclude]
     internal EffectsReport? Effects { get; init; }
 
-    /// <summary>Null if the provider knows no sealed values, as in release 0.2.0.</summary>
+    /// <summary>Every provider writes it. A report without it counts as having no private key.</summary>
     [JsonInclude]
     internal SealingReport? Sealing { get; init; }
 

@@ -16,9 +16,7 @@ internal enum CandidateState
     Refused,
 }
 
-/// <summary>
-/// The part of a provider's status report that describes its participation in rollouts. Earlier releases do not send it.
-/// </summary>
+/// <summary>The part of a provider's status report that describes its participation in rollouts.</summary>
 /// <param name="Provider">The ID by which a driver chooses it. A restarted instance has a new one.</param>
 internal sealed record RolloutReport(string Provider)
 {
@@ -45,9 +43,9 @@ internal sealed record RolloutReport(string Provider)
     public bool IsUnaffected { get; init; }
 
     /// <summary>
-    /// The candidate's keys that this provider selects but that are not in effect; null if the provider does not report them, as in
-    /// release 0.2.0. Until the candidate runs, only overridden keys are listed. A report's size is bounded: if there are too many
-    /// keys, the empty key stands for all that are not listed.
+    /// The candidate's keys that this provider selects but that are not in effect; null if the provider cannot tell. Until the
+    /// candidate runs, only overridden keys are listed. A report's size is bounded: if there are too many keys, the empty key
+    /// stands for all that are not listed.
     /// </summary>
     public IReadOnlyDictionary<string, EtcdSettingEffect>? Untried { get; init; }
 
@@ -65,18 +63,19 @@ internal sealed record RolloutReport(string Provider)
     public IReadOnlyDictionary<string, SignalReport> Signals { get; init; } = ReadOnlyDictionary<string, SignalReport>.Empty;
 
     /// <summary>
-    /// Additional signals, kept separate because a command of release 0.2.0 would count them as traffic. Null from that release.
+    /// The signals that do not count as the instance's calls. A sample has it even if it is empty, because the driver of release 0.4.0
+    /// judges fewer signals for a canary without it.
     /// </summary>
     public IReadOnlyDictionary<string, SignalReport>? Details { get; init; }
 
     /// <summary>For each signal that had steady traffic before a canary got the candidate, its calls per second.</summary>
     public IReadOnlyDictionary<string, CallRate>? Rates { get; init; }
 
-    /// <summary>What has become worse in single routes and in the log; null for nothing, and from release 0.3.0 or earlier.</summary>
+    /// <summary>What has become worse in single routes and in the log; null for nothing.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<Symptom>? Symptoms { get; init; }
 
-    /// <summary>The host's elections, schedules and partitions, and whether each runs here; null without a host, and from release 0.2.0.</summary>
+    /// <summary>The host's elections, schedules and partitions, and whether each runs here; null without a host.</summary>
     public IReadOnlyDictionary<string, bool>? Work { get; init; }
 
     /// <summary>Whether its host is shutting down, and not because of a failure.</summary>

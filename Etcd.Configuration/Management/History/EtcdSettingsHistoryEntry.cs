@@ -31,7 +31,7 @@ public sealed record EtcdSettingsHistoryEntry(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal EtcdSettingsFailure? Failure { get; init; }
 
-    /// <summary>Whether an import or a seed made it; null for an outside change, and up to release 0.2.0.</summary>
+    /// <summary>Whether an import or a seed made it; null for an outside change, and in entries stored before release 0.3.0.</summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     internal bool? IsFromFile { get; init; }

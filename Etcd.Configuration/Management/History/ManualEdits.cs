@@ -68,7 +68,7 @@ internal static class ManualEdits
             EtcdSettingsHistoryEntry? last = edits[change.Key].FirstOrDefault();
             if (last is not null && IsFromFile(last))
                 return false;
-            // Seeds, imports of other prefixes and earlier releases do not update the hashes.
+            // Seeds and imports of other prefixes do not update the hashes, and nor did the imports in entries without IsFromFile.
             if (imported is null || edits[change.Key].Any(edit => edit.Revision > importedAt && IsFromFile(edit)))
                 return last is not null;
             return hashes.TryGetValue(HashOfName(plan.Basis.NameOf(change.Key)), out ulong hash)
@@ -102,10 +102,10 @@ internal static class ManualEdits
         .DistinctBy(static last => last.Key).Where(static last => last.IsManual).Select(static last => last.Key)
         .Concat(history.UnrecordedKeys(plan.Basis)).Any(key => key.StartsWith(plan.Prefix, StringComparison.Ordinal) && plan.Decides(key));
 
-    private static bool IsFromFile(EtcdSettingsHistoryEntry entry) => entry.IsFromFile ?? HasLegacyImportComment(entry);
+    private static bool IsFromFile(EtcdSettingsHistoryEntry entry) => entry.IsFromFile ?? HasDefaultImportComment(entry);
 
-    // Entries of release 0.2.0 and earlier have no such flag, so imports and seeds are recognized by their default comments.
-    private static bool HasLegacyImportComment(EtcdSettingsHistoryEntry entry) =>
+    // Entries stored before release 0.3.0 have no such flag, so imports and seeds are recognized by their default comments.
+    private static bool HasDefaultImportComment(EtcdSettingsHistoryEntry entry) =>
         entry.Comment?.Split(' ') is ["Import", _, ..] or ["Seed", "from", ..];
 
     private static ulong HashOfName(string name) => HashOf(name.ToUpperInvariant());

@@ -24,7 +24,7 @@ public sealed record EtcdRollout(
 
     /// <summary>
     /// The instances that do not get the settings in their environment-specific layer, such as <c>config/Orders@Production/</c>,
-    /// because they run release 0.2.0 or may not read the layer.
+    /// for example because they may not read it.
     /// </summary>
     public IReadOnlyList<EtcdInstanceReport> WithoutLayer { get; init; } = [];
 

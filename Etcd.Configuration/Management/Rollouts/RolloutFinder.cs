@@ -50,9 +50,7 @@ internal sealed class RolloutFinder(IEtcdKv kv, FolderSnapshot now, ParentFolder
         List<EtcdKeyValue> stored = await ReadAsync(EtcdRange.Single(RolloutKeys.Record(prefix, progress.Id)), cancellation).ConfigureAwait(false);
         EtcdSettingsHistoryEntry? record = StoredJson.TryRead(stored.FirstOrDefault(), SettingsJson.Stored.EtcdSettingsHistoryEntry);
         EtcdSettingChange[] changes = Own(record?.Changes ?? progress.Keys.Select(key => new EtcdSettingChange(key, now.TextOf(key), SettingText.Unknown)));
-        // Release 0.2.0 publishes a check as a rollout without stages.
-        bool isLegacyCheck = progress.Stages.Count == 0;
-        _found[progress.Id] = changes.Length == 0 || isLegacyCheck ? null : new(prefix, progress, changes) { Status = item, Record = record };
+        _found[progress.Id] = changes.Length == 0 ? null : new(prefix, progress, changes) { Status = item, Record = record };
     }
 
     private async Task ReadTracesAsync(CancellationToken cancellation)

@@ -92,9 +92,8 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
                 yield return $"{change.Key} is sealed in a shared layer. Every service that reads it needs the private key; prefer the service's own layer.";
             foreach (IGrouping<string, EtcdInstanceReport> other in reports.Where(r => r.Claims(change.Key) && !r.Reads(change.Key)).GroupBy(static r => r.Service))
             {
-                bool hasLegacyInstance = other.Any(static r => r.Sealing is null);
-                string need = hasLegacyInstance ? "it uses the ciphertext until it is upgraded from 0.2.0" : "it needs the private key too";
-                yield return $"{other.Key} reports that it also reads {change.Key}, which belongs to another service. If so, {need}.";
+                yield return $"{other.Key} reports that it also reads {change.Key}, which belongs to another service. "
+                    + "If so, it needs the private key too.";
             }
         }
 
@@ -104,7 +103,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
                 yield return gap;
             yield return (Sealing.FirstOrDefault(change => !reports.Any(report => report.Reads(change.Key))) is { } unread ? $"No instance{source.OfServices} reports {unread.Key}. " : "")
                 + "Instances that do not report are not checked. Any that reads a sealed value without its private key, such as another service "
-                + "without UseLayers, rejects all further changes and may fail to start. Release 0.2.0 uses the ciphertext.";
+                + "without UseLayers, rejects all further changes and may fail to start.";
         }
     }
 
@@ -150,12 +149,12 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         {
             foreach (SealedValue value in values.Select(text => SealedValue.Parse(text, names)))
             {
-                if (reader is { Sealing: null })
-                    throw new FormatException("its release knows no sealed values and would use the ciphertext; upgrade it first");
-                if (reader?.Sealing.Keys is { } held && !held.Contains(value.KeyId))
-                    throw new FormatException(value.DescribeMissingKey(held, reader.Sealing.Problem));
-                if (reader is not null)
-                    KeysToOpen.Add(key);
+                if (reader is null)
+                    continue;
+                string[] held = reader.Sealing?.Keys ?? [];
+                if (!held.Contains(value.KeyId))
+                    throw new FormatException(value.DescribeMissingKey(held, reader.Sealing?.Problem));
+                KeysToOpen.Add(key);
             }
         }
         catch (FormatException e)

@@ -5,7 +5,7 @@ namespace Etcd.Ctl.Config;
 /// <summary>Names the instances that do not read the layer for their service and environment.</summary>
 internal static class MissedLayers
 {
-    public const string Problem = "do not read their SERVICE@ENVIRONMENT layer; upgrade them from 0.2.0, or grant it";
+    public const string Problem = "do not read their SERVICE@ENVIRONMENT layer; grant it";
 
     private const int NamesMax = 10;
 

@@ -42,7 +42,7 @@ internal static class RolloutOutput
                 foreach (EtcdInstanceReport report in rollout.Failing)
                     output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
                 foreach (EtcdInstanceReport report in rollout.WithoutLayer)
-                    output.WriteLine($"{LineOf(report)} without its SERVICE@ENVIRONMENT layer; upgrade it from 0.2.0, or grant the layer");
+                    output.WriteLine($"{LineOf(report)} without its SERVICE@ENVIRONMENT layer; grant the layer");
                 foreach (EtcdInstanceReport report in rollout.Stopped)
                     output.WriteLine($"{NameOf(report)}: stopped");
                 foreach (EtcdInstanceReport report in rollout.Vanished)

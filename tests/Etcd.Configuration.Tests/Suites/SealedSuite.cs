@@ -95,13 +95,13 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task An_instance_of_an_earlier_release_stops_edits_and_rollouts()
+    public async Task A_report_without_keys_stops_edits_and_rollouts()
     {
         await StartAsync();
         await Client.Kv.PutAsync($"config-status/old/{Prefix}", $$"""{"service":"old","instance":"a","layers":["{{Prefix}}"],"revision":1}""", null, Token);
         EtcdSettingsPlan plan = await PlanAsync("Db", Seal("Db"));
 
-        Assert.Contains("by old a: its release", await RefusalAsync("Db.json", $$"""{"Key":"{{Seal("Db:Key")}}"}"""));
+        Assert.Matches("by old a: .* no private key is set", await RefusalAsync("Db.json", $$"""{"Key":"{{Seal("Db:Key")}}"}"""));
         Assert.Contains("by old a", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.RollOutAsync(plan, "ann", null, null, Token))).Message);
         Assert.Contains("by old a", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.CheckAsync(plan, "ann", null, Token))).Message);
     }

@@ -71,7 +71,7 @@ public sealed class PipelineTests : ConfigurationSuite
         Assert.Empty(seen);
     }
 
-    // Like one of release 0.2.0, this instance sees candidates only.
+    // This instance may read candidates only.
     [Fact]
     public async Task An_instance_that_takes_no_requests_is_checked_with_a_candidate_or_named()
     {

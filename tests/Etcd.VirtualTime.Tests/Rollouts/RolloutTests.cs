@@ -298,7 +298,7 @@ public sealed partial class RolloutTests : RolloutSuite
     {
         await PutAsync("Color", "red");
         await Client.Kv.PutAsync($"config-status/old/a/{Prefix}", $$"""{"service":"old","instance":"a","layers":["{{Prefix}}"],"revision":2}""", null, Token);
-        Assert.Contains("1 instance of old cannot take part (earlier release)", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => RollOutAsync("blue", "1", default))).Message);
+        Assert.Contains("1 instance of old cannot take part (incomplete report)", (await Assert.ThrowsAsync<EtcdConfigurationException>(() => RollOutAsync("blue", "1", default))).Message);
 
         Follow(static source => source.ReportAs = "orders");
         await UntilReportsAsync(2);

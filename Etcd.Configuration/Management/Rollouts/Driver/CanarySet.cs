@@ -97,11 +97,11 @@ internal sealed class CanarySet
         instance.IsAffected && !instance.IsStopping && !instance.Providers.Any(_scaledIn.Contains);
 
     /// <summary>Returns a sort key. The instances with the lowest keys make the best canaries.</summary>
-    private static (bool, bool, int, bool, int?) Rank(FleetInstance instance)
+    private static (bool, int, bool, int?) Rank(FleetInstance instance)
     {
         int untriedKeys = instance.RolloutReports.Sum(static report => report.Untried?.Count ?? 0);
         int? runningWork = instance.Health!.Work?.Count(static work => work.Value);
-        return (instance.WasUnhealthy, instance.IsLegacy, untriedKeys, instance.CallCounts.Total == 0, -runningWork);
+        return (instance.WasUnhealthy, untriedKeys, instance.CallCounts.Total == 0, -runningWork);
     }
 
     private bool TryCountScaleIn(string service) =>

@@ -30,7 +30,7 @@ internal sealed partial class CheckSession(
         EtcdInstanceReport[] able = [.. reports.Where(static report => report.Rollout is { Obstacle: null })];
         try
         {
-            if (waited >= _nextRequest && ScopesOf(able.Where(static report => !IsLegacy(report))) is [_, ..] scopes)
+            if (waited >= _nextRequest && ScopesOf(able.Where(static report => !NeedsOffer(report))) is [_, ..] scopes)
             {
                 await RequestAsync(scopes, cancellation).ConfigureAwait(false);
                 if (unprovenScopes.Except(scopes).ToArray() is [_, ..] others)
@@ -38,7 +38,7 @@ internal sealed partial class CheckSession(
                 _nextRequest = waited + (waited < candidate.Patience / 4 ? candidate.Interval : candidate.Patience / 2);
             }
 
-            await OfferToLegacyProvidersAsync(able.Where(IsLegacy), cancellation).ConfigureAwait(false);
+            await OfferAsync(able.Where(NeedsOffer), cancellation).ConfigureAwait(false);
         }
         catch (EtcdException e) when (SettingsWriter.LimitExceededBy(e) is { } limit)
         {
@@ -56,13 +56,13 @@ internal sealed partial class CheckSession(
     {
         if (report.Checks?.FirstOrDefault(check => check?.Id == candidate.Id) is { } response)
             _verdicts[(report.Service, part.Provider)] = response;
-        else if (IsLegacy(report) && part.Id == candidate.Id)
-            _verdicts[(report.Service, part.Provider)] = LegacyVerdictOf(part);
+        else if (NeedsOffer(report) && part.Id == candidate.Id)
+            _verdicts[(report.Service, part.Provider)] = VerdictOnOffer(part);
 
         var blank = new RolloutReport(part.Provider) { Process = part.Process, DeniedLayers = part.DeniedLayers };
         return _verdicts.TryGetValue((report.Service, part.Provider), out CheckVerdict? verdict)
             ? blank with { Id = verdict.Id, State = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused, Reason = verdict.Refusal }
-            : blank with { Obstacle = part.Obstacle ?? (IsLegacy(report) ? FindLegacyObstacle(report, part, waited) : null) };
+            : blank with { Obstacle = part.Obstacle ?? (NeedsOffer(report) ? FindOfferObstacle(report, part, waited) : null) };
     }
 
     private async Task RequestAsync(string[] scopes, CancellationToken cancellation)

@@ -15,8 +15,8 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public IEnumerable<string> Providers => RolloutReports.Select(static part => part.Provider);
 
-    public string? Obstacle => PredatesRollouts
-        ? "earlier release"
+    public string? Obstacle => RolloutReports.Count < reports.Count
+        ? "incomplete report"
         : RolloutReports.Select(static p => p.Obstacle).FirstOrDefault(static o => o is not null);
 
     /// <summary>
@@ -50,11 +50,6 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     /// <summary>Whether the candidate changes a value that the instance uses.</summary>
     public bool IsAffected => RolloutReports.Any(static part => !part.IsUnaffected);
-
-    /// <summary>Whether it runs release 0.2.0, which reports only 5xx, requests that hang, its own signals and health checks.</summary>
-    public bool IsLegacy => Health is { Details: null };
-
-    private bool PredatesRollouts => RolloutReports.Count < reports.Count;
 
     public bool IsStopping => RolloutReports.Any(static part => part.IsStopping);
 

@@ -177,16 +177,6 @@ internal sealed partial class RolloutDriver
             if (judge.LacksReference)
                 AddEvent($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
         }
-
-        WarnOfLegacyCanaries();
-    }
-
-    private void WarnOfLegacyCanaries()
-    {
-        if (Chosen.Where(static i => i.IsLegacy).ToArray() is not [_, ..] legacy)
-            return;
-        AddEvent($"Warning: release 0.2.0 on {ListNames(legacy)} reports only 5xx, requests that hang, "
-            + "its own signals and health checks.");
     }
 
     private void ReportUntriedChanges()

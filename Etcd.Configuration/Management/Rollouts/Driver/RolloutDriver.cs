@@ -39,7 +39,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
         await store.ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
-        if (plan.Changes.Count > 0 && options.Stages.Count > 0)
+        if (plan.Changes.Count > 0)
             await EndSupersededAsync(plan, author, cancellation).ConfigureAwait(false);
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false);
         _plan = plan.Narrow(now);
@@ -200,8 +200,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             await CheckAsync(linked.Token).ConfigureAwait(false);
             for (int stage = 1; stage <= options.Stages.Count && _promotion != RolloutKeys.PromoteAll; stage++)
                 await RunStageAsync(stage, linked.Token).ConfigureAwait(false);
-            if (options.Stages.Count > 0)
-                ReportUntriedChanges();
+            ReportUntriedChanges();
             mayHaveCommitted = true;
             end = await Retry.ExecuteAsync(CommitAsync, linked.Token).ConfigureAwait(false);
         }

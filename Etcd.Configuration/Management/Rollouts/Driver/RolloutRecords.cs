@@ -69,7 +69,6 @@ internal static class RolloutRecords
         bool mayWrite = true;
         while (await ReadStatusAsync(kv, prefix, cancellation).ConfigureAwait(false) is var (item, status) && status.Progress.Id == id)
         {
-            // A check of release 0.2.0 has no record.
             EtcdKeyValue? stored = await kv.GetAsync(RolloutKeys.Record(prefix, id), null, cancellation).ConfigureAwait(false);
             EtcdOp[] record = mayWrite && StoredJson.TryRead(stored, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry
                 ? [Put(prefix, entry with { AbortReason = reason, Failure = failure, RolloutId = id })]

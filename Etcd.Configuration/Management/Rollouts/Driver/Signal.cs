@@ -63,7 +63,7 @@ internal sealed record Signal(string Title, string Effect, Func<RolloutReport, S
             }),
         .. reports.SelectMany(static r => r.Work?.Keys ?? []).Distinct()
             .Select(static work => new Signal($"Runs of {work}", "work", Detail(work)) { IsTraffic = true, Work = work }),
-        .. reports.Any(static r => r.Details is not null) ? Secondary : [],
+        .. Secondary,
     ];
 
     private static Signal ShareOfRequests(string effect, string verb, string name) => new(SignalNames.Http, effect, Share(name)) { Verb = verb, IsError = false };

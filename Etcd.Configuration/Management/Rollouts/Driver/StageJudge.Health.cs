@@ -25,9 +25,7 @@ internal sealed partial class StageJudge
             // These samples must not count against a canary, not even as the start of a later failure.
             foreach (FleetInstance canary in _canaries)
                 _unhealthySamples.Remove(canary.Health!.Provider);
-            return HasOnlyLegacyCanaries
-                ? null
-                : new Doubt($"{DescribeWorseChecks(unhealthyControls)} That is without the candidate.");
+            return new Doubt($"{DescribeWorseChecks(unhealthyControls)} That is without the candidate.");
         }
 
         FleetInstance[] failing = FindUnhealthy(_canaries, UnhealthySamplesMin);

@@ -78,16 +78,9 @@ internal sealed partial class StageJudge(
     /// <summary>Returns the current doubts. Those that are attributed to the candidate come first.</summary>
     private Doubt[] FindDoubts(FleetInstance[] controls)
     {
-        List<Doubt?> doubts = [JudgeHealthChecks(controls)];
-        if (!HasOnlyLegacyCanaries)
-            doubts.AddRange(JudgeTrends(controls));
-        doubts.AddRange(JudgeSymptoms(controls));
-        doubts.Add(JudgeCallCount());
+        Doubt?[] doubts = [JudgeHealthChecks(controls), .. JudgeTrends(controls), .. JudgeSymptoms(controls), JudgeCallCount()];
         return [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)];
     }
-
-    // Trends and shared outages are not judged for canaries of release 0.2.0, which reports fewer signals.
-    private bool HasOnlyLegacyCanaries => _canaries.All(static i => i.IsLegacy);
 
     private Doubt? JudgeCallCount() => HasBaked && CallCounts.Total < options.CallsMin
         ? new Doubt($"The canaries of {service} have had {CallCounts.Total} calls, and {options.CallsMin} are required.")

@@ -5,19 +5,19 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Configuration.Management;
 
 /// <summary>
-/// Checks a candidate on legacy providers: those that run release 0.2.0, or that lack the permission to read check
-/// requests. They are offered it as a rollout without canaries, provided that the candidate key is free and writable.
+/// Checks a candidate on providers that may not read check requests. They are offered it as a rollout without canaries,
+/// provided that the candidate key is free and writable.
 /// </summary>
 internal sealed partial class CheckSession
 {
     private readonly HashSet<string> _offered = [];
 
-    /// <summary>What keeps legacy providers from checking the candidate, or null.</summary>
+    /// <summary>What keeps providers from checking the offer, or null.</summary>
     public EtcdSettingsFailure? Blocker { get; private set; }
 
-    private static bool IsLegacy(EtcdInstanceReport report) => report.Checks is null;
+    private static bool NeedsOffer(EtcdInstanceReport report) => report.Checks is null;
 
-    private async Task OfferToLegacyProvidersAsync(IEnumerable<EtcdInstanceReport> reports, CancellationToken cancellation)
+    private async Task OfferAsync(IEnumerable<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
         if (Blocker == EtcdSettingsFailure.Denied || ScopesOf(reports).Except(_offered).ToArray() is not [_, ..] scopes)
             return;
@@ -35,12 +35,12 @@ internal sealed partial class CheckSession
         }
     }
 
-    private CheckVerdict LegacyVerdictOf(RolloutReport part) =>
+    private CheckVerdict VerdictOnOffer(RolloutReport part) =>
         new(candidate.Id, part.State == CandidateState.Refused ? part.Reason ?? "" : null);
 
-    private string? FindLegacyObstacle(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
+    private string? FindOfferObstacle(EtcdInstanceReport report, RolloutReport part, TimeSpan waited)
     {
-        const string Cause = "release 0.2.0, or no permission to read checks";
+        const string Cause = "no permission to read checks";
         if (Blocker == EtcdSettingsFailure.Denied)
             return $"{Cause}, so only an editor can ask";
         // Another check releases the candidate key soon, but a rollout does not.
