@@ -80,7 +80,7 @@ public sealed class EtcdClient : IEtcdClient, IDisposable
     /// <see cref="EtcdClientOptions.Username"/>.
     /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>Empty if the client has no external token, authentication is off, or the member runs etcd or release 0.3.0 or earlier.</returns>
+    /// <returns>Empty if the client has no external token, authentication is off, or the member runs etcd.</returns>
     /// <exception cref="EtcdAuthException">The member refuses the client's credentials, or none of the token's users exists.</exception>
     public async ValueTask<IReadOnlyList<string>> GetTokenUsersAsync(CancellationToken cancellationToken = default)
     {

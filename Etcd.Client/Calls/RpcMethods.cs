@@ -50,7 +50,7 @@ internal static class RpcMethods
     public static Rpc<RevisionAtRequest, RevisionAtResponse> RevisionAt => field ??=
         Rpc.Unary("historypb.History", "RevisionAt", RevisionAtRequest.Parser, RevisionAtResponse.Parser);
 
-    /// <summary>An extension of this project's server. Other servers, and release 0.3.0, return Unimplemented.</summary>
+    /// <summary>An extension of this project's server. Other servers return Unimplemented.</summary>
     public static Rpc<TokenUsersRequest, TokenUsersResponse> TokenUsers => field ??=
         Rpc.Unary("usagepb.Usage", "TokenUsers", TokenUsersRequest.Parser, TokenUsersResponse.Parser);
 

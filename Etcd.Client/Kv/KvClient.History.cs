@@ -28,8 +28,8 @@ internal sealed partial class KvClient
         if (found.LatestRevision > found.Revision)
         {
             throw Unknown(
-                $"The newest revision at {TimeText(found.Time)} was one from {found.Revision} to {found.LatestRevision}; members of etcd or of an older version "
-                    + "served requests then, and record no times. Give a revision instead of a time.",
+                $"The newest revision at {TimeText(found.Time)} was one from {found.Revision} to {found.LatestRevision}; "
+                    + "members that record no times, such as etcd's, served requests then. Give a revision instead of a time.",
                 StatusCode.FailedPrecondition);
         }
 

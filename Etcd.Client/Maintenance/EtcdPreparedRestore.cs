@@ -53,8 +53,7 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one.</param>
     /// <param name="cancellationToken">Cancels the call. The cluster may have switched anyway.</param>
     /// <exception cref="EtcdException">
-    /// The cluster has not switched, unless <see cref="EtcdException.OutcomeUnknown"/> is true. The code is FailedPrecondition or
-    /// Unimplemented while a member runs a version without this mode.
+    /// The cluster has not switched, unless <see cref="EtcdException.OutcomeUnknown"/> is true.
     /// </exception>
     public ValueTask<EtcdRestoreResult> SwitchKeepingLeasesAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
         _staged.SwitchAsync(keepsLeases: true, options, cancellationToken);

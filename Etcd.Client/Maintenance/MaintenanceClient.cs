@@ -76,7 +76,8 @@ internal sealed class MaintenanceClient(EtcdConnection connection) : IEtcdMainte
         {
             throw new EtcdException(new Failure
             {
-                Message = $"{e.Endpoint} runs etcd or an older version, which cannot restore into the running cluster. Restore the snapshot into new data directories instead.",
+                Message = $"{e.Endpoint} runs etcd, which cannot restore into the running cluster. "
+                    + "Restore the snapshot into new data directories instead.",
                 Code = e.Code,
                 Cause = e,
                 Endpoint = e.Endpoint,

@@ -15,6 +15,6 @@ public static class WriteTrailer
     /// <summary>This attempt has no effect: the member or its leader does not remember the writes back to its position.</summary>
     public const string Stale = "stale";
 
-    /// <summary>This attempt has no effect: the leader is etcd or an older release.</summary>
+    /// <summary>This attempt has no effect: the leader is etcd.</summary>
     public const string Unsupported = "unsupported";
 }

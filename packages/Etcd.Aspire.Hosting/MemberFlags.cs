@@ -34,10 +34,7 @@ internal static class MemberFlags
         arguments.AddFlag("--auto-compaction-retention", retention);
     }
 
-    /// <summary>
-    /// Adds the fair-share settings as environment variables. An earlier release would refuse to start with an unknown flag, and this way
-    /// the AppHost's own values take precedence.
-    /// </summary>
+    /// <summary>Adds the fair-share settings as environment variables, so that the AppHost's own values take precedence.</summary>
     public static void AddFairShares(this Dictionary<string, object> variables, EtcdClusterResource cluster)
     {
         variables.TryAdd("ETCD_QUOTA_RESERVE_PERCENT", "10");
