@@ -15,16 +15,13 @@ public interface IEtcdSchedule
 
     /// <summary>Skips occurrences on all instances; see <see cref="EtcdWorkExtensions.PauseScheduleAsync"/>.</summary>
     /// <exception cref="InvalidOperationException">No instance has taken part yet.</exception>
-    ValueTask<EtcdScheduleChange> PauseAsync(CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType()} does not implement PauseAsync.");
+    ValueTask<EtcdScheduleChange> PauseAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Ends a pause; see <see cref="EtcdWorkExtensions.ResumeScheduleAsync"/>.</summary>
     /// <exception cref="InvalidOperationException">No instance has taken part yet.</exception>
-    ValueTask<EtcdScheduleChange> ResumeAsync(CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType()} does not implement ResumeAsync.");
+    ValueTask<EtcdScheduleChange> ResumeAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Cancels the run of an occurrence, or all runs; see <see cref="EtcdWorkExtensions.CancelScheduleRunAsync"/>.</summary>
     /// <exception cref="InvalidOperationException">No instance has taken part yet.</exception>
-    ValueTask<EtcdScheduleChange> CancelRunAsync(DateTimeOffset? occurrence = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException($"{GetType()} does not implement CancelRunAsync.");
+    ValueTask<EtcdScheduleChange> CancelRunAsync(DateTimeOffset? occurrence = null, CancellationToken cancellationToken = default);
 }

@@ -146,6 +146,5 @@ public interface IEtcdKv
     /// EtcdKeyValue? before = await client.Kv.GetAsync("config/color", new EtcdGetOptions { Revision = revision });
     /// </code>
     /// </example>
-    ValueTask<long> FindRevisionAsync(EtcdPointInTime at, EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
-        at.Revision is { } revision ? ValueTask.FromResult(revision) : throw new NotSupportedException("This store does not know when revisions were written.");
+    ValueTask<long> FindRevisionAsync(EtcdPointInTime at, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 }

@@ -91,8 +91,7 @@ public interface IEtcdMaintenance
     /// EtcdRestoreResult restored = await prepared.SwitchAsync(cancellationToken: stopping);
     /// </code>
     /// </example>
-    ValueTask<EtcdPreparedRestore> PrepareRestoreAsync(Stream snapshot, EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
-        throw new NotSupportedException("This store cannot restore a snapshot while it runs.");
+    ValueTask<EtcdPreparedRestore> PrepareRestoreAsync(Stream snapshot, EtcdCallOptions? options = null, CancellationToken cancellationToken = default);
 
     /// <summary>Lists all active alarms.</summary>
     /// <param name="options">Options for the call; null for the defaults.</param>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Etcd.Client;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
@@ -115,11 +114,6 @@ public sealed partial class EtcdSettingsStore
             await Task.WhenAll(departureTracker.ReadLeasesAsync(cancellationToken), Task.Delay(PollInterval, _clock, cancellationToken)).ConfigureAwait(false);
         }
     }
-
-    /// <summary>An alias of <see cref="WaitForPropagationAsync"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<EtcdRollout> WaitForRolloutAsync(EtcdSettingsResult result, TimeSpan timeout, CancellationToken cancellationToken = default) =>
-        WaitForPropagationAsync(result, timeout, cancellationToken);
 
     /// <summary>The reports that name a part of the prefix, including those that do not count.</summary>
     internal async Task<EtcdInstanceReport[]> ReadClaimsAsync(CancellationToken cancellation) =>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Net;
 using System.Reflection;
 using System.Text.RegularExpressions;
@@ -73,20 +72,6 @@ public sealed partial class DocumentationTests
         IEnumerable<Diagnostic> errors = compilation.GetDiagnostics(token)
             .Where(found => found.Severity == DiagnosticSeverity.Error);
         Assert.False(errors.Any(), string.Join('\n', errors));
-    }
-
-    [Theory]
-    [InlineData(typeof(Client.IEtcdLocks), "AcquirePlaceAsync")]
-    [InlineData(typeof(Client.IEtcdLocks), "TryAcquirePlaceAsync")]
-    [InlineData(typeof(Client.EtcdLocks), "AcquirePlaceAsync")]
-    [InlineData(typeof(Client.EtcdLocks), "TryAcquirePlaceAsync")]
-    [InlineData(typeof(Configuration.EtcdSettingsStore), "WaitForRolloutAsync")]
-    public void An_alias_is_hidden_from_editors_and_the_manual(Type type, string name)
-    {
-        Assert.Equal(EditorBrowsableState.Never, type.GetMethod(name)!.GetCustomAttribute<EditorBrowsableAttribute>()?.State);
-        Assert.DoesNotContain(
-            Directory.GetDirectories(Repository.Root).SelectMany(folder => Directory.GetFiles(folder, "*.md")),
-            page => Path.GetFileName(page) != "upgrade.md" && File.ReadAllText(page).Contains(name, StringComparison.Ordinal));
     }
 
     private static IEnumerable<(string File, string Code)> ExamplesIn(string file) =>

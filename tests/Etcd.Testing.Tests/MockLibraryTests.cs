@@ -1,3 +1,4 @@
+using System.Reflection;
 using Etcd.Client;
 using Etcd.Client.Hosting;
 using FakeItEasy;
@@ -44,9 +45,9 @@ public sealed class MockLibraryTests
     }
 
     [Fact]
-    public async Task NSubstitute_stubs_the_base_classes()
+    public async Task NSubstitute_stubs_the_interfaces()
     {
-        (IEtcdLocks locks, IEtcdSchedule schedule) = (Substitute.For<EtcdLocksBase>(), Substitute.For<EtcdScheduleBase>());
+        (IEtcdLocks locks, IEtcdSchedule schedule) = (Substitute.For<IEtcdLocks>(), Substitute.For<IEtcdSchedule>());
         IEtcdClient client = Substitute.For<IEtcdClient>();
         locks.AcquireSemaphoreAsync("reports", 2, Arg.Any<CancellationToken>()).Returns(_slot);
         schedule.PauseAsync(Arg.Any<CancellationToken>()).Returns(_paused);
@@ -55,16 +56,25 @@ public sealed class MockLibraryTests
         await RunAsync(client, locks, schedule);
     }
 
-    [Fact]
-    public void Each_interface_with_a_default_method_has_a_base_class_without_one()
+    // With Castle.Core 5.2, NSubstitute throws ArgumentNullException for an interface method that has a default implementation.
+    [Theory]
+    [InlineData("Moq")]
+    [InlineData("NSubstitute")]
+    [InlineData("FakeItEasy")]
+    public void A_mock_records_every_method_of_every_public_interface(string library)
     {
-        Type[] types = [.. typeof(IEtcdClient).Assembly.GetExportedTypes(), .. typeof(IEtcdSchedule).Assembly.GetExportedTypes()];
-        Type[] interfaces = [.. types.Where(static type => type.IsInterface && type.GetMethods().Any(static method => !method.IsAbstract))];
+        Type[] interfaces = [.. MockingTests.Exported.Where(static type => type.IsInterface)
+            .Select(static type => type.IsGenericTypeDefinition ? type.MakeGenericType(typeof(string)) : type)];
 
-        Assert.Contains(typeof(IEtcdLocks), interfaces);
-        Assert.All(interfaces, type => Assert.All(
-            types.Single(found => found.Name == type.Name[1..] + "Base").GetInterfaceMap(type).TargetMethods,
-            static method => Assert.False(method.DeclaringType!.IsInterface, method.Name)));
+        Assert.Superset(new HashSet<Type> { typeof(IEtcdKv), typeof(IEtcdSchedule) }, interfaces.ToHashSet());
+        Assert.All(interfaces, type =>
+        {
+            (object mock, Func<IEnumerable<MethodInfo>> readCalls) = CreateMock(library, type);
+            MethodInfo[] methods = type.GetMethods();
+            foreach (MethodInfo method in methods)
+                method.Invoke(mock, new object?[method.GetParameters().Length]);
+            Assert.Equal(methods.Select(static method => method.Name), readCalls().Select(static method => method.Name));
+        });
     }
 
     [Fact]
@@ -104,6 +114,22 @@ public sealed class MockLibraryTests
 
         Assert.Equal(HealthStatus.Unhealthy, second.Status);
         Assert.Equal([0.75, 4, 0.75], timeouts);
+    }
+
+    private static (object Mock, Func<IEnumerable<MethodInfo>> ReadCalls) CreateMock(string library, Type type)
+    {
+        switch (library)
+        {
+            case "Moq":
+                var mock = (Mock)Activator.CreateInstance(typeof(Mock<>).MakeGenericType(type))!;
+                return (mock.Object, () => mock.Invocations.Select(static call => call.Method));
+            case "NSubstitute":
+                object substitute = Substitute.For([type], []);
+                return (substitute, () => substitute.ReceivedCalls().Select(static call => call.GetMethodInfo()));
+            default:
+                object fake = FakeItEasy.Sdk.Create.Fake(type);
+                return (fake, () => Fake.GetCalls(fake).Select(static call => call.Method));
+        }
     }
 
     private EtcdTxnResult Commit(EtcdTxn transaction)

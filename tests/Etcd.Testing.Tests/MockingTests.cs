@@ -14,7 +14,7 @@ public sealed class MockingTests
         "Etcd.DataProtection", "Etcd.DistributedLock", "Etcd.Testing",
     ];
 
-    private static readonly Type[] Exported = [.. Libraries.SelectMany(name => Assembly.Load(name).GetExportedTypes())];
+    internal static readonly Type[] Exported = [.. Libraries.SelectMany(name => Assembly.Load(name).GetExportedTypes())];
     private static readonly EtcdKeyValue Item = new("k", "v", 2, 3, 1);
 
     private static CancellationToken Token => TestContext.Current.CancellationToken;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -79,28 +78,17 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     }
 
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public async ValueTask<EtcdLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellationToken = default) =>
-        (await TryAcquirePlaceAsync(name, places, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
+    public async ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
+        (await TryAcquireSemaphoreAsync(name, places, Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <inheritdoc/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public ValueTask<EtcdLock?> TryAcquirePlaceAsync(
+    public ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(
         string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default)
     {
         EtcdKey key = "semaphores/" + OneLevel(name);
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
         return TakeAsync(session => new EtcdSemaphore(session, key, places).Slots.TakeAsync, timeout, cancellationToken);
     }
-
-    /// <inheritdoc/>
-    public ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
-        AcquirePlaceAsync(name, places, cancellationToken);
-
-    /// <inheritdoc/>
-    public ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(
-        string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        TryAcquirePlaceAsync(name, places, timeout, cancellationToken);
 
     /// <summary>Releases all locks and ends the session. Never throws: if the cluster cannot be reached, the locks expire.</summary>
     public ValueTask DisposeAsync() => _sessions.DisposeAsync();

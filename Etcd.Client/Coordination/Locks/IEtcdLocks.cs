@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace Etcd.Client;
 
 /// <summary>
@@ -100,8 +98,7 @@ public interface IEtcdLocks
     /// <exception cref="ArgumentOutOfRangeException">There is less than one slot.</exception>
     /// <exception cref="EtcdException">A request failed permanently, for example because a permission is missing.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default) =>
-        AcquirePlaceAsync(name, places, cancellationToken);
+    ValueTask<EtcdLock> AcquireSemaphoreAsync(string name, int places, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a slot of a semaphore if one becomes free within the timeout.</summary>
     /// <param name="name">The semaphore's name.</param>
@@ -121,16 +118,6 @@ public interface IEtcdLocks
     /// </exception>
     /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
-    ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        TryAcquirePlaceAsync(name, places, timeout, cancellationToken);
-
-    /// <summary>Implements <see cref="AcquireSemaphoreAsync"/>. Call that method instead.</summary>
-    /// <inheritdoc cref="AcquireSemaphoreAsync"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    ValueTask<EtcdLock> AcquirePlaceAsync(string name, int places, CancellationToken cancellationToken = default);
-
-    /// <summary>Implements <see cref="TryAcquireSemaphoreAsync"/>. Call that method instead.</summary>
-    /// <inheritdoc cref="TryAcquireSemaphoreAsync"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    ValueTask<EtcdLock?> TryAcquirePlaceAsync(string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default);
+    ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(
+        string name, int places, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 }

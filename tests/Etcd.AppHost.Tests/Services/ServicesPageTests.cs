@@ -65,7 +65,7 @@ public sealed partial class ServicesPageTests : IDisposable
         IEtcdLocks locks = service.Services.GetRequiredService<IEtcdLocks>();
         await (await locks.AcquireAsync("[service]/b", Cancel)).DisposeAsync();
         await (await locks.AcquireWriteAsync("[service]/b", Cancel)).DisposeAsync();
-        await (await locks.AcquirePlaceAsync("[service]/b", 2, Cancel)).DisposeAsync();
+        await (await locks.AcquireSemaphoreAsync("[service]/b", 2, Cancel)).DisposeAsync();
         IEtcdClient orders = service.Services.GetRequiredService<IEtcdClient>();
         await orders.Kv.PutAsync("orders/1", "new", null, Cancel);
         Assert.Null(await orders.Kv.GetAsync("services/payments/1", null, Cancel));

@@ -35,4 +35,7 @@ internal sealed class RecordingKv(IEtcdKv kv) : IEtcdKv
 
     public ValueTask<EtcdHeader> CompactAsync(long revision, EtcdCompactOptions? options = null, CancellationToken cancellationToken = default) =>
         kv.CompactAsync(revision, options, cancellationToken);
+
+    public ValueTask<long> FindRevisionAsync(EtcdPointInTime at, EtcdCallOptions? options, CancellationToken cancellationToken) =>
+        kv.FindRevisionAsync(at, options, cancellationToken);
 }

@@ -23,7 +23,7 @@ public abstract class NamedLockSuite : CoordinationSuite
         EtcdLock one = await locks.AcquireAsync(Name, Token);
         EtcdLock other = await locks.AcquireAsync("other", Token);
         EtcdLock reading = await locks.AcquireReadAsync(Name, Token);
-        EtcdLock place = await locks.AcquirePlaceAsync(Name, 2, Token);
+        EtcdLock place = await locks.AcquireSemaphoreAsync(Name, 2, Token);
         EtcdKeyValue[] held = [.. (await Client.Kv.GetRangeAsync(EtcdRange.Prefix(Prefix), cancellationToken: Token)).Items];
 
         Assert.Equal(4, held.Length);
@@ -83,9 +83,9 @@ public abstract class NamedLockSuite : CoordinationSuite
         EtcdLocks locks = NewLocks();
         EtcdLocks others = NewLocks();
 
-        await using EtcdLock one = await locks.AcquirePlaceAsync(Name, 2, Token);
-        await using EtcdLock two = await others.AcquirePlaceAsync(Name, 2, Token);
-        Assert.Null(await locks.TryAcquirePlaceAsync(Name, 2, cancellationToken: Token));
+        await using EtcdLock one = await locks.AcquireSemaphoreAsync(Name, 2, Token);
+        await using EtcdLock two = await others.AcquireSemaphoreAsync(Name, 2, Token);
+        Assert.Null(await locks.TryAcquireSemaphoreAsync(Name, 2, cancellationToken: Token));
 
         await using (await locks.AcquireReadAsync(Name, Token))
         await using (await others.AcquireReadAsync(Name, Token))
@@ -122,15 +122,15 @@ public abstract class NamedLockSuite : CoordinationSuite
     public async Task Semaphores_and_shared_locks_do_not_wait_for_longer_names_either()
     {
         EtcdLocks locks = NewLocks();
-        await using EtcdLock place = await locks.AcquirePlaceAsync(Name + "/17", 1, Token);
+        await using EtcdLock place = await locks.AcquireSemaphoreAsync(Name + "/17", 1, Token);
         await using EtcdLock writing = await locks.AcquireWriteAsync(Name + "/17", Token);
 
-        await using EtcdLock? other = await locks.TryAcquirePlaceAsync(Name, 1, cancellationToken: Token);
+        await using EtcdLock? other = await locks.TryAcquireSemaphoreAsync(Name, 1, cancellationToken: Token);
         await using EtcdLock? shorter = await locks.TryAcquireWriteAsync(Name, cancellationToken: Token);
 
         Assert.NotNull(other);
         Assert.NotNull(shorter);
-        Assert.Null(await locks.TryAcquirePlaceAsync(Name + "/17", 1, cancellationToken: Token));
+        Assert.Null(await locks.TryAcquireSemaphoreAsync(Name + "/17", 1, cancellationToken: Token));
     }
 
     [Fact]
@@ -277,7 +277,7 @@ public abstract class NamedLockSuite : CoordinationSuite
         await Assert.ThrowsAsync<ArgumentNullException>(async () => await locks.AcquireAsync(null!, Token));
         await Assert.ThrowsAsync<ArgumentException>(async () => await locks.AcquireReadAsync("", Token));
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await locks.TryAcquireAsync(Name, TimeSpan.FromSeconds(-2), Token));
-        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await locks.AcquirePlaceAsync(Name, 0, Token));
+        await Assert.ThrowsAsync<ArgumentOutOfRangeException>(async () => await locks.AcquireSemaphoreAsync(Name, 0, Token));
     }
 
     private async Task<bool> IsThereAsync(EtcdLock held) =>
