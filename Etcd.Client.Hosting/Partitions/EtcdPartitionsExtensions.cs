@@ -15,7 +15,7 @@ public static class EtcdPartitionsExtensions
     /// The group's name, in which <c>[service]</c> stands for the service's name. Its keys are below <c>partitions/NAME/</c>.
     /// </param>
     /// <param name="count">The number of partitions, at most 4,096. An instance waits while others run with a different count.</param>
-    /// <param name="configure">Sets the options; null to keep the defaults.</param>
+    /// <param name="configure">Sets the options; null (the default) to keep the defaults.</param>
     /// <returns>A builder for adding the partition services. The application fails to start unless at least one is added.</returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The count is not between 1 and 4,096.</exception>
@@ -27,15 +27,8 @@ public static class EtcdPartitionsExtensions
     /// </code>
     /// </example>
     public static EtcdPartitionsBuilder AddEtcdPartitions(
-        this IServiceCollection services, string name, int count, Action<EtcdPartitionOptions>? configure) =>
+        this IServiceCollection services, string name, int count, Action<EtcdPartitionOptions>? configure = null) =>
         Add(services, name, () => PartitionSet.Numbered(count), configure);
-
-    /// <summary>Shares numbered partitions evenly among the running instances, with the default options.</summary>
-    /// <exception cref="ArgumentException">The name is null or empty.</exception>
-    /// <exception cref="ArgumentOutOfRangeException">The count is not between 1 and 4,096.</exception>
-    /// <exception cref="InvalidOperationException">The group was already added with other partitions.</exception>
-    public static EtcdPartitionsBuilder AddEtcdPartitions(this IServiceCollection services, string name, int count) =>
-        Add(services, name, () => PartitionSet.Numbered(count), null);
 
     /// <summary>Shares named partitions, such as regions, evenly among the running instances.</summary>
     /// <param name="services">The application's services.</param>
@@ -45,21 +38,15 @@ public static class EtcdPartitionsExtensions
     /// <param name="partitions">
     /// Up to 4,096 distinct names of up to 128 bytes, in any order. An instance waits while others run with different names.
     /// </param>
-    /// <param name="configure">Sets the options; null to keep the defaults.</param>
+    /// <param name="configure">Sets the options; null (the default) to keep the defaults.</param>
     /// <returns>A builder for adding the partition services. The application fails to start unless at least one is added.</returns>
     /// <exception cref="ArgumentException">
     /// A name is null or empty, a partition name is too long or repeated, or the count is not 1 to 4,096.
     /// </exception>
     /// <exception cref="InvalidOperationException">The group was already added with other partitions.</exception>
     public static EtcdPartitionsBuilder AddEtcdPartitions(
-        this IServiceCollection services, string name, IEnumerable<string> partitions, Action<EtcdPartitionOptions>? configure) =>
+        this IServiceCollection services, string name, IEnumerable<string> partitions, Action<EtcdPartitionOptions>? configure = null) =>
         Add(services, name, () => PartitionSet.Named(partitions), configure);
-
-    /// <summary>Shares named partitions evenly among the running instances, with the default options.</summary>
-    /// <exception cref="ArgumentException">A name is null or empty, a partition name is too long or repeated, or the count is not 1 to 4,096.</exception>
-    /// <exception cref="InvalidOperationException">The group was already added with other partitions.</exception>
-    public static EtcdPartitionsBuilder AddEtcdPartitions(this IServiceCollection services, string name, IEnumerable<string> partitions) =>
-        Add(services, name, () => PartitionSet.Named(partitions), null);
 
     private static EtcdPartitionsBuilder Add(IServiceCollection services, string name, Func<PartitionSet> create, Action<EtcdPartitionOptions>? configure)
     {

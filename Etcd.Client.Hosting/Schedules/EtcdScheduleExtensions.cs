@@ -42,15 +42,10 @@ public static class EtcdScheduleExtensions
     /// <param name="interval">
     /// From a second to 366 days. The occurrences are its multiples since 1970 UTC, so restarts do not shift them.
     /// </param>
-    /// <param name="configure">Sets the options; null to keep the defaults.</param>
+    /// <param name="configure">Sets the options; null (the default) to keep the defaults.</param>
     public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
-        this IServiceCollection services, string name, TimeSpan interval, Action<EtcdScheduleOptions>? configure)
+        this IServiceCollection services, string name, TimeSpan interval, Action<EtcdScheduleOptions>? configure = null)
         where TJob : class, IScheduledJob => Add<TJob>(services, name, () => Timetable.OfInterval(interval), configure);
-
-    /// <summary>Runs a job at an interval, with the default options.</summary>
-    public static IServiceCollection AddEtcdSchedule<[DynamicallyAccessedMembers(Constructors)] TJob>(
-        this IServiceCollection services, string name, TimeSpan interval)
-        where TJob : class, IScheduledJob => Add<TJob>(services, name, () => Timetable.OfInterval(interval), null);
 
     private static IServiceCollection Add<[DynamicallyAccessedMembers(Constructors)] TJob>(
         IServiceCollection services, string name, Func<Timetable> parse, Action<EtcdScheduleOptions>? configure)

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Aspire.Hosting.Connections;
 using Aspire.Hosting.Publish;
 using Aspire.Hosting.Users;
@@ -70,13 +69,6 @@ public static partial class EtcdUserBuilderExtensions
         user.Connections.Add((service.Resource, connectionName ?? cluster.Resource.Name));
         return service.WithReference(cluster.ApplicationBuilder.CreateResourceBuilder(user), connectionName ?? cluster.Resource.Name);
     }
-
-    /// <summary>An overload without limits, for libraries that were compiled against this signature.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static IResourceBuilder<T> WithEtcdUser<T>(
-        this IResourceBuilder<T> service, IResourceBuilder<EtcdClusterResource> cluster, string[]? read, string[]? readWrite, string? userName, string? connectionName)
-        where T : IResourceWithEnvironment =>
-        service.WithEtcdUser(cluster, read, readWrite, userName, connectionName, limits: null);
 
     /// <summary>Lets a user of a published cluster sign in with its previous password too, while its services move to the current one.</summary>
     /// <remarks>

@@ -7,12 +7,6 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds the providers of the DistributedLock library to an application's services.</summary>
 public static class EtcdDistributedLockServiceCollectionExtensions
 {
-    /// <inheritdoc cref="AddEtcdDistributedLock(IServiceCollection, string, string)" path="/*[not(self::param)]"/>
-    /// <param name="services">The application's services.</param>
-    /// <param name="clientKey">The service key of the client to use; null for the client without a key.</param>
-    public static IServiceCollection AddEtcdDistributedLock(this IServiceCollection services, string? clientKey) =>
-        services.AddEtcdDistributedLock(clientKey, prefix: null);
-
     /// <summary>
     /// Adds <see cref="IDistributedLockProvider"/>, <see cref="IDistributedReaderWriterLockProvider"/> and
     /// <see cref="IDistributedSemaphoreProvider"/> on the client that <c>AddEtcdClient</c> registers. With several clients, the first one's providers

@@ -26,18 +26,11 @@ public sealed class EtcdDistributedSynchronizationProvider
 
     /// <summary>Creates a provider.</summary>
     /// <param name="locks">Holds the locks. Their time to live is set there.</param>
-    public EtcdDistributedSynchronizationProvider(IEtcdLocks locks)
-        : this(locks, null)
-    {
-    }
-
-    /// <summary>Creates a provider whose names all begin with a prefix.</summary>
-    /// <param name="locks">Holds the locks. Their time to live is set there.</param>
     /// <param name="prefix">
-    /// Precedes every name and is never hashed, so that a grant such as <c>[service]/</c> covers all names; null for none. Instances with different
-    /// prefixes do not exclude each other.
+    /// Precedes every name and is never hashed, so that a grant such as <c>[service]/</c> covers all names; null (the default) for none.
+    /// Instances with different prefixes do not exclude each other.
     /// </param>
-    public EtcdDistributedSynchronizationProvider(IEtcdLocks locks, string? prefix)
+    public EtcdDistributedSynchronizationProvider(IEtcdLocks locks, string? prefix = null)
     {
         ArgumentNullException.ThrowIfNull(locks);
         (_locks, _prefix) = (locks, prefix);
