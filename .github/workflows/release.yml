@@ -39,8 +39,6 @@ jobs:
           version=$(dotnet msbuild Etcd.Server -getProperty:Version)
           [[ $GITHUB_REF_NAME == "v$version" ]] || { echo "The tag is $GITHUB_REF_NAME, but Directory.Build.props has $version." >&2; exit 1; }
       - run: dotnet pack Etcd.Packages.slnf -c Release -o artifacts/release -p:RepositoryUrl="$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
-      - name: Leave out the package that exists only for local feeds
-        run: rm "artifacts/release/Etcd.Configuration.${GITHUB_REF_NAME#v}.nupkg"
       - run: helm package deploy/chart --destination artifacts/release
       - name: Build the documentation site
         run: |

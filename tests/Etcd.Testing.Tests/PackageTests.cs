@@ -12,11 +12,9 @@ namespace Etcd.Testing.Tests;
 /// </summary>
 public sealed class PackageTests
 {
-    private const string OldId = "Etcd.Configuration";
-
     private static readonly string[] Shipped =
     [
-        "Etcd.Aspire.Hosting", "Etcd.Browser", "Etcd.Client", "Etcd.Client.Configuration", "Etcd.Client.Hosting", OldId, "Etcd.Configuration.Hosting",
+        "Etcd.Aspire.Hosting", "Etcd.Browser", "Etcd.Client", "Etcd.Client.Configuration", "Etcd.Client.Hosting", "Etcd.Configuration.Hosting",
         "Etcd.Ctl", "Etcd.DataProtection", "Etcd.DistributedLock", "Etcd.Protocol", "Etcd.Server", "Etcd.Testing", "Etcd.Utl",
     ];
 
@@ -76,7 +74,7 @@ public sealed class PackageTests
 
         // A cache of its own: the user's may have packages of this version from an earlier pack.
         string cache = $"<RestorePackagesPath>{Path.Combine(consumer.Folder, "cache")}</RestorePackagesPath>";
-        string program = consumer.WriteProgram(cache, Pin(Version, "Etcd.Client", OldId, "Etcd.Testing"));
+        string program = consumer.WriteProgram(cache, Pin(Version, "Etcd.Client", "Etcd.Client.Configuration", "Etcd.Testing"));
         string settings = Path.Combine(program, "nuget.config");
         await File.WriteAllTextAsync(settings, "<configuration />", TestContext.Current.CancellationToken);
         await Consumer.RunAsync(program, "nuget", "add", "source", packages, "--name", "etcd", "--configfile", settings);
@@ -93,7 +91,7 @@ public sealed class PackageTests
         ILookup<bool, string> pins = XDocument.Load(Path.Combine(Repository.Root, "Libraries.props")).Descendants("PackageVersion")
             .Select(package => Pin(package.Attribute("Version")!.Value, (package.Attribute("Update") ?? package.Attribute("Include"))!.Value.Split(';')))
             .ToLookup(pin => pin.Contains("DataProtection", StringComparison.Ordinal));
-        string libraries = Pin(Version, "Etcd.Client.Hosting", OldId, "Etcd.Configuration.Hosting", "Etcd.DistributedLock");
+        string libraries = Pin(Version, "Etcd.Client.Hosting", "Etcd.Client.Configuration", "Etcd.Configuration.Hosting", "Etcd.DistributedLock");
 
         await RunAsync("Lowest.cs.txt", libraries + Pin("10.0.0", "Microsoft.Extensions.Hosting") + string.Concat(pins[false]), "blue red True Healthy");
         string container = Pin("10.0.0", "Microsoft.Extensions.DependencyInjection");
@@ -114,14 +112,12 @@ public sealed class PackageTests
     {
         string[] ids = [.. Directory.EnumerateFiles(packages, "*.nupkg").Select(file => IdOf(file, ".nupkg")).Order(StringComparer.Ordinal)];
         Assert.Equal(Shipped, ids);
-        // That one has no content. The program proves that it brings the new one.
-        ids = [.. ids.Where(id => id != OldId)];
         Assert.Equal(ids, Directory.EnumerateFiles(packages, "*.snupkg").Select(file => IdOf(file, ".snupkg")).Order(StringComparer.Ordinal));
         Assert.All(ids, id =>
         {
             using ZipArchive package = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.nupkg"));
             HashSet<string> entries = [.. package.Entries.Select(entry => entry.FullName)];
-            string assembly = Tools.TryGetValue(id, out string? command) ? $"tools/net10.0/any/{command}" : $"lib/net10.0/{(id == "Etcd.Client.Configuration" ? OldId : id)}";
+            string assembly = Tools.TryGetValue(id, out string? command) ? $"tools/net10.0/any/{command}" : $"lib/net10.0/{(id == "Etcd.Client.Configuration" ? "Etcd.Configuration" : id)}";
             Assert.Superset(new HashSet<string> { "README.md", "LICENSE", "NOTICE", "icon.png", assembly + ".dll" }, entries);
             Assert.True(command is not null || entries.Contains(assembly + ".xml"), id);
             using ZipArchive symbols = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.snupkg"));
