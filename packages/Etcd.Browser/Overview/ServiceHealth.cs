@@ -61,6 +61,6 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
 
         var reader = new RolloutReader(client, layers) { ReportingServices = access.ReportingServices };
         await reader.ReadAsync(cancellationToken);
-        return [.. reader.Rollouts.Select(static rollout => rollout.Progress).Where(static progress => !progress.HasEnded && progress.Stages.Count > 0)];
+        return [.. reader.Rollouts.Select(static rollout => rollout.Progress).Where(static progress => !progress.HasEnded)];
     }
 }

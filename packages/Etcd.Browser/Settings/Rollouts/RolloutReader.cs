@@ -97,7 +97,7 @@ internal sealed class RolloutReader(IEtcdClient client, IReadOnlyList<string> la
         {
             { AbortReason: { } reason } => last with { Phase = EtcdRolloutPhase.Aborted, AbortReason = reason },
             { } commit => last with { Phase = EtcdRolloutPhase.Committed, Revision = commit.Revision },
-            // A check leaves no record.
+            // Its history was deleted.
             null => null,
         };
         if (end is null)
