@@ -24,7 +24,7 @@ public sealed record EtcdError(EtcdErrorId Id, StatusCode Code, string Text)
     public RpcException ToRpcException() => new(ToStatus());
 
     /// <summary>Creates the exception to throw below the API layer.</summary>
-    public EtcdErrorException ToException() => new(this);
+    internal EtcdErrorException ToException() => new(this);
 
     private static string GoName(StatusCode code) => code switch
     {

@@ -7,7 +7,7 @@ namespace Etcd.Protocol.Errors;
 /// has to catch and convert it.
 /// </summary>
 /// <param name="error">The error.</param>
-public sealed class EtcdErrorException(EtcdError error) : RpcException(error.ToStatus(), error.Text)
+internal sealed class EtcdErrorException(EtcdError error) : RpcException(error.ToStatus(), error.Text)
 {
     /// <summary>The error.</summary>
     public EtcdError Error { get; } = error;

@@ -1,7 +1,7 @@
 namespace Etcd.Protocol.Errors;
 
 /// <summary>The trailers in which this project's server explains why it has refused a call. etcd sends neither.</summary>
-public static class LimitTrailer
+internal static class LimitTrailer
 {
     /// <summary>Names the limit, as the label <c>reason</c> of <c>etcd_server_refusals_total</c> does.</summary>
     public const string Key = "etcd-limit";
@@ -12,16 +12,9 @@ public static class LimitTrailer
     private const string Infix = "; " + Key + ": ";
 
     /// <summary>Names the limit in the cancel reason of a watch, which has no trailers.</summary>
-    public static string CancelReason(EtcdError error, string limit)
-    {
-        ArgumentNullException.ThrowIfNull(error);
-        return error.Text + Infix + limit;
-    }
+    public static string CancelReason(EtcdError error, string limit) => error.Text + Infix + limit;
 
     /// <summary>Splits a cancel reason into the error's text and the limit, if it names one.</summary>
-    public static (string Text, string? Limit) SplitCancelReason(string reason)
-    {
-        ArgumentNullException.ThrowIfNull(reason);
-        return reason.Split(Infix, 2) is [var text, var limit] ? (text, limit) : (reason, null);
-    }
+    public static (string Text, string? Limit) SplitCancelReason(string reason) =>
+        reason.Split(Infix, 2) is [var text, var limit] ? (text, limit) : (reason, null);
 }

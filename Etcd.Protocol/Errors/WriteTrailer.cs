@@ -1,7 +1,7 @@
 namespace Etcd.Protocol.Errors;
 
 /// <summary>The trailer in which a failed call of oncepb.KV reports what became of the write.</summary>
-public static class WriteTrailer
+internal static class WriteTrailer
 {
     /// <summary>The trailer's name.</summary>
     public const string Key = "etcd-write";

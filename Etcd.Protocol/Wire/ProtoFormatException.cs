@@ -1,7 +1,7 @@
 namespace Etcd.Protocol.Wire;
 
 /// <summary>The kinds of malformed messages.</summary>
-public enum ProtoFault
+internal enum ProtoFault
 {
     /// <summary>The message ends within a value.</summary>
     Truncated,
@@ -26,7 +26,7 @@ public enum ProtoFault
 }
 
 /// <summary>The bytes are not a valid protobuf message.</summary>
-public sealed class ProtoFormatException(ProtoFault fault, int position)
+internal sealed class ProtoFormatException(ProtoFault fault, int position)
     : FormatException($"Malformed protobuf message at byte {position}: {fault}.")
 {
     /// <summary>The kind of error.</summary>

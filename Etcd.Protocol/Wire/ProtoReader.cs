@@ -13,7 +13,7 @@ namespace Etcd.Protocol.Wire;
 /// <para>Usage: call <see cref="ReadTag"/> until it returns 0. Compare the whole tag, not only the field number. For an unknown tag, call
 /// <see cref="Skip"/>; protobuf demands the same for a known field with another wire type.</para>
 /// </summary>
-public ref struct ProtoReader
+internal ref struct ProtoReader
 {
     /// <summary>The maximum nesting depth of groups, as in Google.Protobuf.</summary>
     public const int GroupDepthMax = 100;

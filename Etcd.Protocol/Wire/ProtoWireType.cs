@@ -1,7 +1,7 @@
 namespace Etcd.Protocol.Wire;
 
 /// <summary>The encoding of a field's value: the low three bits of its tag.</summary>
-public enum ProtoWireType
+internal enum ProtoWireType
 {
     /// <summary>A base-128 number: int32, int64, uint32, uint64, bool and enums.</summary>
     Varint = 0,

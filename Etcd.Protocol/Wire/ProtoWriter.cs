@@ -9,7 +9,7 @@ namespace Etcd.Protocol.Wire;
 /// bytes written; the matching Size method returns that number in advance. It throws if the buffer is too short. The caller decides whether to write
 /// default values, as that differs between proto2, proto3 and oneof members.
 /// </summary>
-public static class ProtoWriter
+internal static class ProtoWriter
 {
     /// <summary>The maximum size of a varint, in bytes.</summary>
     public const int VarintSizeMax = 10;

@@ -3,7 +3,7 @@ using System.Runtime.CompilerServices;
 namespace Etcd.Protocol.Wire;
 
 /// <summary>Reads base-128 numbers: 7 bits per byte, lowest first. <see cref="ProtoWriter"/> writes them.</summary>
-public static class Varint
+internal static class Varint
 {
     /// <summary>Reads a number from bytes that are known to be valid.</summary>
     /// <param name="from">The bytes.</param>

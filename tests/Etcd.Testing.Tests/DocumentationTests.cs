@@ -1,5 +1,4 @@
 using System.Net;
-using System.Reflection;
 using System.Text.RegularExpressions;
 using Etcd.TestKit;
 using Microsoft.CodeAnalysis;

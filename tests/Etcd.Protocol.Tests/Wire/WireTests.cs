@@ -62,37 +62,37 @@ public sealed class WireTests
         }
     });
 
-    public static TheoryData<string, ProtoFault> Malformed => new()
+    public static TheoryData<string, string> Malformed => new()
     {
-        { "08", ProtoFault.Truncated },
-        { "80", ProtoFault.Truncated },
-        { "0880", ProtoFault.Truncated },
-        { "0D000000", ProtoFault.Truncated },
-        { "0900000000000000", ProtoFault.Truncated },
-        { "0A0200", ProtoFault.Truncated },
-        { "0AFFFFFFFF07", ProtoFault.Truncated },
-        { "0B", ProtoFault.Truncated },
-        { "0B0800", ProtoFault.Truncated },
-        { "08FFFFFFFFFFFFFFFFFFFF01", ProtoFault.VarintTooLong },
-        { "08FFFFFFFFFFFFFFFFFF02", ProtoFault.VarintTooWide },
-        { "888080801000", ProtoFault.VarintTooWide },
-        { "0A8080808008", ProtoFault.VarintTooWide },
-        { "0AFFFFFFFFFFFFFFFFFF01", ProtoFault.VarintTooWide },
-        { "00", ProtoFault.FieldNumberZero },
-        { "0500000000", ProtoFault.FieldNumberZero },
-        { "8000", ProtoFault.FieldNumberZero },
-        { "0E", ProtoFault.UnknownWireType },
-        { "0F", ProtoFault.UnknownWireType },
-        { "8601", ProtoFault.UnknownWireType },
-        { "0C", ProtoFault.UnmatchedEndGroup },
-        { "0B14", ProtoFault.UnmatchedEndGroup },
-        { "0B0C0C", ProtoFault.UnmatchedEndGroup },
+        { "08", nameof(ProtoFault.Truncated) },
+        { "80", nameof(ProtoFault.Truncated) },
+        { "0880", nameof(ProtoFault.Truncated) },
+        { "0D000000", nameof(ProtoFault.Truncated) },
+        { "0900000000000000", nameof(ProtoFault.Truncated) },
+        { "0A0200", nameof(ProtoFault.Truncated) },
+        { "0AFFFFFFFF07", nameof(ProtoFault.Truncated) },
+        { "0B", nameof(ProtoFault.Truncated) },
+        { "0B0800", nameof(ProtoFault.Truncated) },
+        { "08FFFFFFFFFFFFFFFFFFFF01", nameof(ProtoFault.VarintTooLong) },
+        { "08FFFFFFFFFFFFFFFFFF02", nameof(ProtoFault.VarintTooWide) },
+        { "888080801000", nameof(ProtoFault.VarintTooWide) },
+        { "0A8080808008", nameof(ProtoFault.VarintTooWide) },
+        { "0AFFFFFFFFFFFFFFFFFF01", nameof(ProtoFault.VarintTooWide) },
+        { "00", nameof(ProtoFault.FieldNumberZero) },
+        { "0500000000", nameof(ProtoFault.FieldNumberZero) },
+        { "8000", nameof(ProtoFault.FieldNumberZero) },
+        { "0E", nameof(ProtoFault.UnknownWireType) },
+        { "0F", nameof(ProtoFault.UnknownWireType) },
+        { "8601", nameof(ProtoFault.UnknownWireType) },
+        { "0C", nameof(ProtoFault.UnmatchedEndGroup) },
+        { "0B14", nameof(ProtoFault.UnmatchedEndGroup) },
+        { "0B0C0C", nameof(ProtoFault.UnmatchedEndGroup) },
     };
 
     [Theory]
     [MemberData(nameof(Malformed))]
-    public void Malformed_messages_are_refused_with_the_fault(string hex, ProtoFault fault) =>
-        Assert.Equal(fault, FaultOf(Convert.FromHexString(hex)));
+    public void Malformed_messages_are_refused_with_the_fault(string hex, string fault) =>
+        Assert.Equal(fault, FaultOf(Convert.FromHexString(hex)).ToString());
 
     [Theory]
     [InlineData("")]
