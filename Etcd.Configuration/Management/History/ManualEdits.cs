@@ -68,7 +68,7 @@ internal static class ManualEdits
             EtcdSettingsHistoryEntry? last = edits[change.Key].FirstOrDefault();
             if (last is not null && IsFromFile(last))
                 return false;
-            // Seeds and imports of other prefixes do not update the hashes, and nor did the imports in entries without IsFromFile.
+            // The hashes do not cover seeds, imports of other prefixes, or entries without IsFromFile.
             if (imported is null || edits[change.Key].Any(edit => edit.Revision > importedAt && IsFromFile(edit)))
                 return last is not null;
             return hashes.TryGetValue(HashOfName(plan.Basis.NameOf(change.Key)), out ulong hash)

@@ -304,6 +304,29 @@ public abstract class SealedSuite : ConfigurationSuite
             url);
     }
 
+    // Release 0.2.0 saved a sealed value like any other text.
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_sealed_value_in_a_file_of_format_1_is_opened()
+    {
+        using var folder = new TempFolder();
+        string file = folder.File("good");
+        await PutAsync("Db", "clear");
+        Start(Url);
+        await File.WriteAllTextAsync(file, (await File.ReadAllTextAsync(file, Token)).Replace("\"clear\"", $"\"{Seal("Db")}\""), Token);
+
+        Assert.StartsWith("{\"format\":1,", await File.ReadAllTextAsync(file, Token));
+        Assert.Equal(Secret, Start($"http://127.0.0.1:{FreePorts.Take()}")["Db"]);
+
+        IConfigurationRoot Start(string url) => Build(
+            source =>
+            {
+                (source.AddPrefix(Prefix).LastKnownGoodFile, source.PrivateKey) = (file, Old.ExportRSAPrivateKeyPem());
+                GiveUpSoon(source);
+            },
+            url);
+    }
+
     private static EtcdSealingKey KeyOf(RSA key) => EtcdSealingKey.Parse(key.ExportSubjectPublicKeyInfoPem());
 
     private static string Seal(string name, RSA? key = null) => KeyOf(key ?? Old).Seal(name, Secret);

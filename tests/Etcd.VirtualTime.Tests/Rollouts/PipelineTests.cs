@@ -223,6 +223,26 @@ public sealed class PipelineTests : ConfigurationSuite
         Assert.Empty(await Store.GetOverwrittenEditsAsync(await ImportOfAsync(Store, "Color=blue"), Token));
     }
 
+    // Entries stored before release 0.3.0 do not say whether they came from a file.
+    [Theory]
+    [InlineData("Import shop.json", 0)]
+    [InlineData("Seed from shop.json", 0)]
+    [InlineData("Winter sale", 1)]
+    public async Task An_entry_without_the_file_flag_is_an_import_if_it_has_a_default_comment(string comment, int edits)
+    {
+        string entry = $$"""
+            {"revision":0,"time":"2026-01-01T00:00:00Z","author":"ann","comment":"{{comment}}",
+             "changes":[{"key":"shop/Color","oldValue":null,"newValue":"red"}]}
+            """;
+        EtcdOp[] stored =
+            [EtcdOp.Put("shop/Color", "red"), EtcdOp.Put("shop@history/Color@value", "red"), EtcdOp.Put("shop@history/@1@change", entry)];
+        await Client.Kv.CommitAsync(new EtcdTxn().Then(stored), null, Token);
+        var store = new EtcdSettingsStore(Client, "shop/", Time);
+
+        Assert.Equal("ann", Assert.Single(await store.GetHistoryAsync(Token)).Author);
+        Assert.Equal(edits, (await store.GetOverwrittenEditsAsync(await ImportOfAsync(store, "Color=blue"), Token)).Count);
+    }
+
     [Fact]
     public async Task A_reader_may_import_what_is_stored()
     {

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
+using System.Text.Json.Nodes;
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Configuration.Tests.Suites;
@@ -291,6 +292,24 @@ public sealed partial class RolloutTests : RolloutSuite
         await UntilAsync(async () => canary["Color"] == "red" && (await Store.GetHistoryAsync(Token))[0].AbortReason is not null);
         Assert.StartsWith(isDriver ? "The command was killed" : "orders a has not reported", (await Store.GetHistoryAsync(Token))[0].AbortReason);
         Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
+    }
+
+    // The tools of release 0.4.0 take a report without one of them for an instance that lacks the feature.
+    [Fact]
+    public async Task A_report_has_its_optional_parts_even_if_they_are_empty()
+    {
+        await PutAsync("Color", "red");
+        Follow(static source => source.ReportAs = "orders");
+        await UntilReportsAsync(1);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever);
+        await UntilStageAsync(1);
+
+        EtcdRangeResult reports = await Client.Kv.GetRangeAsync(EtcdRange.Prefix("config-status/orders/"), null, Token);
+        JsonNode report = JsonNode.Parse(Assert.Single(reports.Items).Value.ToString())!;
+        await Store.AbortRolloutAsync("ann", null, null, Token);
+        await rollout;
+
+        Assert.All([report["checks"], report["sealing"], report["rollout"]?["details"]], Assert.NotNull);
     }
 
     [Fact]
