@@ -209,6 +209,7 @@ internal static class Examples
         public string? Color { get; set; }
     }
 
+    /// <summary>Stands in for the application's. SolutionTests runs the example against a real one.</summary>
     public sealed class Program;
 
     public interface IVault

@@ -50,11 +50,12 @@ internal sealed partial class ConsumerSolution
     [GeneratedRegex("{(reference|version|port|readme):([^}]+)}")]
     private static partial Regex Placeholder { get; }
 
-    /// <summary>The code block of the hosting package's README that contains a text.</summary>
-    public static string ReadmeBlockWith(string text) => File.ReadAllText(Path.Combine(Repository.Root, "packages/Etcd.Aspire.Hosting/README.md"))
-        .Split("```").Where((part, i) => i % 2 == 1 && part.Contains(text, StringComparison.Ordinal)).Single().Split('\n', 2)[1];
+    /// <summary>The code block of a project's README that contains a text.</summary>
+    public static string ReadmeBlockWith(string text, string project = "packages/Etcd.Aspire.Hosting") =>
+        File.ReadAllText(Path.Combine(Repository.Root, project, "README.md")).Split("```")
+            .Where((part, i) => i % 2 == 1 && part.Contains(text, StringComparison.Ordinal)).Single().Split('\n', 2)[1];
 
-    private static string VersionOf(string package)
+    public static string VersionOf(string package)
     {
         if (Aspire17 is not null && package.StartsWith("Aspire.", StringComparison.Ordinal))
             return Aspire17;

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Reflection;
 using System.Text.Json;
 using System.Xml.Linq;
 using Etcd.TestKit;
@@ -57,6 +58,16 @@ public sealed class PackageTests
                 .Select(folder => folder + "/*.csproj").Order(StringComparer.Ordinal),
             settings.RootElement.GetProperty("metadata")[0].GetProperty("src")[0].GetProperty("files").EnumerateArray()
                 .Select(files => files.GetString()).Order(StringComparer.Ordinal));
+    }
+
+    /// <summary>Such a type would clash with the user's own, as <c>Program</c> does in <c>WebApplicationFactory&lt;Program&gt;</c>.</summary>
+    [Fact]
+    public void No_library_exports_a_type_in_the_global_namespace()
+    {
+        string[] libraries = [.. Shipped.Where(id => File.Exists(Path.Combine(AppContext.BaseDirectory, id + ".dll")))];
+
+        Assert.Contains("Etcd.Server", libraries);
+        Assert.All(libraries, name => Assert.DoesNotContain(Assembly.Load(name).GetExportedTypes(), type => type.Namespace is null));
     }
 
     [Fact]

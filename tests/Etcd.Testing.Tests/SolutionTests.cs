@@ -51,10 +51,10 @@ public sealed partial class SolutionTests : IDisposable
     private static string PackageReference(string project) => $"""<PackageReference Include="{Path.GetFileName(project)}" Version="{Version}" />""";
 
     /// <summary>Makes the packages available to the solutions in the folder and below it.</summary>
-    private async Task PackAsync()
+    private async Task PackAsync(string[]? projects = null)
     {
         string packages = Path.Combine(Folder, "packages");
-        foreach (string project in Packed)
+        foreach (string project in projects ?? Packed)
         {
             await Consumer.RunAsync(
                 Repository.Root, "pack", project, "-c", "Release", "-v", "q", "-o", packages, $"-p:Version={Version}", "-p:RunAnalyzers=false",
