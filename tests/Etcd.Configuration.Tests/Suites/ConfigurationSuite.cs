@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
+using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Primitives;
 
@@ -57,9 +58,13 @@ public abstract class ConfigurationSuite : ClientSuite
 
     protected static EtcdConfigurationProvider ProviderOf(IConfigurationRoot root) => Assert.Single(root.GetEtcdProviders());
 
-    /// <summary>Notes what a function gives each time that the configuration has changed.</summary>
+    /// <summary>Records a function's result at each notification, except those of changes that are already visible.</summary>
     protected static ConcurrentQueue<T> Record<T>(IConfiguration configuration, Func<T> read)
     {
+        // Settings are visible before their notification. The reload loop takes the next event only after it, and this one changes nothing.
+        foreach (EtcdConfigurationProvider provider in ((IConfigurationRoot)configuration).GetEtcdProviders())
+            provider.Components.Port.Send(new ReloadEvent.Examine(static _ => Task.FromResult<ExamineResult?>(null)));
+
         var seen = new ConcurrentQueue<T>();
         ChangeToken.OnChange(configuration.GetReloadToken, () => seen.Enqueue(read()));
         return seen;
