@@ -6,7 +6,7 @@ namespace Etcd.Client.Tests;
 /// <summary>Goal: a connection string carries CAs, and a mistake in them fails before the first call.</summary>
 public sealed class InlineCaTests
 {
-    private static readonly IssuedCertificate Ca = CertificateShapes.Ca(null);
+    private IssuedCertificate Ca { get; } = CertificateShapes.Ca(null);
 
     [Theory]
     [InlineData("Endpoints=http://a:1;CaData=x", "an http:// endpoint would not use TLS")]
@@ -18,7 +18,7 @@ public sealed class InlineCaTests
     [Fact]
     public void Padded_CAs_need_no_quotes_beside_a_raw_password()
     {
-        string data = string.Join(',', Enumerable.Range(0, 3).Select(static i => Encode(Ca.Pem + new string('\n', i))));
+        string data = string.Join(',', Enumerable.Range(0, 3).Select(i => Encode(Ca.Pem + new string('\n', i))));
 
         var options = EtcdClientOptions.Parse($"Endpoints=https://a:1;CaData={data};User=u;RawPassword=<p;x>");
 

@@ -3,6 +3,7 @@ using Etcd.Client;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.TestKit;
 using Etcd.TestKit.Network;
+using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Testing;
 
@@ -109,7 +110,7 @@ public sealed class LastKnownGoodTests(ConfigurationServerFixture etcd) : Config
         await PutAsync("Color", "red");
         await UntilAsync(() => root["Color"] == "red");
 
-        await UntilAsync(() => System.IO.File.ReadAllText(File).Contains("red", StringComparison.Ordinal));
+        await UntilAsync(() => LiveFile.ReadAllText(File).Contains("red", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -191,9 +191,9 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
     }
 
     [Theory]
-    [InlineData(Setup.None, "500")]
-    [InlineData(Setup.HostingOnly, "hunter2")]
-    public async Task Without_validation_a_revision_that_made_the_options_throw_is_not_saved(Setup setup, string value)
+    [InlineData(Setup.None, "500", typeof(OptionsValidationException))]
+    [InlineData(Setup.HostingOnly, "hunter2", typeof(InvalidOperationException))]
+    public async Task Without_validation_a_revision_that_made_the_options_throw_is_not_saved(Setup setup, string value, Type failure)
     {
         await PutAsync("Shop/Limit", "5");
         WebApplication running = Start(setup);
@@ -205,7 +205,7 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
         Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
 
         WebApplication restarted = Start(setup);
-        Assert.ThrowsAny<Exception>(() => OptionsOf(restarted));
+        Assert.Contains("Limit", Assert.Throws(failure, () => OptionsOf(restarted)).Message, StringComparison.Ordinal);
         Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
     }
 

@@ -81,7 +81,7 @@ public sealed class VaultTests(ConfigurationServerFixture etcd) : ConfigurationS
         _vault.Version = 2;
         Assert.Equal(savesParsed ? "db-1" : "db-2", Start(Away)["Db"]);
         _vault.IsDown = true;
-        Assert.Equal(savesParsed, Xunit.Record.Exception(() => Start(Away)) is null);
+        Assert.Equal(savesParsed ? null : typeof(EtcdConfigurationException), Xunit.Record.Exception(() => Start(Away))?.GetType());
 
         _vault.IsDown = false;
         Start();

@@ -106,7 +106,9 @@ public sealed partial class PublishTests
     [InlineData("eu", "settings of the service 'Cart'")]
     [Trait("Category", "CI")]
     public async Task A_team_that_would_get_other_keys_is_not_published(string service, string error) => Assert.Contains(
-        error, (await Assert.ThrowsAnyAsync<Exception>(() => PublishAsync(b => AddTeam(b, service)))).Message, StringComparison.Ordinal);
+        error,
+        (await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishAsync(b => AddTeam(b, service)))).Message,
+        StringComparison.Ordinal);
 
     [Fact]
     public async Task Access_tokens_may_have_an_issuer_and_scopes_of_their_own()
@@ -140,10 +142,10 @@ public sealed partial class PublishTests
         await RefusedAsync("need PublishAsEtcdServer", static b => b.AddEtcd("etcd").PublishWithTls());
         await RefusedAsync("needs WithPassword", static b => b.AddEtcd("etcd").PublishAsEtcdServer("image").PublishWithBrowser(BrowserUrl, image: "b"));
         await RefusedAsync("needs an image", static b => AddCluster(b, "compose").PublishWithBrowser(BrowserUrl));
-        await RefusedAsync("must be https", static b => AddCluster(b, "compose").PublishWithBrowser("http://etcd.example", image: "b"));
-        await RefusedAsync("CaData is not a PEM file", static b => AddCluster(b, "compose").PublishWithBrowser(
+        await InvalidAsync("must be https", static b => AddCluster(b, "compose").PublishWithBrowser("http://etcd.example", image: "b"));
+        await InvalidAsync("CaData is not a PEM file", static b => AddCluster(b, "compose").PublishWithBrowser(
             BrowserUrl, new() { Issuer = SignOn.Issuer, ClientId = "browser", CaData = "ca.crt", Groups = { SignOn.Groups[0] } }, "b"));
-        await RefusedAsync("needs an Audience", static b => AddCluster(b, "compose").PublishWithBrowser(
+        await InvalidAsync("needs an Audience", static b => AddCluster(b, "compose").PublishWithBrowser(
             BrowserUrl, new() { Issuer = SignOn.Issuer, AccessTokenIssuer = "https://sts.example/", ClientId = "browser", Groups = { SignOn.Groups[0] } }, "b"));
         await RefusedAsync("both a service and a group", static b =>
         {
@@ -167,7 +169,11 @@ public sealed partial class PublishTests
         }
 
         async Task RefusedAsync(string error, Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add) =>
-            Assert.Contains(error, (await Assert.ThrowsAnyAsync<Exception>(() => PublishAsync(add))).Message, StringComparison.Ordinal);
+            Assert.Contains(
+                error, (await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishAsync(add))).Message, StringComparison.Ordinal);
+
+        async Task InvalidAsync(string error, Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add) =>
+            Assert.Contains(error, (await Assert.ThrowsAsync<ArgumentException>(() => PublishAsync(add))).Message, StringComparison.Ordinal);
     }
 
     private static IResourceBuilder<EtcdClusterResource> AddTeam(IDistributedApplicationBuilder builder, string service)

@@ -40,7 +40,8 @@ internal sealed class SharedCluster : IAsyncDisposable
     public bool JobsFail { get; set; }
 
     /// <summary>The audit records of denied calls.</summary>
-    public IEnumerable<string> Denials => File.ReadAllLines(_auditLog).Where(static line => line.Contains("\"denied\"", StringComparison.Ordinal));
+    public IEnumerable<string> Denials =>
+        LiveFile.ReadAllText(_auditLog).Split('\n').Where(static line => line.Contains("\"denied\"", StringComparison.Ordinal));
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 

@@ -230,7 +230,7 @@ public sealed class TeamTests : IAsyncLifetime
         string marker = Guid.NewGuid().ToString("N");
         await _root.Kv.PutAsync(marker, "", null, Cancel);
         string log = "";
-        await UntilAsync(() => (log = File.ReadAllText(_folder.File("audit.log"))).Contains(marker, StringComparison.Ordinal));
+        await UntilAsync(() => (log = LiveFile.ReadAllText(_folder.File("audit.log"))).Contains(marker, StringComparison.Ordinal));
         return log[..log.IndexOf(marker, StringComparison.Ordinal)].Split('\n')[..^1].Select(static line => JsonNode.Parse(line)!)
             .Count(static record => (string?)record["result"] == "denied" && (string?)record["user"] is "owner" or "viewer");
     }

@@ -181,7 +181,11 @@ public sealed class AdmissionControlTests
     public void Many_modest_transactions_run_at_once_and_few_large_ones(long steps, int admitted)
     {
         var slotPool = new SlotPool("txn", 10_000);
-        Assert.Equal(admitted, Enumerable.Range(0, 10_000).TakeWhile(_ => Record.Exception(() => _control.ReserveSteps(_control.Open(slotPool)!, steps, 6400)) is null).Count());
+        void Reserve() => _control.ReserveSteps(_control.Open(slotPool)!, steps, 6400);
+        for (int i = 0; i < admitted; i++)
+            Reserve();
+
+        Assert.Equal(EtcdErrors.TooManyRequests, Assert.Throws<EtcdErrorException>(Reserve).Error);
     }
 
     [Fact]

@@ -51,7 +51,7 @@ public sealed class DeadlineResponseTests
 
         Assert.Equal(-1, memory.Block.AsSpan().IndexOf("late"u8));
         body.Advance(4);
-        Assert.True(CallErrors.IsConnectionError(await Assert.ThrowsAnyAsync<Exception>(async () => await body.FlushAsync(Cancel))));
+        Assert.True(CallErrors.IsConnectionError(await Assert.ThrowsAsync<IOException>(async () => await body.FlushAsync(Cancel))));
     }
 
     [Theory]

@@ -78,7 +78,9 @@ public sealed class LargeRangeWriterTests
         // Nobody reads until the time is over: the windows of HTTP/2 are full.
         await UntilAsync(() => !HoldsFiles(host), "the records to be let go");
         Stream body = await answer.Content.ReadAsStreamAsync(Cancel);
-        await Assert.ThrowsAnyAsync<Exception>(() => ApiHost.ReadAsync(body));
+        // The stream is reset, unless the deadline came so early that the response could still end with its status.
+        Exception? end = await Record.ExceptionAsync(() => ApiHost.ReadAsync(body));
+        Assert.True(end is HttpProtocolException or EndOfStreamException, $"The response ended with: {end}");
     }
 
     private static async Task<ApiHost> StartAsync()

@@ -15,7 +15,7 @@ namespace Etcd.Server.Tests.Auth;
 public sealed class JwtTokensTests
 {
     // Shared, because they take long to generate.
-    private static readonly (byte[]? Open, byte[] Secret)[] RsaPairs = [NewKeyPair("RS256"), NewKeyPair("RS256")];
+    private static readonly Lazy<(byte[]? Open, byte[] Secret)[]> RsaPairs = new(static () => [NewKeyPair("RS256"), NewKeyPair("RS256")]);
 
     private readonly FakeTimeProvider _clock = new();
 
@@ -137,7 +137,7 @@ public sealed class JwtTokensTests
     }
 
     private static (byte[]? Open, byte[] Secret) KeyPair(string algorithm, bool other = false) =>
-        algorithm[0] is 'R' or 'P' ? RsaPairs[other ? 1 : 0] : NewKeyPair(algorithm);
+        algorithm[0] is 'R' or 'P' ? RsaPairs.Value[other ? 1 : 0] : NewKeyPair(algorithm);
 
     private static (byte[]? Open, byte[] Secret) NewKeyPair(string algorithm)
     {

@@ -67,7 +67,7 @@ public sealed class ClusterLockTests
         await UntilAsync(() => InLine(member) == 2, "two in line");
         await givenUp.CancelAsync();
         await UntilAsync(() => waiting.IsCompleted, "the call to end");
-        await Assert.ThrowsAnyAsync<Exception>(() => waiting);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => waiting);
 
         Assert.Equal(2, InLine(member));
         Assert.Equal(lease.ToString(), Assert.Single(log.Collector.GetSnapshot()).GetStructuredStateValue("leaseId"));

@@ -5,6 +5,7 @@ using Etcd.Server.Diagnostics;
 using Etcd.Server.Hosting;
 using Etcd.Server.Node;
 using Etcd.Server.Tests.Api;
+using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
@@ -67,7 +68,7 @@ public sealed class SlowRequestLoggerTests : IDisposable
         line = await LineAsync(async () => await kv.PutAsync(put, cancellationToken: Cancel), "response type", "/etcdserverpb.KV/Put");
         Assert.Equal("request stats", Text(line, "msg"));
         Assert.StartsWith("127.0.0.1:", Text(line, "remote"), StringComparison.Ordinal);
-        Assert.DoesNotContain("secret", await System.IO.File.ReadAllTextAsync(File, Cancel), StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", LiveFile.ReadAllText(File), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -136,10 +137,7 @@ public sealed class SlowRequestLoggerTests : IDisposable
         return found[0];
     }
 
-    private List<JsonElement> Lines()
-    {
-        using var reader = new StreamReader(new FileStream(File, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
-        // The last line may be unfinished: a reader can see a part of a single write.
-        return [.. reader.ReadToEnd().Split('\n').SkipLast(1).Select(l => JsonDocument.Parse(l).RootElement)];
-    }
+    // The last line may be unfinished: a reader can see a part of a single write.
+    private List<JsonElement> Lines() =>
+        [.. LiveFile.ReadAllText(File).Split('\n').SkipLast(1).Select(l => JsonDocument.Parse(l).RootElement)];
 }

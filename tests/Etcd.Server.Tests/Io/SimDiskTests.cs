@@ -43,7 +43,9 @@ public sealed class SimDiskTests : FileSystemContract
             disk.CreateDirectoryDurably("/d/e");
             using IDataFile locked = disk.OpenLocked("/d/e/locked", FileOpenMode.CreateNew);
             using IDataFile created = disk.Open("/created", FileOpenMode.CreateNew);
-            return Record.Exception(() => run(disk)) is not null;
+            Exception? failure = Record.Exception(() => run(disk));
+            Assert.True(failure is null or FileSystemException, failure?.ToString());
+            return failure is not null;
         }
     }
 

@@ -145,49 +145,6 @@ public sealed class ClientTlsTests : IDisposable
         Assert.Equal(next.Thumbprint, OfConnection(settings).ServerCertificateContext!.TargetCertificate.Thumbprint);
     }
 
-    [Theory]
-    [InlineData(SslProtocols.Tls12 | SslProtocols.Tls13)]
-    [InlineData(SslProtocols.Tls13, "--tls-min-version=TLS1.3")]
-    [InlineData(SslProtocols.Tls12, "--tls-max-version=TLS1.2")]
-    public void Versions_are_those_of_the_flags(SslProtocols expected, params string[] flags)
-    {
-        if (OperatingSystem.IsMacOS() && expected == SslProtocols.Tls13)
-            Assert.Throws<FlagException>(Parse);
-        else
-            Assert.Equal(expected, TlsRules.Of(Parse()).Protocols);
-
-        ServerOptions Parse() => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
-    }
-
-    /// <summary>Nobody can choose among those of TLS 1.3, in Go.</summary>
-    [Fact]
-    public void Cipher_suites_are_those_of_the_flag_and_of_tls_13()
-    {
-        if (OperatingSystem.IsWindows())
-        {
-            Assert.Skip("Windows does not let a program choose cipher suites.");
-            return;
-        }
-
-        ServerOptions options = ServerFlags.Parse(
-            ["--cipher-suites", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305"], new Dictionary<string, string>()).Options;
-        Assert.Null(TlsRules.Of(new ServerOptions()).Ciphers);
-        Assert.Equal(
-            [
-                TlsCipherSuite.TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256, TlsCipherSuite.TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256,
-                TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256,
-            ],
-            TlsRules.Of(options).Ciphers!.AllowedCipherSuites);
-    }
-
-    [Theory]
-    [InlineData("unexpected TLS version \"TLS1.1\" (must be one of: TLS1.2, TLS1.3)", "--tls-min-version=TLS1.1")]
-    [InlineData("min version (TLS1.3) is greater than max version (TLS1.2)", "--tls-min-version=TLS1.3", "--tls-max-version=TLS1.2")]
-    [InlineData("unexpected TLS cipher suite \"5\"", "--cipher-suites=5")]
-    [InlineData("cipher suites cannot be configured when only TLS1.3 is enabled", "--tls-min-version=TLS1.3", "--cipher-suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256")]
-    public void Unsupported_TLS_settings_are_rejected(string problem, params string[] flags) =>
-        Assert.Contains(problem, Assert.Throws<FlagException>(() => ServerFlags.Parse(flags, new Dictionary<string, string>())).Message, StringComparison.Ordinal);
-
     private static SslServerAuthenticationOptions OfConnection(HttpsConnectionAdapterOptions settings)
     {
         var connection = new SslServerAuthenticationOptions();
@@ -221,7 +178,9 @@ public sealed class ClientTlsTests : IDisposable
         catch (AuthenticationException)
         {
             served.Close();
-            await Assert.ThrowsAnyAsync<Exception>(() => asking);
+            // The server's alert fails the handshake in TLS 1.2. In TLS 1.3, the client's handshake is already over, so its read fails.
+            Exception? refusal = await Record.ExceptionAsync(() => asking);
+            Assert.True(refusal is AuthenticationException or IOException, $"The client ended with: {refusal}");
             return false;
         }
     }

@@ -39,7 +39,7 @@ public sealed class JoinSecretTests
             HttpMethod.Post, url.Text, PeerPaths.Pipeline, new PeerIdentity(new MemberId(7), 1, [url.Text], ClaimedVersion.V37));
         Exception? failure = await Record.ExceptionAsync(async () => (await http.Requests.SendAsync(request, cancel)).Dispose());
 
-        Assert.True(connects == failure is null, failure?.ToString());
+        Assert.True(connects ? failure is null : failure is HttpRequestException, failure?.ToString());
         Assert.Equal(connects, dialer == "7");
     }
 

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 using Etcd.Server.RaftWire;
@@ -149,7 +150,8 @@ public sealed class WalCorruptionTests : WalTest
         Assert.Equal(WalError.CrcMismatch, refused.Error);
         Assert.Equal((FirstSegment, (long)middle.Start), (refused.File, refused.Offset));
         Assert.Matches(
-            @"^walpb: crc mismatch: expected: [0-9a-f]+ computed: [0-9a-f]+: in file '" + FirstSegment + $"' at position: {middle.Start}$",
+            @"^walpb: crc mismatch: expected: [0-9a-f]+ computed: [0-9a-f]+: in file '" + Regex.Escape(FirstSegment)
+            + $"' at position: {middle.Start}$",
             refused.Message);
         Assert.Single(disk.List(Dir));
     }

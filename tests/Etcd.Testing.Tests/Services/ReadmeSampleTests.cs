@@ -13,6 +13,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.FeatureManagement;
+using Xunit.Sdk;
 
 namespace Etcd.Testing.Tests.Services;
 
@@ -58,17 +59,18 @@ public sealed class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceU
     [Trait("Category", "CI")]
     public Task A_sample_runs_with_the_recommended_grants(string id) => RunAsync(Compiled.Value[id]);
 
+    /// <summary>Background work only logs a denial, which fails <see cref="AssertNoWarnings"/>.</summary>
     [Theory]
-    [InlineData("""await locks.AcquireAsync("report");""")]
-    [InlineData("""builder.Services.AddEtcdLeaderElection("elections/report");""")]
-    [InlineData("""builder.Services.AddEtcdServiceRegistration("stock");""")]
-    [InlineData("""builder.Configuration.AddEtcd("http://localhost:2379", "config/", optional: true);""")]
+    [InlineData("""await locks.AcquireAsync("report");""", typeof(EtcdAuthException))]
+    [InlineData("""builder.Services.AddEtcdLeaderElection("elections/report");""", typeof(TrueException))]
+    [InlineData("""builder.Services.AddEtcdServiceRegistration("stock");""", typeof(TrueException))]
+    [InlineData("""builder.Configuration.AddEtcd("http://localhost:2379", "config/", optional: true);""", typeof(EtcdConfigurationException))]
     [Trait("Category", "CI")]
-    public async Task A_sample_that_needs_more_fails(string code)
+    public async Task A_sample_that_needs_more_fails(string code, Type failure)
     {
         Type sample = ReadmeSamples.Compile([new("README.md", 1, code)]).Values.Single();
 
-        Exception error = await Assert.ThrowsAnyAsync<Exception>(() => RunAsync(sample));
+        Exception error = await Assert.ThrowsAsync(failure, () => RunAsync(sample));
 
         Assert.Contains("permission", error.Message, StringComparison.OrdinalIgnoreCase);
     }

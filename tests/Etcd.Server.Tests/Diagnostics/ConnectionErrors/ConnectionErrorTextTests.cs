@@ -168,7 +168,8 @@ public sealed partial class ConnectionErrorTextTests : IDisposable
         if (flaw == "silence")
             await limit.CancelAsync();
 
-        Exception failure = await Assert.ThrowsAnyAsync<Exception>(() => asking);
+        Type expected = flaw == "silence" ? typeof(OperationCanceledException) : typeof(PeerCallException);
+        Exception failure = await Assert.ThrowsAsync(expected, () => asking);
         Assert.Equal($"Get \"{url}/version\": {cause.Replace("ADDRESS", url["http://".Length..], StringComparison.Ordinal)}", failure.Message);
     }
 

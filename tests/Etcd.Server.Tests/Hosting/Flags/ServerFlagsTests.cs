@@ -33,7 +33,7 @@ public sealed class ServerFlagsTests : IDisposable
     public void Zero_is_refused_only_where_etcd_cannot_start_with_it()
     {
         IEnumerable<string> refused = SupportedFlags.All.Concat(IgnoredFlags.All)
-            .Where(flag => flag.Default is [>= '0' and <= '9', ..] && Record.Exception(() => Parse($"--{flag.Name}=0")) is not null)
+            .Where(flag => flag.Default is [>= '0' and <= '9', ..] && Record.Exception(() => Parse($"--{flag.Name}=0")) is FlagException)
             .Select(flag => flag.Name);
         string[] onlyHere = ["scrub-bytes-per-second", "claimed-version"];
         Assert.Equal(["heartbeat-interval", "election-timeout", "max-request-bytes", "compact-hash-check-time"], refused.Except(onlyHere));
@@ -152,8 +152,11 @@ public sealed class ServerFlagsTests : IDisposable
     }
 
     [Fact]
-    public void A_configuration_file_that_is_missing_is_named() =>
-        Assert.Contains("/no/such/file", Assert.Throws<FlagException>(() => Parse("--config-file=/no/such/file")).Message, StringComparison.Ordinal);
+    public void A_configuration_file_that_is_missing_is_named()
+    {
+        string file = Path.GetFullPath("/no/such/file");
+        Assert.Contains(file, Assert.Throws<FlagException>(() => Parse($"--config-file={file}")).Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void All_flags_reach_the_settings()

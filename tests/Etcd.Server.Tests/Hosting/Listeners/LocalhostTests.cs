@@ -11,7 +11,9 @@ public sealed class LocalhostTests
     private readonly int _port = FreePorts.Take();
 
     public LocalhostTests() => Assert.SkipUnless(
-        IPGlobalProperties.GetIPGlobalProperties().GetUnicastAddresses().Any(a => a.Address.Equals(IPAddress.IPv6Loopback)), "This machine has no ::1.");
+        NetworkInterface.GetAllNetworkInterfaces().SelectMany(static network => network.GetIPProperties().UnicastAddresses)
+            .Any(static unicast => unicast.Address.Equals(IPAddress.IPv6Loopback)),
+        "This machine has no ::1.");
 
     [Theory]
     [InlineData("http://localhost:PORT")]

@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Security.Authentication;
 using System.Text;
 using Etcd.Server.Hosting.Listeners;
 using Etcd.TestKit.Processes;
@@ -101,8 +102,11 @@ public sealed class OnePortTests
         await using NetworkStream stream = await host.ConnectAsync();
         await using var tls = new SslStream(stream);
 
-        await Assert.ThrowsAnyAsync<Exception>(() => tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "x" }, Cancellation));
+        Exception? refusal = await Record.ExceptionAsync(
+            () => tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions { TargetHost = "x" }, Cancellation));
 
+        // The client reads an HTTP error, unless the end of the connection overtakes it.
+        Assert.True(refusal is AuthenticationException or IOException, $"The handshake ended with: {refusal}");
         Assert.Equal("http HTTP/2", await host.AskAsync(host.Endpoints[0].ToString(), HttpVersion.Version20));
     }
 
@@ -262,7 +266,7 @@ public sealed class OnePortTests
         // The host itself would wait for minutes.
         await host.StopAsync().WaitAsync(Patience, Cancellation);
 
-        await Assert.ThrowsAnyAsync<Exception>(() => response.Content.ReadAsStringAsync(Cancellation));
+        await Assert.ThrowsAsync<HttpRequestException>(() => response.Content.ReadAsStringAsync(Cancellation));
         Assert.Equal(string.Empty, await ReadToEndAsync(silent));
     }
 
