@@ -79,7 +79,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
             RetryAdvice.AfterPause => !IsOutOfTime,
             RetryAdvice.IfRepeatable => Repeatable,
             RetryAdvice.Elsewhere => pool.HasOtherThan(_refusing ?? []),
-            RetryAdvice.WithNewToken => tokens.IsTemporary(failure) || MayRenew(failure, tokens.CanRenew),
+            RetryAdvice.WithNewToken => tokens.IsTemporary(failure) || (tokens.CanRenew && ++_newTokens <= NewTokensMax),
             _ => false,
         };
     }
@@ -95,10 +95,6 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
 
     /// <summary>Converts an attempt's failure into the failure of the whole call.</summary>
     protected virtual EtcdException Interpret(EtcdException failure) => failure;
-
-    // AuthOldRevision can also hit a simple token of the application: users changed meanwhile, so repeat the same request.
-    private bool MayRenew(EtcdException failure, bool canRenewToken) =>
-        (canRenewToken || failure.ErrorId == Protocol.Errors.EtcdErrorId.AuthOldRevision) && ++_newTokens <= NewTokensMax;
 }
 
 /// <summary>A call with a single response.</summary>

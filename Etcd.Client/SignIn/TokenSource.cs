@@ -24,7 +24,7 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     public CallHeaders? Current => Volatile.Read(ref _current);
 
     /// <summary>
-    /// Whether tokens come from the cluster, and are therefore up to date when issued. A token from the application may never be.
+    /// Whether tokens come from the cluster, and are therefore up to date when issued. A cluster's JWT from the application may never be.
     /// </summary>
     public bool SignsIn { get; init; }
 
@@ -36,7 +36,7 @@ internal sealed class TokenSource(CallHeaders? fixedHeaders, Func<CancellationTo
     /// being fetched.
     /// </summary>
     public bool IsTemporary(EtcdException refusal) => refusal.ErrorId == EtcdErrorId.AuthOldRevision
-        ? SignsIn || _last is { Token: null } or { Lifetime: not null }
+        ? SignsIn || _last is not { HasAuthRevision: true }
         : Renewal is { IsRenewingNow: true };
 
     /// <summary>Gets the headers, requesting a token if needed.</summary>

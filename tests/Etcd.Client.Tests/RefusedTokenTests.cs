@@ -20,6 +20,8 @@ public sealed class RefusedTokenTests : ClientSuite
     [InlineData("Username=app;Password=p", true)]
     [InlineData("", false)] // As with a client certificate.
     [InlineData("", true)]
+    [InlineData("Token=simple.7", false)]
+    [InlineData("Token=simple.7", true)]
     public async Task A_call_outlasts_a_series_of_changes_to_users(string credentials, bool watches)
     {
         await CallAsync(await ConnectAsync(EtcdErrors.AuthOldRevision, credentials), watches);
@@ -30,9 +32,9 @@ public sealed class RefusedTokenTests : ClientSuite
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task An_outdated_token_of_the_application_fails_the_call(bool watches)
+    public async Task An_outdated_JWT_of_the_application_fails_the_call(bool watches)
     {
-        EtcdClient client = await ConnectAsync(EtcdErrors.AuthOldRevision, "Token=t");
+        EtcdClient client = await ConnectAsync(EtcdErrors.AuthOldRevision, "Token=header.claims.signature");
 
         Assert.Equal(EtcdErrorId.AuthOldRevision, (await Assert.ThrowsAsync<EtcdException>(() => CallAsync(client, watches))).ErrorId);
     }
