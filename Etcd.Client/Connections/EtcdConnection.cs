@@ -12,7 +12,7 @@ namespace Etcd.Client;
 /// <summary>The state that a client and its namespaces share: endpoints, token, calls, the watch stream and the keep-alive stream.</summary>
 internal sealed class EtcdConnection : IAsyncDisposable
 {
-    // A member's limit for all headers of a call.
+    // A member's limit for all headers of a call is 32 KiB, and a file in UTF-16 takes twice that.
     private const int TokenBytesMax = 64 * 1024;
 
     private static readonly TimeSpan LongestTokenWait = TimeSpan.FromDays(1);

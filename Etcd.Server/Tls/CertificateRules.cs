@@ -1,8 +1,8 @@
 using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using Etcd.Server.Auth;
+using Etcd.Server.Primitives;
 using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Server.Tls;
@@ -53,7 +53,7 @@ internal sealed record CertificateRules(IReadOnlyList<string> Names, IReadOnlyLi
     private static IEnumerable<byte[]> Split(byte[] file)
     {
         const string Begin = "-----BEGIN X509 CRL-----";
-        string[] parts = Encoding.UTF8.GetString(file).Split(Begin);
+        string[] parts = TextInput.DecodePem(file).Split(Begin);
         return parts.Length == 1 ? [file] : parts.Skip(1).Select(part => Decode(Begin + part));
 
         static byte[] Decode(string pem) => PemEncoding.TryFind(pem, out PemFields fields)

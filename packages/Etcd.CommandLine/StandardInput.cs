@@ -32,7 +32,8 @@ public sealed class StandardInput(Stream stream)
         return bytes.ToArray();
     }
 
+    // The reader replaces invalid text with U+FFFD.
     private byte[] BytesOf(string text) => _reader.Value.CurrentEncoding == Encoding.Latin1 ? Encoding.Latin1.GetBytes(text)
         : !text.Contains('\uFFFD', StringComparison.Ordinal) ? Encoding.UTF8.GetBytes(text)
-        : throw new CommandFailedException(ExitCodes.InvalidInput, "standard input is not in the encoding that its byte order mark names");
+        : throw new CommandFailedException(ExitCodes.InvalidInput, "standard input has a byte order mark, and invalid text or U+FFFD after it");
 }

@@ -26,6 +26,16 @@ public sealed class InlineCaTests
         Assert.Empty(options.FindProblems());
     }
 
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    public void CA_data_may_have_a_byte_order_mark(string encoding)
+    {
+        string data = Convert.ToBase64String(Encoding.GetEncoding(encoding).GetBytes("\uFEFF" + Ca.Pem));
+
+        Assert.Empty(EtcdClientOptions.Parse($"Endpoints=https://a:1;CaData={data}").FindProblems());
+    }
+
     [Fact]
     public void Invalid_CA_data_is_reported_with_its_cause()
     {

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using Etcd.Server.Primitives;
 using Microsoft.IdentityModel.Tokens;
 
 namespace Etcd.Server.Auth.Tokens;
@@ -58,8 +58,8 @@ internal static class JwtKeys
     private static T Pair<T>(byte[]? publicKey, byte[]? privateKey, Func<T> create, Func<X509Certificate2, T?> ofCertificate)
         where T : AsymmetricAlgorithm
     {
-        T? open = publicKey is null ? null : ReadPublic(Encoding.UTF8.GetString(publicKey), create, ofCertificate);
-        T? secret = privateKey is null ? null : Import(create(), Encoding.UTF8.GetString(privateKey));
+        T? open = publicKey is null ? null : ReadPublic(TextInput.DecodePem(publicKey), create, ofCertificate);
+        T? secret = privateKey is null ? null : Import(create(), TextInput.DecodePem(privateKey));
         if (secret is null && open is null)
             throw new FormatException("auth: missing key data");
 

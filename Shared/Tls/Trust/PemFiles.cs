@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Tls.Trust;
 
@@ -37,7 +37,7 @@ internal static class PemFiles
     {
         byte[] pem = new byte[base64.Length];
         return Convert.TryFromBase64String(base64, pem, out int length)
-            ? Encoding.UTF8.GetString(pem, 0, length)
+            ? TextInput.DecodePem(pem[..length])
             : throw new CryptographicException($"{name} is not a PEM file in base64");
     }
 

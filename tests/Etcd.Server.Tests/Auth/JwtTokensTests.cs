@@ -43,6 +43,19 @@ public sealed class JwtTokensTests
         Assert.Throws<FormatException>(() => JwtKeys.Make(algorithm, KeyPair(algorithm, other: true).Open, secret));
     }
 
+    [Theory]
+    [InlineData("utf-8")]
+    [InlineData("utf-16")]
+    public void Key_files_may_have_a_byte_order_mark(string encoding)
+    {
+        (byte[]? open, byte[] secret) = KeyPair("ES256");
+        byte[] Marked(byte[] pem) => Encoding.GetEncoding(encoding).GetBytes("\uFEFF" + Encoding.UTF8.GetString(pem));
+
+        string token = New(JwtKeys.Make("ES256", null, Marked(secret))).Sign("alice", 9);
+
+        Assert.True(New(JwtKeys.Make("ES256", Marked(open!), null)).TryFind(token, 1, out _));
+    }
+
     [Fact]
     public void Token_has_the_same_claims_as_in_etcd()
     {

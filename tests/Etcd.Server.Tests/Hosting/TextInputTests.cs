@@ -24,6 +24,7 @@ public sealed class TextInputTests
     [Theory]
     [InlineData("EFBFBD", "\uFFFD")]
     [InlineData("EFBBBF EFBFBD", "\uFFFD")]
+    [InlineData("FFFE FDFF", "\uFFFD")]
     [InlineData("EFBBBF EFBBBF", "\uFEFF")]
     [InlineData("00", "\0")]
     [InlineData("E4", null)]
