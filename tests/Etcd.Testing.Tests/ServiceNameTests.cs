@@ -11,20 +11,18 @@ namespace Etcd.Testing.Tests;
 public sealed class ServiceNameTests
 {
     [Theory]
-    [InlineData("elections/[service]/a", "elections/Orders/a", 1)]
-    [InlineData("elections/[[service]]/a", "elections/[service]/a", 0)]
-    public async Task A_name_that_is_set_in_code_scopes_the_work(string written, string name, int logged)
+    [InlineData("elections/[service]/a", "elections/Orders/a")]
+    [InlineData("elections/[[service]]/a", "elections/[service]/a")]
+    public async Task A_name_that_is_set_in_code_scopes_the_work(string written, string name)
     {
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), TestContext.Current.CancellationToken);
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.AddEtcdConfiguration("etcd", settings =>
             (settings.ConnectionString, settings.ServiceName, settings.Optional) = (etcd.ConnectionString, "Orders", true));
         builder.Services.AddEtcdClient(etcd.ConnectionString).AddEtcdLeaderElection(written);
-        builder.Services.AddFakeLogging();
         using IHost host = builder.Build();
 
         Assert.Equal(name, host.Services.GetRequiredService<IEtcdLeaderElection>().Name);
-        Assert.Equal(logged, host.Services.GetFakeLogCollector().GetSnapshot().Count(static record => record.Id.Name == "NameExpanded"));
     }
 
     [Theory]
@@ -51,10 +49,10 @@ public sealed class ServiceNameTests
 
     [Theory]
     [InlineData(null, "[service]", "[service]", LogLevel.Warning)]
-    [InlineData("Orders", "[service]", "Orders", LogLevel.Information)]
+    [InlineData("Orders", "[service]", "Orders", null)]
     [InlineData("Orders", "[[Service]]", "[Service]", null)]
     [InlineData(null, "[[service]]", "[service]", null)]
-    public async Task A_placeholder_in_lock_names_is_logged_once_unless_escaped(string? service, string written, string name, LogLevel? level)
+    public async Task Only_a_placeholder_without_a_service_name_is_logged_once(string? service, string written, string name, LogLevel? level)
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), cancellation);

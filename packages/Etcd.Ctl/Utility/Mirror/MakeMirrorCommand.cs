@@ -32,8 +32,7 @@ internal sealed class MakeMirrorCommand : ClientCommand
     public MakeMirrorCommand()
         : base("make-mirror [options] <destination>", "Continuously mirrors keys to another cluster", CommandGroups.Utility)
     {
-        Add(
-            _prefix, _revision, _operations, _destinationPrefix, _noPrefix, _certificate, _key, _authorities, _insecure, _user, _password);
+        Add(_prefix, _revision, _operations, _destinationPrefix, _noPrefix, _certificate, _key, _authorities, _insecure, _user, _password);
     }
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
