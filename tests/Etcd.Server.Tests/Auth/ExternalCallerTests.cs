@@ -33,7 +33,7 @@ public sealed class ExternalCallerTests : IAsyncLifetime
             await _issuer.UntilKnownAsync(host.Host.Member);
             string token = _issuer.Token("alice");
             LogIndex before = host.Host.Member.Committed;
-            Assert.EndsWith(token, await host.TokenAsync("alice", token), StringComparison.Ordinal);
+            Assert.Equal(TokenUserChoice.With("alice", token), await host.TokenAsync("alice", token));
             Assert.Equal(before, host.Host.Member.Committed);
             await FailsAsync(EtcdErrors.AuthFailed, host.TokenAsync("root", token));
             await host.Kv.PutAsync(Put("app/k"), [new("authorization", "Bearer " + token)], cancellationToken: Cancel);
@@ -106,8 +106,7 @@ public sealed class ExternalCallerTests : IAsyncLifetime
         {
             await _issuer.UntilKnownAsync(host.Host.Member);
             string token = _issuer.Token("ann");
-            Metadata chosenRoot = [new("token", await host.TokenAsync("root", token))];
-            await host.Kv.PutAsync(Put("other"), chosenRoot, cancellationToken: Cancel);
+            Assert.Equal(TokenUserChoice.With("root", token), await host.TokenAsync("root", token));
             await FailsAsync(EtcdErrors.AuthFailed, host.TokenAsync("bob", token));
             Metadata root = [new("token", token)], alice = [new("token", await host.TokenAsync("alice", token))];
             await FailsAsync(EtcdErrors.PermissionDenied, host.Kv.PutAsync(Put("other"), alice, cancellationToken: Cancel).ResponseAsync);
