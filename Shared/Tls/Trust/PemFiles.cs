@@ -53,7 +53,7 @@ internal static class PemFiles
         var all = new X509Certificate2Collection();
         try
         {
-            all.ImportFromPem(pem);
+            Import(all, pem);
         }
         catch (CryptographicException e)
         {
@@ -62,6 +62,9 @@ internal static class PemFiles
 
         return all.Count > 0 ? all : throw new CryptographicException($"{file} has no PEM certificate");
     }
+
+    /// <summary>Concatenated files can have a byte order mark before any block, which .NET would then skip.</summary>
+    public static void Import(X509Certificate2Collection into, string pem) => into.ImportFromPem(pem.Replace('\uFEFF', '\n'));
 
     /// <summary>Parses the first certificate of a file, and its private key.</summary>
     public static X509Certificate2 WithKey(string file, string pem, string keyPem)

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using Etcd.Server.Primitives;
+using Etcd.Server.Tls.Trust;
 
 namespace Etcd.Browser.SignIn;
 
@@ -91,7 +92,7 @@ internal sealed class SignInFlags
         var authorities = new X509Certificate2Collection();
         try
         {
-            authorities.ImportFromPem(file.Split(':', 2) is ["base64", var data] ? TextInput.FromBase64(data) : File.ReadAllText(file));
+            PemFiles.Import(authorities, file.Split(':', 2) is ["base64", var data] ? TextInput.FromBase64(data) : File.ReadAllText(file));
         }
         catch (FormatException)
         {

@@ -26,12 +26,19 @@ public sealed class TrustTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     /// <summary>Without a handshake, because .NET would not send roots or unrelated certificates.</summary>
-    [Theory]
-    [MemberData(nameof(Shapes))]
-    public void A_client_is_verified(string name)
+    [Fact]
+    public void A_client_is_verified() => Assert.All(CertificateShapes.All.Keys, name =>
     {
         CertificateShape shape = CertificateShapes.All[name];
         Assert.Contains(shape.Refusal ?? "accepted", Verify(shape), StringComparison.Ordinal);
+    });
+
+    [Fact]
+    public void Concatenated_CA_files_may_each_have_a_byte_order_mark()
+    {
+        string file = _folder.Write("ca.pem", $"\uFEFF{CertificateShapes.Ca(null).Pem}\n\uFEFF{CertificateShapes.Ca(null).Pem}");
+
+        Assert.Equal(2, PemFiles.Certificates(file, File.ReadAllText(file)).Count);
     }
 
     [Theory]
