@@ -79,7 +79,7 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
             RetryAdvice.AfterPause => !IsOutOfTime,
             RetryAdvice.IfRepeatable => Repeatable,
             RetryAdvice.Elsewhere => pool.HasOtherThan(_refusing ?? []),
-            RetryAdvice.WithNewToken => tokens.IsTemporary(failure) || (tokens.CanRenew && ++_newTokens <= NewTokensMax),
+            RetryAdvice.WithNewToken => tokens.IsTemporary(failure) || MayRenew(failure, tokens.CanRenew),
             _ => false,
         };
     }
@@ -95,6 +95,10 @@ internal abstract class CallState(string operation, bool repeatable, DateTime de
 
     /// <summary>Converts an attempt's failure into the failure of the whole call.</summary>
     protected virtual EtcdException Interpret(EtcdException failure) => failure;
+
+    // A member of etcd also returns AuthOldRevision if it is behind a JWT, so another attempt with the same token may succeed.
+    private bool MayRenew(EtcdException failure, bool canRenewToken) =>
+        (canRenewToken || failure.ErrorId == Protocol.Errors.EtcdErrorId.AuthOldRevision) && ++_newTokens <= NewTokensMax;
 }
 
 /// <summary>A call with a single response.</summary>

@@ -61,7 +61,7 @@ public abstract class ConfigurationSuite : ClientSuite
     /// <summary>Records a function's result at each notification, except those of changes that are already visible.</summary>
     protected static ConcurrentQueue<T> Record<T>(IConfiguration configuration, Func<T> read)
     {
-        // Settings are visible before their notification. The reload loop takes the next event only after it, and this one changes nothing.
+        // Settings are visible before their notification, so wait for it by sending the reload loop an event that does nothing.
         foreach (EtcdConfigurationProvider provider in ((IConfigurationRoot)configuration).GetEtcdProviders())
             provider.Components.Port.Send(new ReloadEvent.Examine(static _ => Task.FromResult<ExamineResult?>(null)));
 
