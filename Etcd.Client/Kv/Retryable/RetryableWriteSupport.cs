@@ -50,8 +50,12 @@ internal sealed class RetryableWriteSupport(Endpoint endpoint, TimeProvider time
     /// </summary>
     public void InferMissing()
     {
-        Missing(_hasRecheckFailed ? EndpointRecheck : InferredRecheck);
-        _wasInferred = true;
+        // Atomic with the start of a query, which counts as a recheck only once this refusal has expired.
+        lock (_gate)
+        {
+            Missing(_hasRecheckFailed ? EndpointRecheck : InferredRecheck);
+            _wasInferred = true;
+        }
     }
 
     /// <summary>Makes the next write call Position first.</summary>
@@ -65,6 +69,8 @@ internal sealed class RetryableWriteSupport(Endpoint endpoint, TimeProvider time
             if (_query is { IsCompleted: false })
                 return _query;
             // A call may have ended since the writer looked.
+            if (IsMissing)
+                return Task.FromResult<(LogPosition?, EtcdException?)>(default);
             if (_isConfirmed && recent.Value is { } position)
                 return Task.FromResult<(LogPosition?, EtcdException?)>((position, null));
             return _query = SendQueryAsync(recent, headers);
