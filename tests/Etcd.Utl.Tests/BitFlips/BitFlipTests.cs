@@ -231,7 +231,23 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     private static async Task<string> WriteAsync(StoppedSiteImage stoppedSiteImage)
     {
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("after") };
-        long revision = (await stoppedSiteImage.Subject.Kv.PutAsync(put, stoppedSiteImage.Headers, cancellationToken: Cancel)).Header.Revision;
+        long revision = 0;
+        // A member can raise a CORRUPT alarm just before its log replaces the corrupt store. It must then disarm the alarm by itself.
+        await UntilAsync(
+            async () =>
+            {
+                try
+                {
+                    revision = (await stoppedSiteImage.Subject.Kv.PutAsync(put, stoppedSiteImage.Headers, cancellationToken: Cancel)).Header.Revision;
+                    return true;
+                }
+                catch (RpcException e) when (e.StatusCode == StatusCode.DataLoss)
+                {
+                    return false;
+                }
+            },
+            "a write",
+            () => string.Join('\n', stoppedSiteImage.Subject.Lines));
         await stoppedSiteImage.UntilArchivedAsync(revision);
         string[] tags =
             [.. Directory.GetDirectories(stoppedSiteImage.Site.Archive).SelectMany(Directory.GetFiles).Select(static path => Path.GetFileName(path)).Distinct()];
