@@ -28,7 +28,7 @@ internal sealed class CallHeaders
     /// <summary>The token's lifetime; null unless the token comes from an external issuer.</summary>
     public TokenLifetime? Lifetime { get; }
 
-    /// <summary>Whether the token is a JWT of the cluster, which any change to users or roles outdates for good.</summary>
+    /// <summary>Whether the token is a JWT of the cluster, which any change to users or roles permanently invalidates.</summary>
     public bool HasAuthRevision => Lifetime is null && Token.AsSpan().Count('.') == 2;
 
     /// <summary>Completes when calls use a newer token.</summary>

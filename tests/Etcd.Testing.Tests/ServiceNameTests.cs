@@ -52,7 +52,7 @@ public sealed class ServiceNameTests
     [InlineData("Orders", "[service]", "Orders", null)]
     [InlineData("Orders", "[[Service]]", "[Service]", null)]
     [InlineData(null, "[[service]]", "[service]", null)]
-    public async Task Only_a_placeholder_without_a_service_name_is_logged_once(string? service, string written, string name, LogLevel? level)
+    public async Task An_unexpanded_placeholder_is_logged_once(string? service, string written, string name, LogLevel? level)
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), cancellation);

@@ -50,7 +50,7 @@ internal sealed class ArchiveFollower(ArchiveDependencies dependencies, ArchiveV
         dependencies.Bookmark.Save(own.Lineage.Id);
         dependencies.PinnedRestores.ReleaseThrough(own.NewestState);
         string tag = TagNames.Member(dependencies.Owner.Member);
-        // Progress is followed by marks, and a new timeline may not have one yet.
+        // The follower tracks progress by marks, and a new timeline may have none yet.
         if (own.Last.Marks is not [.., var mark])
             return false;
 

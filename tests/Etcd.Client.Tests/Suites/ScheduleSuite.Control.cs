@@ -51,6 +51,7 @@ public abstract partial class ScheduleSuite
         Assert.Equal([0, 1], Hours);
     }
 
+    // Release 0.4.0 reports a member without a version as one that ignores pauses.
     [Fact]
     public async Task A_member_key_has_a_version()
     {

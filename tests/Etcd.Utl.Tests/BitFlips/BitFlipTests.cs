@@ -232,7 +232,7 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
     {
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("after") };
         long revision = 0;
-        // A member can raise a CORRUPT alarm just before its log replaces the corrupt store. It must then disarm the alarm by itself.
+        // A member can raise a CORRUPT alarm just before a replayed restore replaces the corrupt store. It must then disarm it.
         await UntilAsync(
             async () =>
             {
@@ -241,7 +241,7 @@ public sealed partial class BitFlipTests(ITestOutputHelper output)
                     revision = (await stoppedSiteImage.Subject.Kv.PutAsync(put, stoppedSiteImage.Headers, cancellationToken: Cancel)).Header.Revision;
                     return true;
                 }
-                catch (RpcException e) when (e.StatusCode == StatusCode.DataLoss)
+                catch (RpcException e) when (e.StatusCode == StatusCode.DataLoss && stoppedSiteImage.Origin == Origin.LiveRestore)
                 {
                     return false;
                 }
