@@ -135,6 +135,8 @@ internal sealed class LoopbackRig : IPeerRig
                 Identity = new PeerIdentity(new MemberId(id), cluster, Address(id).Urls, version ?? ClaimedVersion.V37),
                 SnapshotFolder = snapshots,
                 StreamTimeout = StreamTimeout,
+                // Loopback loses no packets, but a reader that a test holds for long would count as stuck too.
+                StuckTimeout = Patience,
                 ProbeInterval = TimeSpan.FromMilliseconds(50),
                 Tls = PeerTls.ForClient(options),
                 DialTimeout = DialTimeout,
