@@ -29,6 +29,15 @@ public sealed class RefusedTokenTests : ClientSuite
         Assert.True(_refusalsLeft < 0);
     }
 
+    [Fact]
+    public async Task A_call_with_a_fixed_JWT_outlasts_a_member_that_is_briefly_behind()
+    {
+        _refusalsLeft = 2;
+        await CallAsync(await ConnectAsync(EtcdErrors.AuthOldRevision, "Token=header.claims.signature"), watches: false);
+
+        Assert.True(_refusalsLeft < 0);
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

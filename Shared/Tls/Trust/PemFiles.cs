@@ -63,15 +63,14 @@ internal static class PemFiles
         return all.Count > 0 ? all : throw new CryptographicException($"{file} has no PEM certificate");
     }
 
-    /// <summary>Concatenated files can have a byte order mark before any block, which .NET would then skip.</summary>
-    public static void Import(X509Certificate2Collection into, string pem) => into.ImportFromPem(pem.Replace('\uFEFF', '\n'));
+    public static void Import(X509Certificate2Collection into, string pem) => into.ImportFromPem(WithoutMarks(pem));
 
     /// <summary>Parses the first certificate of a file, and its private key.</summary>
     public static X509Certificate2 WithKey(string file, string pem, string keyPem)
     {
         try
         {
-            return X509Certificate2.CreateFromPem(pem, keyPem);
+            return X509Certificate2.CreateFromPem(WithoutMarks(pem), WithoutMarks(keyPem));
         }
         catch (Exception e) when (e is ArgumentException or CryptographicException)
         {
@@ -94,4 +93,7 @@ internal static class PemFiles
         using (certificate)
             return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null);
     }
+
+    /// <summary>Concatenated files can have a byte order mark before any block, which .NET would then skip.</summary>
+    private static string WithoutMarks(string pem) => pem.Replace('\uFEFF', '\n');
 }

@@ -34,6 +34,18 @@ public sealed class TrustTests : IDisposable
     });
 
     [Fact]
+    public void A_certificate_and_its_key_in_one_file_may_each_have_a_byte_order_mark()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 created = new CertificateRequest("CN=ca", key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch.AddYears(100));
+        string pem = $"{created.ExportCertificatePem()}\n\uFEFF{key.ExportPkcs8PrivateKeyPem()}";
+
+        using X509Certificate2 loaded = PemFiles.WithKey("ca.pem", pem, pem);
+        Assert.True(loaded.HasPrivateKey);
+    }
+
+    [Fact]
     public void Concatenated_CA_files_may_each_have_a_byte_order_mark()
     {
         string file = _folder.Write("ca.pem", $"\uFEFF{CertificateShapes.Ca(null).Pem}\n\uFEFF{CertificateShapes.Ca(null).Pem}");
