@@ -36,6 +36,8 @@ var root = new RootCommand("Benchmarks for the server and the SDK.")
     RestoreCommand.Create(),
     LoadCommand.Create(),
     SdkCommand.Create(),
+    SessionsCommand.Create(),
+    ExpiryCommand.Create(),
     SettingsCommand.Create(),
     SharesCommand.Create(),
     StartupCommand.Create(),

@@ -21,14 +21,11 @@ internal static class Values
             double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out number) && double.IsFinite(number) && number >= min,
         FormattableString.Invariant($"a number of at least {min} is needed"));
 
-    public static Option<int[]> Counts(string name, string description, params int[] fallback) => Make(
-        name, description, "N,N", () => fallback,
-        (string text, out int[] counts) =>
-        {
-            counts = [.. Split(text).Select(part => int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int count) ? count : 0)];
-            return counts.Length > 0 && counts.All(count => count > 0);
-        },
-        "numbers above 0 are needed, with commas between");
+    public static Option<int[]> Counts(string name, string description, params int[] fallback) =>
+        Wholes(name, description, fallback, 1, "numbers above 0 are needed, with commas between");
+
+    public static Option<int[]> RoundTrips(params int[] fallback) =>
+        Wholes("--round-trips", "round-trip times between members, in milliseconds", fallback, 0, "whole numbers are needed, with commas between");
 
     /// <summary>An option for some of the names, comma-separated; all of them by default.</summary>
     public static Option<string[]> Names(string name, string description, params string[] all) => Make(
@@ -58,6 +55,15 @@ internal static class Values
     /// <summary>The name of an enum's value on the command line: TxnPut is "txn-put".</summary>
     public static string NameOf<T>(T value)
         where T : struct, Enum => JsonNamingPolicy.KebabCaseLower.ConvertName(value.ToString());
+
+    private static Option<int[]> Wholes(string name, string description, int[] fallback, int min, string needed) => Make(
+        name, description, "N,N", () => fallback,
+        (string text, out int[] numbers) =>
+        {
+            numbers = [.. Split(text).Select(part => int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number : -1)];
+            return numbers.Length > 0 && numbers.All(number => number >= min);
+        },
+        needed);
 
     private static Option<T> Make<T>(string name, string description, string valueName, Func<T>? fallback, Reader<T> read, string needed) => new(name)
     {
