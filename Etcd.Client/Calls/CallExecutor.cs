@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using Etcd.Protocol.Errors;
 using Etcd.Protocol.Testing;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -207,11 +208,15 @@ internal sealed class CallExecutor
             _tokens.Refused(headers, failure);
         if (failure.IsTransient)
             endpoint?.IsSuspect = true;
-        if (!IsOfTheMember(failure))
-            return;
-        endpoint?.Failed(isStalled: failure.ErrorId == Protocol.Errors.EtcdErrorId.MemberStalled);
-        if (failure is EtcdUnavailableException && !EndedConnection(failure) && _pool.HaveAllFailed)
-            _contact.Lost(failure);
+        if (IsOfTheMember(failure))
+        {
+            endpoint?.Failed(isStalled: failure.ErrorId == EtcdErrorId.MemberStalled);
+            if (failure is EtcdUnavailableException && !EndedConnection(failure) && _pool.HaveAllFailed)
+                _contact.Lost(failure);
+        }
+
+        if (endpoint is not null && MayLackQuorum(failure))
+            _pool.Reconnect(endpoint);
     }
 
     /// <summary>
@@ -254,10 +259,15 @@ internal sealed class CallExecutor
     {
         _ when failure.Advice == RetryAdvice.WithNewToken => false,
         null => (failure.IsTransient || failure.Advice == RetryAdvice.Elsewhere) && failure.Trailer is null,
-        Protocol.Errors.EtcdErrorId.NoLeader or Protocol.Errors.EtcdErrorId.Stopped or Protocol.Errors.EtcdErrorId.IssuerUnavailable
-            or Protocol.Errors.EtcdErrorId.MemberStalled or Protocol.Errors.EtcdErrorId.NotSupportedForLearner => true,
+        EtcdErrorId.NoLeader or EtcdErrorId.Stopped or EtcdErrorId.IssuerUnavailable
+            or EtcdErrorId.MemberStalled or EtcdErrorId.NotSupportedForLearner => true,
         _ => false,
     };
+
+    // A member of etcd that has lost its quorum lets most calls time out.
+    private static bool MayLackQuorum(EtcdException failure) => failure is EtcdTimeoutException || failure.ErrorId
+        is EtcdErrorId.NoLeader or EtcdErrorId.MemberStalled or EtcdErrorId.NotSupportedForLearner
+        or EtcdErrorId.Timeout or EtcdErrorId.TimeoutDueToLeaderFail or EtcdErrorId.TimeoutDueToConnectionLost;
 
     // A connection may be closed during a call just because it was idle or old. The next attempt shows whether the cluster is
     // unavailable.

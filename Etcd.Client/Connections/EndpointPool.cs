@@ -10,6 +10,9 @@ namespace Etcd.Client;
 /// </summary>
 internal sealed class EndpointPool : IDisposable
 {
+    private static readonly TimeSpan ReconnectDelayMin = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan ReconnectDelayMax = TimeSpan.FromSeconds(4);
+
     private readonly ChannelFactory _channels;
     private readonly TimeProvider _time;
     private readonly HangDetector _hangs;
@@ -23,6 +26,8 @@ internal sealed class EndpointPool : IDisposable
 
     // Writes have their own rotation, so they find the leader whatever the pattern of calls.
     private uint _writeTurn;
+    private long _reconnectedAt;
+    private TimeSpan _reconnectDelay;
     private bool _disposed;
 
     public EndpointPool(EtcdClientOptions options, ILogger log)
@@ -102,6 +107,26 @@ internal sealed class EndpointPool : IDisposable
         gone.ForEach(endpoint => endpoint.Leave());
         _hangs.Wake();
         return true;
+    }
+
+    /// <summary>
+    /// Gives the only endpoint a new connection, because its member does not serve. The address may be a load balancer's, such as a
+    /// Kubernetes Service's, which picks a member for each connection. Calls on the old connection continue to their end, and their
+    /// failures say nothing about the new one. While no member serves, the delay between connections doubles.
+    /// </summary>
+    public void Reconnect(Endpoint failed)
+    {
+        lock (_gate)
+        {
+            TimeSpan age = _reconnectDelay == TimeSpan.Zero ? TimeSpan.MaxValue : _time.GetElapsedTime(_reconnectedAt);
+            if (_disposed || _endpoints is not [var only] || only != failed || age < _reconnectDelay)
+                return;
+            _reconnectedAt = _time.GetTimestamp();
+            _reconnectDelay = age > 4 * ReconnectDelayMax ? ReconnectDelayMin : TimeSpan.FromTicks(Math.Min(2 * _reconnectDelay.Ticks, ReconnectDelayMax.Ticks));
+            Volatile.Write(ref _endpoints, [Create(failed.Address.Text)]);
+        }
+
+        failed.Leave();
     }
 
     public void Dispose()

@@ -32,9 +32,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private readonly Dictionary<long, KeptLease> _leases = [];
     private readonly PriorityQueue<KeptLease, long> _due = new();
 
-    // Leases that were dropped while a renewal was in flight. The next response for such a lease does not belong to its current
-    // keeper.
-    private readonly List<long> _unawaited = [];
+    // By lease, the renewals that were in flight when it was dropped. Their responses do not belong to its current keeper.
+    private readonly Dictionary<long, int> _unawaited = [];
     // The endpoints at which the stream has failed since it last worked. Without this, the nearest endpoint would get every
     // attempt.
     private readonly List<Endpoint> _tried = [];
@@ -44,6 +43,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private Channel<LeaseKeepAliveRequest>? _requests;
     private CancellationTokenSource? _session;
     private Task _loop = Task.CompletedTask;
+    private long _timerDueAt = long.MaxValue;
+    private int _renewers;
     private bool _loops;
     private bool _isCutOff;
 
@@ -80,6 +81,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 
             lease.Renewed(sentAt, timeToLive, _time);
             lease.Renewers++;
+            _renewers++;
             keeper = new EtcdLeaseKeeper(this, lease, new LossSignal(Log));
             lease.Keepers.Add(keeper);
             Schedule(lease);
@@ -158,7 +160,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         keeper.Renews = false;
         keeper.Lease.Renewers--;
         Schedule(keeper.Lease);
-        if (keeper.Lease.Renewers == 0 && !_leases.Values.Any(lease => lease.Renewers != 0))
+        if (--_renewers == 0)
             EndSession();
     }
 
@@ -171,7 +173,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             return;
         Telemetry.LeasesChanged(-1);
         if (lease.SentAt is not null)
-            _unawaited.Add(lease.Id.Value);
+            _unawaited[lease.Id.Value] = _unawaited.GetValueOrDefault(lease.Id.Value) + 1;
     }
 
     private void Lose(KeptLease lease, string reason)
@@ -185,6 +187,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             keeper.Loss.Set(avoidsPool: _timer is LeaseTimer && !_connection.IsDisposed);
         }
 
+        _renewers -= lease.Renewers;
         lease.Renewers = 0;
         lease.Keepers.Clear();
     }
@@ -198,8 +201,10 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 
     private void SetTimer()
     {
-        if (!_due.TryPeek(out _, out long at))
+        // Setting the timer wakes its thread, which would otherwise happen for every response.
+        if (!_due.TryPeek(out _, out long at) || at >= _timerDueAt)
             return;
+        _timerDueAt = at;
         long now = _time.GetTimestamp();
         // Round up: a timer that fires early would only have to be set again.
         TimeSpan wait = at <= now ? TimeSpan.Zero : _time.GetElapsedTime(now, at) + TimeSpan.FromMilliseconds(1);
@@ -212,6 +217,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         {
             if (_connection.IsDisposed)
                 return;
+            _timerDueAt = long.MaxValue;
             DualTimestamp now = Now;
             // Handle each lease once. A lease that waits for a call is always due, so handling each of its queue entries would multiply
             // them.
@@ -304,7 +310,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     {
         lock (_gate)
         {
-            if (!_connection.IsDisposed && _leases.Values.Any(lease => lease.Renewers != 0))
+            if (!_connection.IsDisposed && _renewers != 0)
                 return false;
             _loops = false;
             return true;
@@ -343,8 +349,12 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         {
             // The hub closed the call. If the endpoint did not respond, avoid it. Otherwise no lease needed the call, or there is a newer
             // token.
-            if (_isCutOff)
-                endpoint?.Failed(isStalled: true);
+            if (_isCutOff && endpoint is not null)
+            {
+                endpoint.Failed(isStalled: true);
+                _connection.Pool.Reconnect(endpoint);
+            }
+
             return null;
         }
         catch (Exception e) when (CallExecutor.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
@@ -436,7 +446,9 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         lock (_gate)
         {
             // A call's responses arrive in the order of its requests.
-            if (_unawaited.Remove(response.ID) || !_leases.TryGetValue(response.ID, out KeptLease? lease))
+            if (_unawaited.Remove(response.ID, out int unawaited) && unawaited > 1)
+                _unawaited[response.ID] = unawaited - 1;
+            if (unawaited > 0 || !_leases.TryGetValue(response.ID, out KeptLease? lease))
                 return;
             if (response.TTL <= 0)
             {
