@@ -75,8 +75,7 @@ internal sealed class MemberThreads : IMemberHost
         AnnounceTakeOver(files, settings.Folders.Snapshots, log);
         settings = settings with
         {
-            // A test's clock stands still, so revokes beyond one tick's limit would never follow.
-            Leases = leaseClock is null ? settings.Leases : settings.Leases with { Clock = leaseClock, RevokesPerTickMax = 100_000 },
+            Leases = leaseClock is null ? settings.Leases : settings.Leases with { Clock = leaseClock },
             Watches = settings.Watches with
             {
                 ThreadPreemptions = ContextSwitchCounters.Preemptions,

@@ -5,6 +5,8 @@ namespace Etcd.Server.Lease;
 /// <content>The primary's role: it tracks when leases expire.</content>
 internal sealed partial class LeaseManager
 {
+    private static readonly TimeSpan CheckpointResetInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly ExpiryHeap _heap = new();
 
     // Each is due one interval after it was queued, so the queue is in due order.
@@ -16,8 +18,6 @@ internal sealed partial class LeaseManager
     private long _lastRemainder;
     private bool _isPrimary;
     private TimeSpan _extend;
-    private long _tickBegan;
-    private int _revokesThisTick;
 
     /// <summary>Whether this member tracks lease expiry. Thread-safe.</summary>
     public bool IsPrimary => Volatile.Read(ref _isPrimary);
@@ -25,8 +25,7 @@ internal sealed partial class LeaseManager
     /// <summary>
     /// Called when this member is the leader and has applied the first entry of its term: it keeps the lease times from now on. Each
     /// lease restarts with its full TTL (only the old leader knew the remaining time) or with its last checkpoint, plus
-    /// <paramref name="extend"/> for renewals lost during the election. If so many leases would expire at once that their
-    /// revokes pile up, the expiries are spread, as in etcd.
+    /// <paramref name="extend"/> for renewals lost during the election.
     /// </summary>
     /// <param name="extend">The election timeout.</param>
     public void Promote(TimeSpan extend)
@@ -43,9 +42,6 @@ internal sealed partial class LeaseManager
                 if (lease.HasForeignCheckpoint)
                     _foreignCheckpoints.Add(lease);
             }
-
-            if (leases.Length >= RevokesPerSecond)
-                Spread(leases, extend);
 
             _heap.Fill(leases);
         }
@@ -177,8 +173,8 @@ internal sealed partial class LeaseManager
     }
 
     /// <summary>
-    /// Whether <see cref="RunOnce(List{LeaseId}, List{LeaseRecord})"/> may return anything. Thread-safe. Never waits for the lock, whose
-    /// holder may be visiting every lease.
+    /// Whether <see cref="TakeDue"/> may return anything. Thread-safe. Never waits for the lock, whose holder
+    /// may be visiting every lease.
     /// </summary>
     public bool HasDue
     {
@@ -202,49 +198,28 @@ internal sealed partial class LeaseManager
         }
     }
 
-    /// <summary>As <see cref="RunOnce(List{LeaseId})"/>, and also returns the checkpoints to write to the log.</summary>
-    /// <param name="expired">Receives the ids, the longest expired first.</param>
-    /// <param name="checkpoints">Receives the remaining times of long leases that have run for a while.</param>
-    /// <returns>When to call again; <see cref="Timeout.InfiniteTimeSpan"/> while this member is not primary.</returns>
-    public TimeSpan RunOnce(List<LeaseId> expired, List<LeaseRecord> checkpoints)
-    {
-        lock (_gate)
-        {
-            TakeCheckpoints(checkpoints);
-            return RunOnce(expired);
-        }
-    }
-
     /// <summary>
-    /// Returns expired leases, which must be revoked through the log: each once, and again only if its revoke was not
-    /// applied within the retry time; never more than the rate limit, however often this is called. Before proposing the revokes,
-    /// the caller must confirm that it still leads: after a pause, others may have renewed these leases.
+    /// Returns what must go into the log. An expired lease is returned once, and again only if its revoke was not applied within the
+    /// retry time. Before proposing anything, the caller must confirm that it still leads: after a pause, others may have renewed these
+    /// leases.
     /// </summary>
-    /// <param name="expired">Receives the ids, the longest expired first.</param>
-    /// <returns>When to call again; <see cref="Timeout.InfiniteTimeSpan"/> while this member is not primary.</returns>
-    public TimeSpan RunOnce(List<LeaseId> expired)
+    /// <param name="expiredMax">The most leases to return.</param>
+    /// <returns>The ids, the longest expired first; and the remaining times of long leases that have run for a while.</returns>
+    public (List<LeaseId> Expired, List<LeaseRecord> Checkpoints) TakeDue(int expiredMax)
     {
         lock (_gate)
         {
-            if (!_isPrimary)
-                return Timeout.InfiniteTimeSpan;
-
+            List<LeaseRecord> checkpoints = [];
+            TakeCheckpoints(checkpoints);
+            List<LeaseId> expired = [];
             long now = _time.GetTimestamp();
-            if (_time.GetElapsedTime(_tickBegan, now) >= _options.Tick)
-            {
-                _tickBegan = now;
-                _revokesThisTick = 0;
-            }
-
-            long retryAt = now + Ticks(_options.RevokeRetry);
-            while (_revokesThisTick < _options.RevokesPerTickMax && _heap.Earliest is { } lease && lease.DueAt <= now)
+            while (_isPrimary && expired.Count < expiredMax && _heap.Earliest is { } lease && lease.DueAt <= now)
             {
                 expired.Add(lease.Id);
-                _heap.Set(lease, retryAt);
-                _revokesThisTick++;
+                _heap.Set(lease, now + Ticks(_options.RevokeRetry));
             }
 
-            return _options.Tick;
+            return (expired, checkpoints);
         }
     }
 
@@ -253,8 +228,6 @@ internal sealed partial class LeaseManager
         lock (_gate)
             lease.Waiters?.Remove(waiter);
     }
-
-    private int RevokesPerSecond => (int)(_options.RevokesPerTickMax * TimeSpan.FromSeconds(1).Ticks / _options.Tick.Ticks);
 
     private static List<LeaseEndWaiter>? TakeWaiters(LeaseEntry lease)
     {
@@ -287,7 +260,7 @@ internal sealed partial class LeaseManager
             return;
         }
 
-        lease.CheckpointAt = now + Ticks(_writesCheckpoints ? _options.CheckpointInterval : _options.Tick);
+        lease.CheckpointAt = now + Ticks(_writesCheckpoints ? _options.CheckpointInterval : CheckpointResetInterval);
         _checkpointsDue.Enqueue((lease, lease.CheckpointAt));
     }
 
@@ -338,39 +311,6 @@ internal sealed partial class LeaseManager
         // Int128, because the largest TTL in nanoseconds almost fills a long.
         Int128 expiry = (Int128)_time.GetTimestamp() + Ticks(extend) + ((Int128)seconds * _time.TimestampFrequency);
         return (long)Int128.Min(expiry, LeaseEntry.Never - 1);
-    }
-
-    /// <summary>
-    /// Spreads expiries so that at most three quarters of the revoke rate fall due within a second; the rest is left for
-    /// expiries that were moved there before. A lease beyond that share is delayed by one second per full share before
-    /// it in its window, minus its distance from the start of the window.
-    /// </summary>
-    private void Spread(LeaseEntry[] leases, TimeSpan extend)
-    {
-        Array.Sort(leases, static (a, b) => a.Expiry != b.Expiry ? a.Expiry.CompareTo(b.Expiry) : a.Id.Value.CompareTo(b.Id.Value));
-        int sharePerSecond = 3 * RevokesPerSecond / 4;
-        long second = _time.TimestampFrequency;
-        long windowBegin = leases[0].Expiry;
-        long windowEnd = windowBegin + second;
-        int inWindow = 0;
-        foreach (LeaseEntry lease in leases)
-        {
-            if (lease.Expiry > windowEnd)
-            {
-                windowBegin = lease.Expiry;
-                windowEnd = windowBegin + second;
-                inWindow = 1;
-                continue;
-            }
-
-            inWindow++;
-            if (inWindow > sharePerSecond)
-            {
-                long delay = (long)((double)second * inWindow / sharePerSecond) - (lease.Expiry - windowBegin);
-                windowEnd = windowBegin + delay;
-                lease.Expiry = ExpiryAfter(extend + _time.GetElapsedTime(0, delay), lease.SecondsToRun);
-            }
-        }
     }
 
     private long Ticks(TimeSpan duration) => (long)(duration.TotalSeconds * _time.TimestampFrequency);

@@ -11,7 +11,7 @@ namespace Etcd.Server.Lease;
 /// revoke is applied.
 /// </summary>
 /// <remarks>
-/// It has no thread or timer of its own: the clock is injected, and the owner calls <see cref="RunOnce(List{LeaseId})"/>.
+/// It has no thread or timer of its own: the clock is injected, and the owner calls <see cref="TakeDue"/>.
 /// Locks are held only for a single heap operation, except by <see cref="Promote"/>, which sets all lease times.
 /// </remarks>
 internal sealed partial class LeaseManager : ILeaseAttachments

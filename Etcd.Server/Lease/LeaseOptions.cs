@@ -15,12 +15,6 @@ internal sealed record LeaseOptions
     /// <summary>Longer TTLs (in seconds) are refused.</summary>
     public long TtlSecondsMax { get; init; } = Limits.LeaseTtlSecondsMax;
 
-    /// <summary>Most leases revoked per <see cref="Tick"/>.</summary>
-    public int RevokesPerTickMax { get; init; } = Limits.LeaseRevokesPerTickMax;
-
-    /// <summary>How often to check for expired leases.</summary>
-    public TimeSpan Tick { get; init; } = TimeSpan.FromMilliseconds(Limits.LeaseTickMilliseconds);
-
     /// <summary>How often to checkpoint the remaining time of a lease in the log, for the next leader.</summary>
     public TimeSpan CheckpointInterval { get; init; } = TimeSpan.FromSeconds(Limits.LeaseCheckpointSeconds);
 

@@ -8,15 +8,15 @@ namespace Etcd.Server.Node;
 /// </summary>
 internal interface ILeaseRenewals
 {
-    /// <summary>Restarts a lease's TTL.</summary>
-    /// <returns>The TTL in seconds; zero if the lease does not exist (any more). Fails with NoLeader or a timeout.</returns>
-    Task<long> RenewAsync(LeaseId lease, CancellationToken cancellation) => RenewAsync(lease, null, cancellation);
-
-    /// <summary>As <see cref="RenewAsync(LeaseId, CancellationToken)"/>, after a check of the caller.</summary>
-    /// <param name="lease">The lease.</param>
-    /// <param name="check">Throws if the lease must not be renewed; null for no check.</param>
+    /// <summary>Restarts the TTLs of leases, with one confirmation of the leader for all.</summary>
+    /// <param name="ids">The leases; at most <see cref="Limits.LeaseRenewalsPerBatchMax"/>.</param>
+    /// <param name="recheck">Throws if the caller may not renew them. It runs if this member had to apply more entries first.</param>
     /// <param name="cancellation">Stops the wait.</param>
-    Task<long> RenewAsync(LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation);
+    /// <returns>
+    /// For one or more of the first leases, the TTL in seconds or <see cref="RenewalResult.Gone"/>. The others must be sent again.
+    /// Fails with NoLeader or a timeout.
+    /// </returns>
+    Task<long[]> RenewAsync(LeaseId[] ids, Action? recheck, CancellationToken cancellation);
 
     /// <summary>The remaining time of a lease.</summary>
     /// <returns>The result: Ok or NotFound. Fails with NoLeader or a timeout.</returns>

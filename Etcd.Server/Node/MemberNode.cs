@@ -199,8 +199,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// </summary>
     public Task RaiseNoSpaceAsync() => _noSpace.RaiseAsync();
 
-    /// <inheritdoc cref="LeaseExpirer.ResetCheckpointAsync"/>
-    internal Task ForgetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term) => _keeper.ResetCheckpointAsync(lease, renewal, term);
+    /// <inheritdoc cref="LeaseExpirer.ResetCheckpointsAsync"/>
+    internal Task ResetCheckpointsAsync((LeaseId Id, LeaseRenewal Renewal)[] renewed, Term term) => _keeper.ResetCheckpointsAsync(renewed, term);
 
     /// <inheritdoc cref="IReads.LinearizeAsync"/>
     public ValueTask LinearizeAsync(CancellationToken cancellation) => _reads.LinearizeAsync(cancellation);

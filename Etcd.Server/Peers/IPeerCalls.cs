@@ -10,16 +10,19 @@ namespace Etcd.Server.Peers;
 /// </summary>
 internal interface IPeerCalls
 {
-    /// <summary>Renews a lease at the leader.</summary>
-    /// <returns>Its TTL, seconds. LeaseNotFound; TimeoutWaitAppliedIndex if the leader is busy applying.</returns>
-    Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation);
+    /// <summary>Renews leases at the leader.</summary>
+    /// <returns>
+    /// For one or more of the first leases, the TTL in seconds or <see cref="RenewalResult.Gone"/>. TimeoutWaitAppliedIndex if the leader
+    /// is busy applying.
+    /// </returns>
+    Task<long[]> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId[] leases, CancellationToken cancellation);
 
     /// <summary>Asks the leader for the remaining time of a lease.</summary>
     /// <param name="leaderUrls">The leader's peer URLs.</param>
     /// <param name="lease">The lease.</param>
     /// <param name="withKeys">Whether its keys are asked for.</param>
     /// <param name="cancellation">Cancels the request.</param>
-    /// <returns>The lease. Errors as for <see cref="RenewAsync"/>.</returns>
+    /// <returns>The lease. LeaseNotFound; TimeoutWaitAppliedIndex if the leader is busy applying.</returns>
     Task<PeerLease> LeaseTimeToLiveAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, bool withKeys, CancellationToken cancellation);
 
     /// <summary>Asks the leader to make a learner a voter.</summary>

@@ -29,14 +29,14 @@ internal interface IPeerServices
     /// <returns>The hash. Refuses with Compacted or FutureRevision.</returns>
     ValueTask<PeerHash> HashKvAsync(long revision, CancellationToken cancellation);
 
-    /// <summary>
-    /// Renews a lease if this member is the primary lessor. Waits first, for a second at most, until all entries known to be committed are applied:
-    /// the grant may be among them.
-    /// </summary>
-    /// <returns>Its TTL, seconds. Refuses with LeaseNotFound, LessorNotPrimary, or Timeout if the wait was too long.</returns>
-    ValueTask<long> RenewAsync(LeaseId lease, CancellationToken cancellation);
+    /// <summary>Renews leases if this member is the primary lessor, or relays them to the leader.</summary>
+    /// <param name="ids">The leases.</param>
+    /// <param name="ttls">Receives each TTL in seconds, or <see cref="RenewalResult.Gone"/>, as soon as it is final.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>Completes when there will be no more results; the first lease has one then. Refuses with LessorNotPrimary or Timeout.</returns>
+    Task RenewAsync(LeaseId[] ids, long[] ttls, CancellationToken cancellation);
 
-    /// <summary>The remaining time of a lease, if this member is the primary lessor; waits as <see cref="RenewAsync"/> does.</summary>
+    /// <summary>The remaining time of a lease, if this member is the primary lessor. Linearizable.</summary>
     /// <param name="lease">The lease.</param>
     /// <param name="withKeys">Whether to return its keys.</param>
     /// <param name="cancellation">Cancels the wait.</param>

@@ -63,6 +63,11 @@ internal static partial class Limits
     /// <summary>Largest body of a request about leases, bytes (etcd: maxLeaseHTTPRequestSize). Beyond: "request body too large".</summary>
     public const int PeerLeaseRequestBytesMax = 64 * 1024;
 
+    /// <summary>
+    /// Renewals in flight to a leader that takes them one by one, like etcd; each needs a connection. Beyond: one for each stream.
+    /// </summary>
+    public const int PeerSingleRenewalsMax = 128;
+
     /// <summary>Largest response to read from a peer, bytes (etcd: maxLeaseHTTPResponseSize). A lease may have many keys.</summary>
     public const int PeerResponseBytesMax = 100 * 1024 * 1024;
 }

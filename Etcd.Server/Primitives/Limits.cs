@@ -65,11 +65,20 @@ internal static partial class Limits
     /// <summary>Largest lease TTL, seconds. Beyond: "too large lease TTL".</summary>
     public const long LeaseTtlSecondsMax = 9_000_000_000;
 
-    /// <summary>Expired leases revoked per <see cref="LeaseTickMilliseconds"/>, so that a mass expiry does not fill the log.</summary>
-    public const int LeaseRevokesPerTickMax = 500;
+    /// <summary>Renewals that share one confirmation; they fit into one request to the leader. Beyond: they wait for the next one.</summary>
+    public const int LeaseRenewalsPerBatchMax = PeerLeaseRequestBytesMax / sizeof(long);
 
-    /// <summary>Interval between checks for expired leases, milliseconds.</summary>
-    public const int LeaseTickMilliseconds = 500;
+    /// <summary>
+    /// The rate for which batches of expired leases are sized (etcd: 1,000). It is above the rate at which clients can grant leases, so
+    /// that no backlog builds up.
+    /// </summary>
+    public const int LeaseRevokesPerSecond = 50_000;
+
+    /// <summary>The smallest limit for a batch of expired leases, however fast the last batch was.</summary>
+    public const int LeaseRevokesPerBatchMin = 32;
+
+    /// <summary>The largest such limit. It is below <see cref="CommittedApplyGapMax"/>, so that a batch causes no refusals.</summary>
+    public const int LeaseRevokesPerBatchMax = 4096;
 
     /// <summary>Interval of requested progress notifications on idle watches, milliseconds (--watch-progress-notify-interval).</summary>
     public const int WatchProgressMilliseconds = 600_000;

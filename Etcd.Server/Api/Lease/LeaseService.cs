@@ -50,54 +50,17 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     }
 
     /// <inheritdoc/>
-    public override async Task LeaseKeepAlive(
+    public override Task LeaseKeepAlive(
         IAsyncStreamReader<LeaseKeepAliveRequest> requestStream,
         IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
-        ServerCallContext context)
-    {
-        CancellationToken leaderLost = context.LeaderLost(api.Status);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping, leaderLost);
-        try
-        {
-            while (await requestStream.MoveNext(ended.Token))
-            {
-                var id = new LeaseId(requestStream.Current.ID);
-                // Build the header first: a client that sees revision N here knows that the lease was alive at N.
-                var response = new LeaseKeepAliveResponse
-                {
-                    Header = ResponseHeader.Message(api.Status, api.Status.Revision),
-                    ID = id.Value,
-                };
-                Func<ValueTask>? check = api.Auth.IsEnabled ? () => CheckAsync(KeyAccess.Write, [id], context) : null;
-                response.TTL = await api.LeaseRenewals.RenewAsync(id, check, ended.Token);
-                await responseStream.SendAsync(response, ended.Token);
-            }
-        }
-        catch (Exception e) when (e is OperationCanceledException or EtcdErrorException && ended.IsCancellationRequested)
-        {
-            throw api.EndReason(EtcdErrors.Canceled, leaderLost).ToException();
-        }
-        catch (Exception e) when (CountStreamFailure(context, e))
-        {
-            throw;
-        }
-    }
-
-    /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>
-    private bool CountStreamFailure(ServerCallContext context, Exception e)
-    {
-        if (!context.HasClientLeft(e) && e is not EtcdErrorException)
-            api.Metrics.Grpc.CountStreamFailure(e is RpcException ? "receive" : "send", "lease-keepalive");
-
-        return false;
-    }
+        ServerCallContext context) => new KeepAliveStream(api, requestStream, responseStream, context).RunAsync();
 
     /// <inheritdoc/>
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
         AuthSnapshot rights = api.Auth.Current;
         if (rights.IsEnabled)
-            await CheckAsync(KeyAccess.Read, request.Keys ? [new LeaseId(request.ID)] : [], context);
+            await CheckReadAsync(request.Keys ? [new LeaseId(request.ID)] : [], context);
 
         if (request.Keys)
             context.Memory().Hold(MemoryUse.Work, api.Local.Leases.BytesToListKeys(new LeaseId(request.ID)));
@@ -133,7 +96,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
         AuthSnapshot rights = api.Auth.Current;
         if (rights.IsEnabled)
         {
-            await CheckAsync(KeyAccess.Read, leases, context);
+            await CheckReadAsync(leases, context);
             Recheck(rights);
         }
 
@@ -142,8 +105,8 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
         return response;
     }
 
-    /// <summary>Refuses anonymous callers, and users without the given access to all keys of the leases.</summary>
-    private async ValueTask CheckAsync(KeyAccess access, IReadOnlyList<LeaseId> leases, ServerCallContext context)
+    /// <summary>Refuses anonymous callers, and users who may not read all keys of the leases.</summary>
+    private async ValueTask CheckReadAsync(IReadOnlyList<LeaseId> leases, ServerCallContext context)
     {
         // A lease may have any number of keys.
         await Trampoline.LeaveAsync();
@@ -154,7 +117,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
 
         Throw(who is null ? EtcdErrors.UserEmpty : null);
         foreach (LeaseId lease in leases)
-            Throw(new RequestPermissions(rights, who!.Value, api.Local.Leases).LeaseKeys(lease, access));
+            Throw(new RequestPermissions(rights, who!.Value, api.Local.Leases).LeaseKeys(lease, KeyAccess.Read));
     }
 
     private void Recheck(AuthSnapshot rights) => Throw(api.Auth.Recheck(rights, AuthInfo.Anonymous));

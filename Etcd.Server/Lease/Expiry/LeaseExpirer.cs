@@ -10,6 +10,9 @@ namespace Etcd.Server.Lease.Expiry;
 /// <summary>
 /// On the leader, revokes expired leases and checkpoints the remaining TTL of long ones, both through the log. Driven by the member's
 /// ticks.
+/// <para>One batch is in flight at a time, and the next follows as soon as it is applied. Other writes wait for at most one batch. So
+/// a batch is only as large as <see cref="Limits.LeaseRevokesPerSecond"/> requires: small on a fast cluster, and larger where a round
+/// trip or an fsync takes long anyway.</para>
 /// <para>A leader that was paused may have been replaced without knowing, and leases that it considers expired may have been renewed
 /// elsewhere (etcd issue 15247). So before it revokes any, it confirms with a ReadIndex that it still leads, and its proposals enter
 /// the log in that same term or not at all. The same holds for a restore into the running cluster, after which a lease with the same
@@ -20,10 +23,9 @@ namespace Etcd.Server.Lease.Expiry;
 internal sealed class LeaseExpirer(
     MemberNode node, LeaseManager leases, ClusterState cluster, AuthStore? auth, TimeProvider clock, IMemberEvents events, ICompletionScheduler pool)
 {
-    private readonly List<LeaseId> _expired = [];
-    private readonly List<LeaseRecord> _checkpoints = [];
-    private long _checkedAt;
+    // 1 while a batch is in flight, which then owns the other fields.
     private int _busy;
+    private int _expiredMax = Limits.LeaseRevokesPerBatchMin;
 
     // Incomplete while checkpoints are computed but not yet in the node's queue.
     private volatile Task _noted = Task.CompletedTask;
@@ -35,10 +37,6 @@ internal sealed class LeaseExpirer(
     /// <summary>Call once per heartbeat interval. Thread-safe.</summary>
     public void Tick()
     {
-        long now = clock.GetTimestamp();
-        if (clock.GetElapsedTime(Volatile.Read(ref _checkedAt), now) < TimeSpan.FromMilliseconds(Limits.LeaseTickMilliseconds))
-            return;
-
         if (leases.ChangesCheckpoints(AllResetCheckpoints))
         {
             // The change visits every lease, which the tick's thread must not.
@@ -46,60 +44,75 @@ internal sealed class LeaseExpirer(
             return;
         }
 
-        if (!leases.HasDue || Interlocked.CompareExchange(ref _busy, 1, 0) != 0)
-            return;
-
-        Volatile.Write(ref _checkedAt, now);
-        Term term = node.LeasePrimaryTerm;
-        if (term == default)
-        {
-            Volatile.Write(ref _busy, 0);
-            return;
-        }
-
-        node.CheckLeadership(error => Confirmed(term, error));
+        StartBatch();
     }
 
     /// <summary>
-    /// Resets a lease's checkpoint after a renewal that found one (<see cref="LeaseRenewal.HasCheckpoint"/>), in the given term or not at
-    /// all. Thread-safe.
+    /// Resets the checkpoints that renewals have found (<see cref="LeaseRenewal.HasCheckpoint"/>), in the given term or not at all.
+    /// Thread-safe.
     /// </summary>
-    public async Task ResetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term)
+    public async Task ResetCheckpointsAsync((LeaseId Id, LeaseRenewal Renewal)[] renewed, Term term)
     {
         // The task is set before the checkpoints are computed, so a renewal that found a checkpoint sees the task here.
         await _noted;
-        await ProposeAsync([new LeaseRecord(lease, renewal.TtlSeconds, 0)], term);
-        leases.EndCheckpoint(lease, renewal);
+        IEnumerable<LeaseRecord> zeros = renewed.Select(static one => new LeaseRecord(one.Id, one.Renewal.TtlSeconds, 0));
+        await Task.WhenAll(zeros.Chunk(Limits.LeaseCheckpointsPerEntryMax).Select(entry => ProposeAsync(entry, term)));
+        foreach ((LeaseId id, LeaseRenewal renewal) in renewed)
+            leases.EndCheckpoint(id, renewal);
     }
 
-    private void Confirmed(Term term, EtcdError? error)
+    private void StartBatch()
     {
-        if (error is null && node.LeasePrimaryTerm == term)
+        Term term = node.LeasePrimaryTerm;
+        if (term == default || !leases.HasDue || Interlocked.CompareExchange(ref _busy, 1, 0) != 0)
+            return;
+
+        long began = clock.GetTimestamp();
+        node.CheckLeadership(error =>
         {
-            _expired.Clear();
-            _checkpoints.Clear();
+            if (error is null && node.LeasePrimaryTerm == term)
+                _ = RunBatchAsync(term, began);
+            else
+                Volatile.Write(ref _busy, 0);
+        });
+    }
+
+    private async Task RunBatchAsync(Term term, long began)
+    {
+        bool hasFailed = false;
+        try
+        {
             LogIndex seen = node.Applied;
-            Note(term, seen);
-            foreach (LeaseId lease in _expired)
-                Revoke(lease, term, seen);
+            (List<LeaseId> expired, Task checkpointed) = TakeDue(term, seen);
+            Task[] revokes = [.. expired.Select(lease => ProposeRevoke(lease, term, seen))];
+            await Task.WhenAll([checkpointed, .. revokes])
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            for (int i = 0; i < revokes.Length; i++)
+                hasFailed |= !IsRevoked(expired[i], revokes[i]);
+
+            double atRate = clock.GetElapsedTime(began).TotalSeconds * Limits.LeaseRevokesPerSecond;
+            _expiredMax = (int)Math.Clamp(atRate, Limits.LeaseRevokesPerBatchMin, Limits.LeaseRevokesPerBatchMax);
+        }
+        finally
+        {
+            Volatile.Write(ref _busy, 0);
         }
 
-        Volatile.Write(ref _busy, 0);
+        // After a failure, the next tick continues.
+        if (!hasFailed)
+            StartBatch();
     }
 
-    private void Note(Term term, LogIndex seen)
+    /// <summary>Takes the expired leases, and proposes the checkpoints. If these are lost, the next ones make up for it.</summary>
+    private (List<LeaseId> Expired, Task Checkpointed) TakeDue(Term term, LogIndex seen)
     {
         // Waiting renewals continue synchronously here: they only put their proposal into the same queue.
         var noted = new TaskCompletionSource();
         _noted = noted.Task;
         try
         {
-            leases.RunOnce(_expired, _checkpoints);
-            if (_checkpoints.Count > 0)
-            {
-                // If this proposal is lost, the next checkpoint makes up for it.
-                _ = ProposeAsync(_checkpoints, term, seen);
-            }
+            (List<LeaseId> expired, List<LeaseRecord> checkpoints) = leases.TakeDue(_expiredMax);
+            return (expired, checkpoints.Count > 0 ? ProposeAsync(checkpoints, term, seen) : Task.CompletedTask);
         }
         finally
         {
@@ -110,7 +123,7 @@ internal sealed class LeaseExpirer(
     private Task<ApplyOutcome> ProposeAsync(IEnumerable<LeaseRecord> checkpoints, Term term, LogIndex? seen = null) =>
         node.ProposeAsLeaderAsync(RaftCommand.Create(RaftCommandKind.LeaseCheckpoint, LeaseCommands.Checkpoint(checkpoints)), term, seen);
 
-    private void Revoke(LeaseId lease, Term term, LogIndex seen)
+    private Task<ApplyOutcome> ProposeRevoke(LeaseId lease, Term term, LogIndex seen)
     {
         var command = RaftCommand.Create(RaftCommandKind.LeaseRevoke, LeaseCommands.Revoke(lease));
         if (auth?.Current is { IsEnabled: true } now)
@@ -119,19 +132,20 @@ internal sealed class LeaseExpirer(
             command.Identify(new AuthInfo(AuthUser.Root, now.Revision));
         }
 
-        _ = node.ProposeAsLeaderAsync(command, term, seen).ContinueWith(
-            (task, _) =>
-            {
-                if (task.IsCompletedSuccessfully)
-                    node.Metrics.CountExpiredLease();
+        return node.ProposeAsLeaderAsync(command, term, seen);
+    }
 
-                // A client may have revoked it first.
-                if (task.Exception?.GetBaseException() is EtcdErrorException e && e.Error != EtcdErrors.LeaseNotFound)
-                    events.OnRevokeFailed(lease, e.Error);
-            },
-            null,
-            CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default);
+    /// <summary>Counts or logs the outcome of a revoke.</summary>
+    private bool IsRevoked(LeaseId lease, Task revoke)
+    {
+        if (revoke.IsCompletedSuccessfully)
+            node.Metrics.CountExpiredLease();
+
+        // A client may have revoked it first.
+        if (revoke.Exception?.GetBaseException() is not EtcdErrorException e || e.Error == EtcdErrors.LeaseNotFound)
+            return true;
+
+        events.OnRevokeFailed(lease, e.Error);
+        return false;
     }
 }

@@ -15,48 +15,16 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
     private static readonly LeaseTimeToLive Unknown = new(LeaseStatus.NotFound, -1, 0, []);
 
     /// <inheritdoc/>
-    public async Task<long> RenewAsync(LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
-    {
-        long began = leader.Now;
-        // Fast path for the common case: on the leader, a renewal that needs no log entry needs no timers either.
-        if (node.LeadsIn != default)
+    public Task<long[]> RenewAsync(LeaseId[] ids, Action? recheck, CancellationToken cancellation) => leader.AskAsync(
+        LeaderCallKind.Relayed,
+        async stop =>
         {
-            try
-            {
-                (LeaseRenewal renewal, _) = await ResetTtlAsync(lease, check, cancellation);
-                if (renewal is { Status: LeaseStatus.Ok or LeaseStatus.NotFound, HasCheckpoint: false })
-                    return renewal.TtlSeconds;
-            }
-            catch (EtcdErrorException e) when (LeaderForwarder.IsNoLeaderError(e.Error))
-            {
-                // Continue as if this member had not led.
-            }
-        }
-
-        return await leader.AskAsync(
-            LeaderCallKind.Relayed,
-            async stop =>
-            {
-                (LeaseStatus status, long ttl) = await RenewHereAsync(lease, check, stop);
-                return (status != LeaseStatus.NotPrimary, ttl);
-            },
-            async (urls, stop) =>
-            {
-                if (check is not null)
-                    await check();
-
-                try
-                {
-                    return await calls.RenewAsync(urls, lease, stop);
-                }
-                catch (EtcdErrorException e) when (e.Error == EtcdErrors.LeaseNotFound)
-                {
-                    return 0;
-                }
-            },
-            began,
-            cancellation);
-    }
+            long[] ttls = new long[ids.Length];
+            return (await RenewHereAsync(ids, ttls, recheck, stop), ttls);
+        },
+        (urls, stop) => calls.RenewAsync(urls, ids, stop),
+        leader.Now,
+        cancellation);
 
     /// <inheritdoc/>
     public async Task<LeaseTimeToLive> TimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) =>
@@ -82,25 +50,41 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
             leader.Now,
             cancellation);
 
-    /// <summary>Renews a lease if this member keeps the lease times.</summary>
-    /// <returns>Ok with the TTL; NotFound or NotPrimary with zero. Fails like a linearizable read or the check.</returns>
-    public async Task<(LeaseStatus Status, long Ttl)> RenewHereAsync(LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
+    /// <summary>
+    /// Renews leases if this member keeps the lease times. A renewal waits for apply only if that may change its result, so that a slow
+    /// disk or an expensive entry does not expire leases.
+    /// </summary>
+    /// <param name="ids">The leases.</param>
+    /// <param name="ttls">Receives each TTL or <see cref="RenewalResult.Gone"/> as soon as it is final.</param>
+    /// <param name="recheck">As for <see cref="RenewAsync"/>.</param>
+    /// <param name="cancellation">Stops the wait.</param>
+    /// <returns>False if this member is not the primary. Fails like a linearizable read or the check.</returns>
+    public async Task<bool> RenewHereAsync(LeaseId[] ids, long[] ttls, Action? recheck, CancellationToken cancellation)
     {
-        (LeaseRenewal renewal, Term term) = await ResetTtlAsync(lease, check, cancellation);
-        switch (renewal.Status)
+        Task confirmed = node.ConfirmLeaderAsync(cancellation);
+        // On a lossy link the quorum may take seconds, and a renewal that has arrived in time must not expire meanwhile.
+        if (!confirmed.IsCompleted && node.LeasePrimaryTerm != default)
+            Array.ForEach(ids, leases.Extend);
+
+        await confirmed;
+        List<int> ready = new(ids.Length);
+        List<int> afterApply = [];
+        for (int i = 0; i < ids.Length; i++)
         {
-            case LeaseStatus.Ok when renewal.HasCheckpoint:
-                // Otherwise the next leader would start with the remaining time from before this renewal.
-                bool isForgotten = await ResetCheckpointAsync(lease, renewal, term);
-                return isForgotten ? (LeaseStatus.Ok, renewal.TtlSeconds) : (LeaseStatus.NotPrimary, 0);
-            case LeaseStatus.Ok:
-                return (LeaseStatus.Ok, renewal.TtlSeconds);
-            case LeaseStatus.ExpiredPending:
-                LeaseEnd end = await WaitForEndAsync(lease, cancellation);
-                return (end == LeaseEnd.Revoked ? LeaseStatus.NotFound : LeaseStatus.NotPrimary, 0);
-            default:
-                return (renewal.Status, 0);
+            // The order matters: once an entry is no longer pending, its effect is visible in the leases.
+            bool needsApply = node.LeasePrimaryTerm == default || node.MayRevokeLease(ids[i]) || !leases.Exists(ids[i]);
+            (needsApply ? afterApply : ready).Add(i);
         }
+
+        if (ready.Count > 0 && !await ResetTtlsAsync(ids, ready, ttls, cancellation))
+            return false;
+
+        if (afterApply.Count == 0)
+            return true;
+
+        await node.LinearizeAsync(cancellation);
+        recheck?.Invoke();
+        return await ResetTtlsAsync(ids, afterApply, ttls, cancellation);
     }
 
     /// <summary>The remaining time of a lease if this member keeps the lease times; else NotPrimary.</summary>
@@ -112,15 +96,15 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
         return node.LeasePrimaryTerm != default ? known : known with { Status = LeaseStatus.NotPrimary };
     }
 
-    /// <summary>Passes on the renewal of a member that cannot reach the leader. One attempt: that member retries.</summary>
-    /// <returns>The TTL. Fails with LeaseNotFound, or with LessorNotPrimary if this member reaches no leader either.</returns>
-    public async Task<long> RelayRenewalAsync(LeaseId lease, CancellationToken cancellation)
+    /// <summary>Passes on the renewals of a member that cannot reach the leader. One attempt: that member retries.</summary>
+    /// <returns>As <see cref="RenewAsync"/>. Fails with LessorNotPrimary if this member reaches no leader either.</returns>
+    public async Task<long[]> RelayRenewalsAsync(LeaseId[] ids, CancellationToken cancellation)
     {
         try
         {
             // This cannot loop: a former leader only knows leaders of later terms.
             if (leader.Leader is { } current)
-                return await calls.RenewAsync(current.PeerUrls, lease, cancellation);
+                return await calls.RenewAsync(current.PeerUrls, ids, cancellation);
         }
         catch (PeerCallException)
         {
@@ -130,41 +114,56 @@ internal sealed class LeaseRouter(MemberNode node, LeaseManager leases, IPeerCal
         throw EtcdErrors.LessorNotPrimary.ToException();
     }
 
-    /// <summary>
-    /// Waits for apply only if that may change the result, so that a slow disk or an expensive entry does not expire leases.
-    /// </summary>
-    private async ValueTask<(LeaseRenewal Renewal, Term Term)> ResetTtlAsync(
-        LeaseId lease, Func<ValueTask>? check, CancellationToken cancellation)
+    /// <summary>Renews the leases at the given positions, after leadership was confirmed.</summary>
+    /// <returns>False if this member is not the primary.</returns>
+    private async ValueTask<bool> ResetTtlsAsync(LeaseId[] ids, List<int> positions, long[] ttls, CancellationToken cancellation)
     {
-        if (check is not null)
-            await check();
+        Term term = node.LeasePrimaryTerm;
+        if (term == default)
+            return false;
 
-        Task confirmed = node.ConfirmLeaderAsync(cancellation);
-        // On a lossy link the quorum may take seconds, and a renewal that has arrived in time must not expire meanwhile.
-        if (!confirmed.IsCompleted && node.LeasePrimaryTerm != default)
-            leases.Extend(lease);
-
-        await confirmed;
-        // The order matters: once an entry is no longer pending, its effect is visible in the leases.
-        if (node.LeasePrimaryTerm == default || node.MayRevokeLease(lease) || !leases.Exists(lease))
+        List<(int At, LeaseRenewal Renewal)> checkpointed = [];
+        List<int> expired = [];
+        foreach (int at in positions)
         {
-            await node.LinearizeAsync(cancellation);
-            if (check is not null)
-                await check();
+            LeaseRenewal renewal = leases.Renew(ids[at]);
+            if (renewal.Status == LeaseStatus.NotPrimary)
+                return false;
+
+            if (renewal.Status == LeaseStatus.ExpiredPending)
+                expired.Add(at);
+            else if (renewal.HasCheckpoint)
+                checkpointed.Add((at, renewal));
+            else
+                ttls[at] = renewal.Status == LeaseStatus.Ok ? renewal.TtlSeconds : RenewalResult.Gone;
         }
 
-        Term term = node.LeasePrimaryTerm;
-        return (term == default ? new LeaseRenewal(LeaseStatus.NotPrimary, 0) : leases.Renew(lease), term);
+        // Otherwise the next leader would start with the remaining time from before these renewals.
+        if (checkpointed.Count > 0 && !await TryResetCheckpointsAsync([.. checkpointed.Select(one => (ids[one.At], one.Renewal))], term))
+            return false;
+
+        foreach ((int at, LeaseRenewal renewal) in checkpointed)
+            ttls[at] = renewal.TtlSeconds;
+
+        foreach (int at in expired)
+        {
+            if (await WaitForEndAsync(ids[at], cancellation) != LeaseEnd.Revoked)
+                return false;
+
+            ttls[at] = RenewalResult.Gone;
+        }
+
+        return true;
     }
 
     /// <summary>
-    /// Proposed in the term of the renewal or not at all: a later leader has already started with the checkpoint and must be asked itself.
+    /// Proposed in the term of the renewals or not at all: a later leader has already started with the checkpoints and must be asked itself.
     /// </summary>
-    private async Task<bool> ResetCheckpointAsync(LeaseId lease, LeaseRenewal renewal, Term term)
+    private async Task<bool> TryResetCheckpointsAsync((LeaseId Id, LeaseRenewal Renewal)[] renewed, Term term)
     {
         try
         {
-            await node.ForgetCheckpointAsync(lease, renewal, term);
+            await node.ResetCheckpointsAsync(renewed, term);
             return true;
         }
         catch (EtcdErrorException e) when (e.Error == EtcdErrors.NotLeader)

@@ -5,11 +5,12 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Peers.Http;
 
 /// <summary>
-/// Forwards lease renewals that arrive together in one request: big-endian 64-bit lease ids, with their TTLs as the response. A batch
-/// collects renewals until the previous batch to that member is answered, but only briefly. A lease that the batch does not renew is
-/// sent again by etcd's route for single leases, which reports errors. Thread-safe.
+/// Forwards the lease renewals of all streams in shared requests: big-endian 64-bit lease ids, with their TTLs or a
+/// <see cref="RenewalResult"/> as the response. A batch collects renewals until the previous batch to that member is answered, but only
+/// briefly. If the batch has no result for a caller's first lease, or the leader runs etcd, that caller uses etcd's route for single
+/// leases. Thread-safe.
 /// </summary>
-/// <param name="renewOne">Renews a lease by etcd's route.</param>
+/// <param name="renewOne">Renews a lease by etcd's route; fails with LeaseNotFound.</param>
 /// <param name="post">Posts a batch; fails with LeaseNotFound if the member lacks the route.</param>
 /// <param name="clock">The clock.</param>
 internal sealed class LeaseRenewalBatcher(
@@ -18,71 +19,111 @@ internal sealed class LeaseRenewalBatcher(
     /// <summary>The longest wait for the previous batch, whose receiver may be distant or dead.</summary>
     public static readonly TimeSpan CollectTimeout = TimeSpan.FromMilliseconds(5);
 
-    private const int LeasesMax = 1024;
-
-    // A lease that waits for its revocation or for the log must not hold up the others.
-    private static readonly TimeSpan StragglerTimeout = TimeSpan.FromMilliseconds(20);
+    // A lease that waits for the log must not hold up the other streams for long. A healthy leader needs a round trip or two for it.
+    private static readonly TimeSpan StragglerTimeout = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private (string Url, long At) _unsupported = ("", 0);
     private Batch? _open;
     private Batch? _newest;
-    private int _underWay;
+    private int _callers;
+    private int _singles;
 
-    /// <summary>The receiving side: renews each lease as if it had come alone. A TTL of zero means "ask again".</summary>
-    public static async Task<byte[]> AnswerAsync(byte[] ids, IPeerServices services, CancellationToken cancellation)
+    /// <summary>The receiving side. Renewals that take much longer than the others get no result.</summary>
+    public static async Task<byte[]> AnswerAsync(byte[] request, IPeerServices services, CancellationToken cancellation)
     {
-        var renewals = new Task<long>[ids.Length / sizeof(long)];
-        if (renewals.Length == 0)
+        LeaseId[] ids = Array.ConvertAll(Decode(request), static id => new LeaseId(id));
+        long[] ttls = new long[ids.Length];
+        if (ids.Length == 0)
             return [];
 
-        for (int i = 0; i < renewals.Length; i++)
-            renewals[i] = services.RenewAsync(new LeaseId(Read(ids, i)), cancellation).AsTask();
+        Task renewing = services.RenewAsync(ids, ttls, cancellation).MayFailLate();
+        do
+        {
+            await renewing.WaitAtMostAsync(StragglerTimeout, TimeProvider.System, cancellation);
+            cancellation.ThrowIfCancellationRequested();
+        }
+        while (!renewing.IsCompleted && !ttls.ContainsAnyExcept(RenewalResult.Unknown));
 
-        await Task.WhenAny(renewals);
-        await Task.WhenAll(renewals).MayFailLate().WaitAtMostAsync(StragglerTimeout, TimeProvider.System, cancellation);
-        return Encode([.. renewals.Select(static renewal => renewal.IsCompletedSuccessfully ? renewal.Result : 0)]);
+        if (!ttls.ContainsAnyExcept(RenewalResult.Unknown))
+            await renewing;
+
+        return Encode(ttls);
     }
 
-    public async Task<long> RenewAsync(string url, LeaseId lease, CancellationToken cancellation)
+    /// <inheritdoc cref="IPeerCalls.RenewAsync"/>
+    public async Task<long[]> RenewAsync(string url, LeaseId[] leases, CancellationToken cancellation)
     {
-        bool isAlone = Interlocked.Increment(ref _underWay) == 1;
+        bool isAlone = Interlocked.Increment(ref _callers) == 1 && leases.Length == 1;
         try
         {
-            if (!isAlone && Join(url, lease, cancellation) is ({ } sent, int at)
-                && await sent.WaitAsync(cancellation) is { } ttls && Read(ttls, at) is > 0 and var ttl)
+            if (!isAlone && Join(url, leases, cancellation) is ({ } sent, int at) && await sent.WaitAsync(cancellation) is { } ttls
+                && ttls[at] != RenewalResult.Unknown)
             {
-                return ttl;
+                return RenewalResult.KnownPrefix(ttls.AsSpan(at, leases.Length));
             }
 
-            return await renewOne(url, lease, cancellation);
+            return await RenewSinglyAsync(url, leases, cancellation);
         }
         finally
         {
-            Interlocked.Decrement(ref _underWay);
+            Interlocked.Decrement(ref _callers);
         }
     }
 
-    private static long Read(byte[] numbers, int at) => BinaryPrimitives.ReadInt64BigEndian(numbers.AsSpan(at * sizeof(long)));
-
-    private static byte[] Encode(List<long> numbers)
+    private static long[] Decode(byte[] bytes)
     {
-        byte[] bytes = new byte[numbers.Count * sizeof(long)];
-        for (int i = 0; i < numbers.Count; i++)
+        long[] numbers = new long[bytes.Length / sizeof(long)];
+        for (int i = 0; i < numbers.Length; i++)
+            numbers[i] = BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(i * sizeof(long)));
+
+        return numbers;
+    }
+
+    private static byte[] Encode(long[] numbers)
+    {
+        byte[] bytes = new byte[numbers.Length * sizeof(long)];
+        for (int i = 0; i < numbers.Length; i++)
             BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(i * sizeof(long)), numbers[i]);
 
         return bytes;
     }
 
-    private (Task<byte[]?>? Sent, int At) Join(string url, LeaseId lease, CancellationToken cancellation)
+    private async Task<long[]> RenewSinglyAsync(string url, LeaseId[] leases, CancellationToken cancellation)
+    {
+        int count = Math.Clamp(Limits.PeerSingleRenewalsMax - Volatile.Read(ref _singles), 1, leases.Length);
+        Interlocked.Add(ref _singles, count);
+        try
+        {
+            return await Task.WhenAll(leases.Take(count).Select(RenewOneAsync));
+        }
+        finally
+        {
+            Interlocked.Add(ref _singles, -count);
+        }
+
+        async Task<long> RenewOneAsync(LeaseId lease)
+        {
+            try
+            {
+                return await renewOne(url, lease, cancellation);
+            }
+            catch (EtcdErrorException e) when (e.Error == EtcdErrors.LeaseNotFound)
+            {
+                return RenewalResult.Gone;
+            }
+        }
+    }
+
+    private (Task<long[]?>? Sent, int At) Join(string url, LeaseId[] leases, CancellationToken cancellation)
     {
         lock (_gate)
         {
             if (_unsupported.Url == url && clock.GetElapsedTime(_unsupported.At) < RecheckInterval)
                 return default;
 
-            if (_open is null || _open.Url != url || _open.Ids.Count == LeasesMax)
+            if (_open is null || _open.Url != url || _open.Ids.Count + leases.Length > Limits.LeaseRenewalsPerBatchMax)
             {
                 Task previous = _newest is { } newest && newest.Url == url ? newest.Sent : Task.CompletedTask;
                 // The request ends when its oldest renewal is given up.
@@ -90,12 +131,12 @@ internal sealed class LeaseRenewalBatcher(
                 _open = _newest = new Batch(url, ids, SendAsync(url, ids, previous, cancellation).MayFailLate());
             }
 
-            _open.Ids.Add(lease.Value);
-            return (_open.Sent, _open.Ids.Count - 1);
+            _open.Ids.AddRange(leases.Select(static lease => lease.Value));
+            return (_open.Sent, _open.Ids.Count - leases.Length);
         }
     }
 
-    private async Task<byte[]?> SendAsync(string url, List<long> ids, Task previous, CancellationToken cancellation)
+    private async Task<long[]?> SendAsync(string url, List<long> ids, Task previous, CancellationToken cancellation)
     {
         await Task.Yield();
         await previous.WaitAtMostAsync(CollectTimeout, clock, cancellation);
@@ -104,10 +145,10 @@ internal sealed class LeaseRenewalBatcher(
 
         try
         {
-            byte[] ttls = await post(url, Encode(ids), cancellation);
-            return ttls.Length == ids.Count * sizeof(long) ? ttls : null;
+            long[] ttls = Decode(await post(url, Encode([.. ids]), cancellation));
+            return ttls.Length == ids.Count ? ttls : null;
         }
-        catch (Exception e) when (e is EtcdErrorException or PeerCallException)
+        catch (EtcdErrorException e) when (e.Error == EtcdErrors.LeaseNotFound)
         {
             lock (_gate)
                 _unsupported = (url, clock.GetTimestamp());
@@ -120,5 +161,5 @@ internal sealed class LeaseRenewalBatcher(
         }
     }
 
-    private sealed record Batch(string Url, List<long> Ids, Task<byte[]?> Sent);
+    private sealed record Batch(string Url, List<long> Ids, Task<long[]?> Sent);
 }

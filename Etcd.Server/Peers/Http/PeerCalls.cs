@@ -25,8 +25,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         field ??= new(RenewOneAsync, (url, ids, stop) => PostLeaseAsync(url, PeerPaths.LeaseBatch, ids, stop), TimeProvider.System);
 
     /// <inheritdoc/>
-    public Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation) =>
-        FirstAsync(leaderUrls, url => Renewals.RenewAsync(url, lease, cancellation), cancellation);
+    public Task<long[]> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId[] leases, CancellationToken cancellation) =>
+        FirstAsync(leaderUrls, url => Renewals.RenewAsync(url, leases, cancellation), cancellation);
 
     /// <inheritdoc/>
     public Task<PeerLease> LeaseTimeToLiveAsync(

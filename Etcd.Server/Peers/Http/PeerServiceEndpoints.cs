@@ -206,8 +206,11 @@ internal static class PeerServiceEndpoints
 
     private static async Task<byte[]> RenewAsync(LeaseKeepAliveRequest request, IPeerServices services, CancellationToken cancellation)
     {
-        long ttl = await services.RenewAsync(new LeaseId(request.ID), cancellation);
-        return new LeaseKeepAliveResponse { ID = request.ID, TTL = ttl }.ToByteArray();
+        long[] ttls = new long[1];
+        await services.RenewAsync([new LeaseId(request.ID)], ttls, cancellation);
+        return ttls[0] == RenewalResult.Gone
+            ? throw EtcdErrors.LeaseNotFound.ToException()
+            : new LeaseKeepAliveResponse { ID = request.ID, TTL = ttls[0] }.ToByteArray();
     }
 
     private static async Task TimeToLiveAsync(HttpContext http, LeaseInternalRequest request, IPeerServices services)

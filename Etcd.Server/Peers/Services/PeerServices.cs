@@ -86,18 +86,12 @@ internal sealed class PeerServices(
     }
 
     /// <inheritdoc/>
-    public async ValueTask<long> RenewAsync(LeaseId lease, CancellationToken cancellation)
+    public async Task RenewAsync(LeaseId[] ids, long[] ttls, CancellationToken cancellation)
     {
         if (node.LeadsIn == default)
-            return await leases.RelayRenewalAsync(lease, cancellation);
-
-        (LeaseStatus status, long ttl) = await leases.RenewHereAsync(lease, null, cancellation);
-        return status switch
-        {
-            LeaseStatus.Ok => ttl,
-            LeaseStatus.NotFound => throw EtcdErrors.LeaseNotFound.ToException(),
-            _ => throw EtcdErrors.LessorNotPrimary.ToException(),
-        };
+            (await leases.RelayRenewalsAsync(ids, cancellation)).CopyTo(ttls, 0);
+        else if (!await leases.RenewHereAsync(ids, ttls, null, cancellation))
+            throw EtcdErrors.LessorNotPrimary.ToException();
     }
 
     /// <inheritdoc/>

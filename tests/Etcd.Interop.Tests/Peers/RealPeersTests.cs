@@ -110,7 +110,8 @@ public sealed class RealPeersTests
         Assert.NotEqual(0u, hash.Hash);
         Assert.Equal(EtcdErrors.FutureRevision, (await Assert.ThrowsAsync<EtcdErrorException>(() => calls.HashKvAsync(all, 1000, Cancel))).Error);
         // Whoever does not lead says so in a way that makes the next URL the one to ask.
-        Assert.Equal(600, await calls.RenewAsync(all, new LeaseId(77), Cancel));
+        long[] ttls = await calls.RenewAsync(all, [new LeaseId(77), new LeaseId(78)], Cancel);
+        Assert.Equal([600, RenewalResult.Gone], ttls);
         PeerLease lease = await calls.LeaseTimeToLiveAsync(all, new LeaseId(77), withKeys: true, Cancel);
         Assert.Equal((600, 0), (lease.GrantedSeconds, lease.Keys.Count));
         MemberId other = known.Members[0].Id;
@@ -333,7 +334,7 @@ public sealed class RealPeersTests
 
         public ValueTask<PeerHash> HashKvAsync(long revision, CancellationToken cancellation) => throw Refusal();
 
-        public ValueTask<long> RenewAsync(LeaseId lease, CancellationToken cancellation) => throw Refusal();
+        public Task RenewAsync(LeaseId[] ids, long[] ttls, CancellationToken cancellation) => throw Refusal();
 
         public ValueTask<PeerLease> LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) => throw Refusal();
 

@@ -8,6 +8,7 @@ using Etcd.Server.Lease;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Api;
+using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
 using Google.Protobuf;
 using Grpc.Core;

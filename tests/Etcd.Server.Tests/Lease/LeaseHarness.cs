@@ -42,12 +42,7 @@ internal sealed class LeaseHarness : ILeasedKeyDeleter
     public void Advance(double seconds) => Clock.Advance(TimeSpan.FromSeconds(seconds));
 
     /// <summary>The ids that the manager wants revoked now.</summary>
-    public List<long> Expired()
-    {
-        List<LeaseId> expired = [];
-        Leases.RunOnce(expired);
-        return [.. expired.Select(id => id.Value)];
-    }
+    public List<long> Expired(int max = int.MaxValue) => [.. Leases.TakeDue(max).Expired.Select(id => id.Value)];
 
     public long Remaining(long id) => Leases.TimeToLive(Id(id), withKeys: false).RemainingSeconds;
 }

@@ -223,9 +223,7 @@ public sealed class LeaseTimeTests
     {
         _bench.Grant(1, 1000);
         _bench.Advance(301);
-        List<LeaseRecord> noted = [];
-        _bench.Leases.RunOnce([], noted);
-        Assert.Equal(699, Assert.Single(noted).RemainingSeconds);
+        Assert.Equal(699, Assert.Single(Noted()));
 
         // Also if this member ceases to be primary and begins again meanwhile.
         _bench.Leases.Demote();
@@ -321,36 +319,18 @@ public sealed class LeaseTimeTests
     }
 
     [Fact]
-    public void Ten_thousand_that_expire_at_once_are_revoked_at_the_rate()
+    public void Expired_leases_are_taken_in_batches_and_the_oldest_first()
     {
-        const int Count = 10_000;
-        for (int i = 1; i <= Count; i++)
-            _bench.Grant(i, 10);
+        for (int i = 1; i <= 5; i++)
+            _bench.Grant(i, 20 - i);
 
-        _bench.Advance(10);
-        HashSet<long> seen = [];
-        for (int tick = 0; tick < 20; tick++)
-        {
-            List<long> first = _bench.Expired();
-            // Asked more often than it ticks, it does not say more.
-            _bench.Advance(0.2);
-            List<long> second = _bench.Expired();
-            Assert.Equal(500, first.Count + second.Count);
-            foreach (long id in first.Concat(second))
-            {
-                Assert.True(seen.Add(id));
-                _bench.Revoke(id);
-            }
-
-            _bench.Advance(0.3);
-        }
-
-        Assert.Equal(Count, seen.Count);
-        Assert.Equal(0, _bench.Leases.Count);
+        _bench.Advance(20);
+        Assert.Equal([5, 4], _bench.Expired(max: 2));
+        Assert.Equal([3, 2, 1], _bench.Expired(max: 4));
     }
 
     [Fact]
-    public void After_a_change_of_leader_a_mass_expiry_is_spread()
+    public void A_change_of_leader_extends_many_leases_no_more_than_one()
     {
         const int Count = 10_000;
         for (int i = 1; i <= Count; i++)
@@ -359,35 +339,8 @@ public sealed class LeaseTimeTests
         _bench.Leases.Demote();
         _bench.Leases.Promote(TimeSpan.FromSeconds(1));
 
-        long[] remaining = [.. Enumerable.Range(1, Count).Select(i => _bench.Remaining(i)).Order()];
-        Assert.Equal(11, remaining[0]);
-        Assert.All(remaining.GroupBy(seconds => seconds), second => Assert.InRange(second.Count(), 1, 1000));
-        Assert.InRange(remaining[^1], 11 + (Count / 1000), 11 + (Count / 500));
+        Assert.All(Enumerable.Range(1, Count), i => Assert.Equal(11, _bench.Remaining(i)));
     }
 
-    [Fact]
-    public void Few_leases_are_not_spread()
-    {
-        for (int i = 1; i <= 999; i++)
-            _bench.Grant(i, 10);
-
-        _bench.Leases.Promote(TimeSpan.FromSeconds(1));
-
-        Assert.All(Enumerable.Range(1, 999), i => Assert.Equal(11, _bench.Remaining(i)));
-    }
-
-    [Fact]
-    public void Lease_timer_runs_on_ticks_only_while_primary()
-    {
-        Assert.Equal(TimeSpan.FromMilliseconds(500), _bench.Leases.RunOnce([]));
-        _bench.Leases.Demote();
-        Assert.Equal(Timeout.InfiniteTimeSpan, _bench.Leases.RunOnce([]));
-    }
-
-    private IEnumerable<long> Noted()
-    {
-        List<LeaseRecord> noted = [];
-        _bench.Leases.RunOnce([], noted);
-        return noted.Select(record => record.RemainingSeconds);
-    }
+    private IEnumerable<long> Noted() => _bench.Leases.TakeDue(int.MaxValue).Checkpoints.Select(record => record.RemainingSeconds);
 }

@@ -4,6 +4,7 @@ using Etcd.Server.Node;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Tests.Clusters;
+using Etcd.TestKit.Members;
 using Google.Protobuf;
 
 namespace Etcd.Server.Tests.LiveRestore;

@@ -121,7 +121,8 @@ public sealed class ClusterLeaseTests
         _ = leader.Node.TransferLeadershipAsync(others[0].Id, TimeSpan.FromSeconds(7));
         cluster.Run();
         var desk = new LeaseRouter(leader.Node, leader.Leases, null!, null!);
-        Task<(LeaseStatus Status, long Ttl)> renewal = desk.RenewHereAsync(Lease, null, CancellationToken.None);
+        long[] ttls = new long[1];
+        Task<bool> renewal = desk.RenewHereAsync([Lease], ttls, null, CancellationToken.None);
         cluster.Run();
         Assert.False(renewal.IsCompleted);
         Assert.Equal(1000, leader.Leases.TimeToLive(Lease, withKeys: false).RemainingSeconds);
@@ -131,7 +132,7 @@ public sealed class ClusterLeaseTests
         cluster.Tick(3);
         Assert.Equal(others[1], cluster.Leader);
         Assert.True(renewal.IsCompleted);
-        Assert.Equal((LeaseStatus.NotPrimary, 0), await renewal);
+        Assert.Equal((false, RenewalResult.Unknown), (await renewal, ttls[0]));
     }
 
     /// <summary>
@@ -149,19 +150,20 @@ public sealed class ClusterLeaseTests
         leader.Boot();
         Granted(cluster, 1000);
         cluster.Clock.Advance(TimeSpan.FromSeconds(Limits.LeaseCheckpointSeconds));
-        Task<(LeaseStatus Status, long Ttl)>? renewal = null;
+        long[] ttls = new long[1];
+        Task<bool>? renewal = null;
         clock.Read = () =>
         {
             if (!leader.Leases.HasDue)
             {
                 // The remainder has been taken, and its proposal asks for the time.
                 clock.Read = static () => { };
-                renewal = new LeaseRouter(leader.Node, leader.Leases, null!, null!).RenewHereAsync(Lease, null, CancellationToken.None);
+                renewal = new LeaseRouter(leader.Node, leader.Leases, null!, null!).RenewHereAsync([Lease], ttls, null, CancellationToken.None);
             }
         };
         cluster.Tick(10);
         Assert.True(renewal is { IsCompleted: true });
-        Assert.Equal((LeaseStatus.Ok, 1000), await renewal);
+        Assert.Equal((true, 1000), (await renewal, ttls[0]));
 
         leader.Crash();
         leader.Boot();
@@ -169,17 +171,14 @@ public sealed class ClusterLeaseTests
     }
 
     /// <summary>What a user may not do is no fault of the leader's: nobody is asked again, and the user need not wait.</summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_renewal_that_is_refused_is_answered_at_once(bool atLeader)
+    [Fact]
+    public async Task A_renewal_that_is_refused_after_waiting_for_apply_is_answered_at_once()
     {
         var cluster = new TestCluster(3);
         TestMember leader = Granted(cluster, 10);
-        TestMember asked = atLeader ? leader : cluster.Members.Values.First(m => m != leader);
-        Task<long> renewal = Desk(cluster, asked).RenewAsync(
-            Lease, static () => throw EtcdErrors.PermissionDenied.ToException(), TestContext.Current.CancellationToken);
-        cluster.Run();
+        Task<long[]> renewal = Desk(cluster, leader).RenewAsync(
+            [new LeaseId(8)], static () => throw EtcdErrors.PermissionDenied.ToException(), TestContext.Current.CancellationToken);
+        await cluster.RunUntilAsync(renewal, ticks: int.MaxValue);
         Assert.Equal(EtcdErrors.PermissionDenied, await RefusalAsync(renewal));
     }
 
@@ -196,7 +195,7 @@ public sealed class ClusterLeaseTests
         LeaseRouter desk = Desk(cluster, asked);
         Task[] requests =
         [
-            desk.RenewAsync(Lease, null, TestContext.Current.CancellationToken),
+            desk.RenewAsync(Lease, TestContext.Current.CancellationToken),
             desk.TimeToLiveAsync(Lease, withKeys: false, TestContext.Current.CancellationToken),
         ];
         await cluster.RunUntilAsync(Task.WhenAll(requests), ticks: int.MaxValue);

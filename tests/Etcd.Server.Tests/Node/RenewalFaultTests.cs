@@ -85,7 +85,7 @@ public sealed class RenewalFaultTests
 
     private Task<long> Renew(LeaseId lease)
     {
-        Task<long> renewal = Router(_cluster, _follower).RenewAsync(lease, null, CancellationToken.None);
+        Task<long> renewal = Router(_cluster, _follower).RenewAsync(lease, CancellationToken.None);
         _cluster.Run();
         return renewal;
     }
@@ -93,12 +93,12 @@ public sealed class RenewalFaultTests
     /// <summary>A call to a member that is paused or cut off hangs.</summary>
     private sealed class Calls(TestCluster cluster, TestMember from) : UnreachablePeers
     {
-        public override Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation)
+        public override Task<long[]> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId[] leases, CancellationToken cancellation)
         {
             TestMember to = cluster.Members[from.State.Current.Members.Single(m => m.PeerUrls.SequenceEqual(leaderUrls)).Id];
-            return to.IsPaused || cluster.IsCut(from.Id, to.Id) ? new TaskCompletionSource<long>().Task.WaitAsync(cancellation)
-                : to.Node.LeadsIn == default ? Router(cluster, to).RelayRenewalAsync(lease, cancellation)
-                : to.Member.PeerServices.RenewAsync(lease, cancellation).AsTask();
+            return to.IsPaused || cluster.IsCut(from.Id, to.Id) ? new TaskCompletionSource<long[]>().Task.WaitAsync(cancellation)
+                : to.Node.LeadsIn == default ? Router(cluster, to).RelayRenewalsAsync(leases, cancellation)
+                : to.Member.PeerServices.RenewAsync(leases, cancellation);
         }
     }
 }

@@ -39,8 +39,14 @@ internal sealed class FakePeerServices : IPeerServices
 
     public ValueTask<PeerHash> HashKvAsync(long revision, CancellationToken cancellation) => Answer(new PeerHash(revision + 5, 4_000_000_000, 3, revision));
 
-    public ValueTask<long> RenewAsync(LeaseId lease, CancellationToken cancellation) =>
-        lease == HangingLease ? new(new TaskCompletionSource<long>().Task) : Answer(lease.Value + 1);
+    public async Task RenewAsync(LeaseId[] ids, long[] ttls, CancellationToken cancellation)
+    {
+        for (int i = 0; i < ids.Length; i++)
+            ttls[i] = ids[i] == HangingLease ? RenewalResult.Unknown : await Answer(ids[i].Value + 1);
+
+        if (ids.Any(id => id == HangingLease))
+            await new TaskCompletionSource().Task;
+    }
 
     public ValueTask<PeerLease> LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) =>
         Answer(new PeerLease(-1, lease.Value, withKeys ? [new byte[] { 1 }, new byte[] { 2, 3 }] : []));

@@ -28,6 +28,32 @@ public sealed class LeaseRenewalBatcherTests
     }
 
     [Fact]
+    public async Task A_stream_gets_the_results_before_its_straggler()
+    {
+        _leader.HangingLease = new LeaseId(3);
+        long[] ttls = await RenewRangeAsync("leader", 1, 5);
+        Assert.Equal([2, 3], ttls);
+        Assert.Empty(_alone);
+    }
+
+    [Fact]
+    public async Task A_leader_without_the_route_gets_a_limited_number_of_renewals_at_once()
+    {
+        _isEtcd = true;
+        Assert.Equal(Enumerable.Range(2, Limits.PeerSingleRenewalsMax).Select(static ttl => (long)ttl), await RenewRangeAsync("leader", 1, 1000));
+    }
+
+    [Fact]
+    public async Task A_refused_batch_is_not_taken_for_a_missing_route()
+    {
+        _leader.Refusal = EtcdErrors.LessorNotPrimary;
+        await Assert.ThrowsAsync<EtcdErrorException>(() => RenewRangeAsync("leader", 1, 5));
+        _leader.Refusal = null;
+        Assert.Equal(5, (await RenewRangeAsync("leader", 1, 5)).Length);
+        Assert.Equal((2, 0), (_batches, _alone.Count));
+    }
+
+    [Fact]
     public async Task A_leader_without_the_route_gets_single_renewals_and_is_asked_again_later()
     {
         _isEtcd = true;
@@ -81,7 +107,10 @@ public sealed class LeaseRenewalBatcherTests
         .Unwrap()
         .WaitAsync(Patience, TestContext.Current.CancellationToken);
 
-    private Task<long> RenewAsync(string url, int id) => _renewals.RenewAsync(url, new LeaseId(id), TestContext.Current.CancellationToken);
+    private async Task<long> RenewAsync(string url, int id) => Assert.Single(await RenewRangeAsync(url, id, 1));
+
+    private Task<long[]> RenewRangeAsync(string url, int first, int count) =>
+        _renewals.RenewAsync(url, [.. Enumerable.Range(first, count).Select(static id => new LeaseId(id))], TestContext.Current.CancellationToken);
 
     private Task RenewTenAsync() => ExclusivelyAsync(async () =>
     {

@@ -277,7 +277,9 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         Assert.True(members.Members[1].IsLearner);
         Assert.Equal(new PeerVersions("3.7.1", "3.7.0", "3.7.0"), await calls.VersionAsync(Urls, Cancel));
         Assert.True(await calls.IsDowngradeEnabledAsync(Urls, Cancel));
-        Assert.Equal(43, await calls.RenewAsync(Urls, new LeaseId(42), Cancel));
+        Assert.Equal(43, Assert.Single(await calls.RenewAsync(Urls, [new LeaseId(42)], Cancel)));
+        LeaseId[] fullBatch = [.. Enumerable.Range(1, Limits.LeaseRenewalsPerBatchMax).Select(static id => new LeaseId(id))];
+        Assert.Equal(fullBatch.Select(static id => id.Value + 1), await calls.RenewAsync(Urls, fullBatch, Cancel));
         PeerLease lease = await calls.LeaseTimeToLiveAsync(Urls, new LeaseId(42), withKeys: true, Cancel);
         Assert.Equal((-1, 42, "01 0203"), (lease.RemainingSeconds, lease.GrantedSeconds, string.Join(' ', lease.Keys.Select(k => Convert.ToHexString(k.Span)))));
         Assert.Equal(new PeerHash(9, 4_000_000_000, 3, 4), await calls.HashKvAsync(Urls, 4, Cancel));
@@ -307,7 +309,8 @@ public sealed class PeerEndpointTests : IAsyncLifetime
     public async Task Peer_client_parses_refusals()
     {
         IPeerCalls calls = _side.Http.Calls;
-        await RefusedAsync(EtcdErrors.LeaseNotFound, EtcdErrors.LeaseNotFound, () => calls.RenewAsync(Urls, new LeaseId(1), Cancel));
+        await RefusedAsync(EtcdErrors.LeaseNotFound, EtcdErrors.LeaseNotFound, () => calls.LeaseTimeToLiveAsync(Urls, new LeaseId(1), false, Cancel));
+        Assert.Equal(RenewalResult.Gone, Assert.Single(await calls.RenewAsync(Urls, [new LeaseId(1)], Cancel)));
         await RefusedAsync(EtcdErrors.Timeout, EtcdErrors.TimeoutWaitAppliedIndex, () => calls.LeaseTimeToLiveAsync(Urls, new LeaseId(1), false, Cancel));
         await RefusedAsync(EtcdErrors.MemberNotFound, EtcdErrors.MemberNotFound, () => calls.PromoteAsync(Urls, new MemberId(1), null, Cancel));
         await RefusedAsync(EtcdErrors.MemberNotLearner, EtcdErrors.MemberNotLearner, () => calls.PromoteAsync(Urls, new MemberId(1), null, Cancel));
@@ -315,7 +318,7 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         await RefusedAsync(EtcdErrors.Compacted, EtcdErrors.Compacted, () => calls.HashKvAsync(Urls, 1, Cancel));
         await RefusedAsync(EtcdErrors.FutureRevision, EtcdErrors.FutureRevision, () => calls.HashKvAsync(Urls, 1, Cancel));
         _services.Refusal = EtcdErrors.LessorNotPrimary;
-        Assert.Contains("not a primary lessor", (await Assert.ThrowsAsync<PeerCallException>(() => calls.RenewAsync(Urls, new LeaseId(1), Cancel))).Message, StringComparison.Ordinal);
+        Assert.Contains("not a primary lessor", (await Assert.ThrowsAsync<PeerCallException>(() => calls.RenewAsync(Urls, [new LeaseId(1)], Cancel))).Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<PeerCallException>(() => calls.VersionAsync([_nobody], Cancel));
     }
 

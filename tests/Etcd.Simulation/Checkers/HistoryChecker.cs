@@ -33,6 +33,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     private readonly HashSet<ulong> _neverRan = [];
     private readonly HashSet<long> _revokesAsked = [];
     private readonly Dictionary<long, (long At, long Ticks)> _granted = [];
+    private readonly Dictionary<long, long> _endedAt = [];
     private ulong _acknowledgedIndex;
     private long _acknowledgedRevision = 1;
 
@@ -49,7 +50,10 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     {
         // Their time begins anew.
         foreach (long lease in Model.Leases)
+        {
             _granted[lease] = (scheduler.Now, _granted[lease].Ticks);
+            _endedAt.Remove(lease);
+        }
     });
 
     /// <summary>Whether the members' clocks run evenly, so that timeouts and leases can be checked.</summary>
@@ -238,8 +242,12 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     /// <param name="asked">When the client sent the renewal: any later leader must count the TTL from then or later.</param>
     public void OnRenewed(long lease, long asked)
     {
-        if (_granted.TryGetValue(lease, out (long At, long Ticks) granted))
-            _granted[lease] = (Math.Max(granted.At, asked), granted.Ticks);
+        if (!_granted.TryGetValue(lease, out (long At, long Ticks) granted))
+            return;
+
+        _granted[lease] = (Math.Max(granted.At, asked), granted.Ticks);
+        if (_endedAt.TryGetValue(lease, out long ended))
+            CheckEnd(lease, ended);
     }
 
     /// <summary>Whether a lease exists with at most this TTL.</summary>
@@ -259,12 +267,24 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
         if (command.LeaseGrant is { } grant)
         {
             _granted.TryAdd(grant.ID, (scheduler.Now, grant.TTL * Scheduler.Second));
+            _endedAt.Remove(grant.ID);
         }
-        else if (clocksAreRight && command.LeaseRevoke is { } revoke && !_revokesAsked.Contains(revoke.ID)
-            && _granted.TryGetValue(revoke.ID, out (long At, long Ticks) granted) && scheduler.Now - granted.At < granted.Ticks)
+        else if (command.LeaseRevoke is { } revoke && _granted.ContainsKey(revoke.ID))
+        {
+            CheckEnd(revoke.ID, scheduler.Now);
+            _endedAt[revoke.ID] = scheduler.Now;
+        }
+    }
+
+    /// <summary>A renewal's response may arrive before or after the end of its lease.</summary>
+    private void CheckEnd(long lease, long ended)
+    {
+        (long at, long ticks) = _granted[lease];
+        long lastsAtLeast = clocksAreRight && !_revokesAsked.Contains(lease) ? ticks : 0;
+        if (ended - at < lastsAtLeast)
         {
             throw new SimulationFailure(
-                "lease", $"lease {revoke.ID} of {granted.Ticks / Scheduler.Second} s was revoked {(scheduler.Now - granted.At) / Scheduler.Millisecond} ms after its grant or renewal");
+                "lease", $"lease {lease} of {ticks / Scheduler.Second} s was revoked {(ended - at) / Scheduler.Millisecond} ms after its grant or renewal");
         }
     }
 

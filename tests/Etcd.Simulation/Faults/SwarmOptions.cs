@@ -182,6 +182,9 @@ internal sealed record SwarmOptions
     /// <summary>The share of commands that their client cancels if they take a while.</summary>
     public double CancelShare { get; init; }
 
+    /// <summary>How many clients keep leases alive over a stream.</summary>
+    public int LeaseHolders { get; init; }
+
     /// <summary>The fault under which liveness is checked once the random faults have ended; null for none.</summary>
     public LastingFault? Lasting { get; init; }
 
@@ -198,6 +201,7 @@ internal sealed record SwarmOptions
         EtcdShare = 1,
         RetryingClients = 0,
         CancelShare = 0,
+        LeaseHolders = 0,
     };
 
     public WatchHubOptions WatchHub => new()
@@ -299,6 +303,7 @@ internal sealed record SwarmOptions
             RememberWritesSeconds = random.Pick([60, 60, 1]),
             CancelShare = Sometimes(0.4, 0.05, 0.5),
             HeapBytesMin = (long)Sometimes(0.5, 16_000, 500_000),
+            LeaseHolders = random.Chance(0.4) ? random.Next(1, 4) : 0,
         };
         // A member can only mend its data while others have them.
         if (drawn.MembershipRate > 0)

@@ -22,7 +22,7 @@ internal sealed class FirstStartServices(Func<FirstStartRequest, FirstStartRespo
 
     ValueTask<PeerHash> IPeerServices.HashKvAsync(long revision, CancellationToken cancellation) => NotStarted<PeerHash>();
 
-    ValueTask<long> IPeerServices.RenewAsync(LeaseId lease, CancellationToken cancellation) => NotStarted<long>();
+    Task IPeerServices.RenewAsync(LeaseId[] ids, long[] ttls, CancellationToken cancellation) => NotStarted<long>().AsTask();
 
     ValueTask<PeerLease> IPeerServices.LeaseTimeToLiveAsync(LeaseId lease, bool withKeys, CancellationToken cancellation) => NotStarted<PeerLease>();
 

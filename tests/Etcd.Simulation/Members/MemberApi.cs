@@ -5,19 +5,21 @@ using Etcd.Server;
 using Etcd.Server.Admission;
 using Etcd.Server.Api;
 using Etcd.Server.Api.Kv;
+using Etcd.Server.Api.Lease;
 using Etcd.Server.Api.Proposals;
 using Etcd.Server.Api.Watch;
 using Etcd.Server.Commands;
 using Etcd.Server.Primitives;
 using Etcd.Server.Watch;
+using Etcd.TestKit.Members;
 using Google.Protobuf;
 using Grpc.Core;
 
 namespace Etcd.Simulation.Members;
 
 /// <summary>
-/// One member's API below gRPC. Requests for keys run in the product's own service. The others do what their services do: these check the same
-/// things in the same order, but do not tell which command they have proposed.
+/// One member's API below gRPC. Requests for keys and keep-alive streams run in the product's own code. The others do what their services do: these
+/// check the same things in the same order, but do not tell which command they have proposed.
 /// </summary>
 internal sealed class MemberApi
 {
@@ -71,7 +73,15 @@ internal sealed class MemberApi
         return call.Response.IsCompleted;
     });
 
-    public Task<long> RenewAsync(LeaseId lease) => _api.LeaseRenewals.RenewAsync(lease, null, CancellationToken.None);
+    public Task<long> RenewAsync(LeaseId lease) => _api.LeaseRenewals.RenewAsync(lease, CancellationToken.None);
+
+    public Task KeepAliveAsync(
+        IAsyncStreamReader<LeaseKeepAliveRequest> requests, IServerStreamWriter<LeaseKeepAliveResponse> responses, ServerCallContext call) =>
+        Admit(call, async () =>
+        {
+            await new KeepAliveStream(_api, requests, responses, call).RunAsync();
+            return true;
+        });
 
     /// <summary>Why the caller may not create a watch; null if it may.</summary>
     public ValueTask<EtcdError?> RefuseWatchAsync(WatchCreateRequest create, ServerCallContext call) =>

@@ -4,6 +4,7 @@ using Etcd.Server.Io;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
+using Etcd.TestKit.Members;
 
 namespace Etcd.Simulation.Members;
 
@@ -12,8 +13,8 @@ internal abstract class ServiceCalls : IPeerCalls
 {
     private const int PieceBytes = 64 * 1024;
 
-    public Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation) =>
-        AskAsync(leaderUrls, async other => await other.Services.RenewAsync(lease, CancellationToken.None), cancellation);
+    public Task<long[]> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId[] leases, CancellationToken cancellation) =>
+        AskAsync(leaderUrls, other => other.Services.RenewAsync(leases, CancellationToken.None), cancellation);
 
     public Task<PeerLease> LeaseTimeToLiveAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, bool withKeys, CancellationToken cancellation) =>
         AskAsync(leaderUrls, async other => await other.Services.LeaseTimeToLiveAsync(lease, withKeys, CancellationToken.None), cancellation);

@@ -19,6 +19,7 @@ internal static class AllMutations
         ["read-ignore-term"] = static () => new ReadIgnoreTerm(),
         ["read-count-learner"] = static () => new ReadCountLearner(),
         ["read-reuse-request"] = static () => new ReadReuseRequest(),
+        ["renew-with-earlier-round"] = static () => new RenewWithEarlierRound(),
         ["forward-bound"] = static () => new ForwardBound(),
         ["never-repeat"] = static () => new NeverRepeat(),
         ["overlook-inherited"] = static () => new OverlookInherited(),

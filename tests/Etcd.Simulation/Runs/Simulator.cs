@@ -145,6 +145,9 @@ internal sealed class Simulator
         for (int i = 0; i < _cluster.Options.RetryingClients; i++)
             new RetryingClient(_cluster, "r" + (i + 1), more.Fork()).Start();
 
+        for (int i = 0; i < _cluster.Options.LeaseHolders; i++)
+            new SimLeaseHolder(_cluster, i + 1, more.Fork()).Start();
+
         _restorer.Start();
         _faults.Start();
         Scheduler.RunUntil(_cluster.Options.FaultSeconds * Scheduler.Second);

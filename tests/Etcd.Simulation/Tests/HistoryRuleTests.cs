@@ -124,6 +124,15 @@ public sealed class HistoryRuleTests
         Breaks("lease", () => Apply(2, new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = 5 } }));
     }
 
+    [Fact]
+    public void A_lease_that_has_expired_is_not_renewed()
+    {
+        Apply(1, new InternalRaftRequest { LeaseGrant = new LeaseGrantRequest { ID = 5, TTL = 10 } });
+        Pass(10 * Scheduler.Second);
+        Apply(2, new InternalRaftRequest { LeaseRevoke = new LeaseRevokeRequest { ID = 5 } });
+        Breaks("lease", () => _checker.OnRenewed(5, _scheduler.Now - Scheduler.Second));
+    }
+
     private static void Breaks(string rule, Action what) => Assert.Equal(rule, Assert.Throws<SimulationFailure>(what).Checker);
 
     private void Pass(long ticks) => Assert.False(_scheduler.RunNext(_scheduler.Now + ticks));

@@ -8,6 +8,11 @@ public sealed class MutationTests
 {
     public static TheoryData<string> Names => [.. AllMutations.ByName.Keys];
 
+    [Fact]
+    [Trait("Category", "CI")]
+    public void A_renewal_that_an_earlier_round_confirms_breaks_the_rule_for_leases() =>
+        Assert.NotNull(SimulatorCommands.Find("renew-with-earlier-round", "lease"));
+
     [Theory]
     [Trait("Category", "Slow")]
     [MemberData(nameof(Names))]

@@ -7,7 +7,8 @@ namespace Etcd.TestKit.Members;
 /// <summary>Other members that never answer; tests override single calls.</summary>
 internal class UnreachablePeers : IPeerCalls
 {
-    public virtual Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation) => NobodyAsync<long>();
+    public virtual Task<long[]> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId[] leases, CancellationToken cancellation) =>
+        NobodyAsync<long[]>();
 
     public virtual Task<PeerLease> LeaseTimeToLiveAsync(
         IReadOnlyList<string> leaderUrls, LeaseId lease, bool withKeys, CancellationToken cancellation) => NobodyAsync<PeerLease>();

@@ -48,14 +48,14 @@ internal sealed class VirtualPeers(World world, MemberId self, VirtualMember[] c
             byte[] bytes = new byte[MessageCodec.Size(message)];
             MessageCodec.Write(bytes, message);
             _sent.Enqueue((to, bytes));
-            world.Send(bytes.Length, DeliverNext);
+            world.Send(bytes.Length, world.PeerLatency == TimeSpan.Zero ? DeliverNext : () => world.After(world.PeerLatency, DeliverNext));
         }
     }
 
     public void SendSnapshot(in Message message, ISnapshotContent content) => throw new NotSupportedException("A member fell too far behind.");
 
-    public override Task<long> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, CancellationToken cancellation) =>
-        AskAsync(leaderUrls, async other => await other.PeerServices.RenewAsync(lease, cancellation));
+    public override Task<long[]> RenewAsync(IReadOnlyList<string> leaderUrls, LeaseId[] leases, CancellationToken cancellation) =>
+        AskAsync(leaderUrls, other => other.PeerServices.RenewAsync(leases, cancellation));
 
     public override Task<PeerLease> LeaseTimeToLiveAsync(IReadOnlyList<string> leaderUrls, LeaseId lease, bool withKeys, CancellationToken cancellation) =>
         AskAsync(leaderUrls, async other => await other.PeerServices.LeaseTimeToLiveAsync(lease, withKeys, cancellation));
@@ -85,7 +85,7 @@ internal sealed class VirtualPeers(World world, MemberId self, VirtualMember[] c
 
     private async Task<T> AskAsync<T>(IReadOnlyList<string> urls, Func<ServerMember, Task<T>> serve)
     {
-        await Task.Delay(TimeSpan.FromMilliseconds(1), world.Clock);
+        await Task.Delay(TimeSpan.FromMilliseconds(1) + (2 * world.PeerLatency), world.Clock);
         try
         {
             return await serve(Array.Find(cluster, member => member.Url == urls[0])?.Running ?? throw new PeerCallException("connection refused"));

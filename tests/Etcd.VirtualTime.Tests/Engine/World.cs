@@ -46,6 +46,9 @@ public sealed class World : IAsyncDisposable, IThreadPoolWorkItem
     /// <summary>How many messages have been sent.</summary>
     public int Messages { get; private set; }
 
+    /// <summary>Added to each message between members.</summary>
+    public TimeSpan PeerLatency { get; set; }
+
     internal TimerQueue Timers { get; } = new();
 
     public static async Task<World> StartAsync(int seed = 1, DateTimeOffset? start = null)
