@@ -61,6 +61,9 @@ internal sealed class Endpoint
     /// <summary>Whether calls or streams are open. Valid while the endpoint is in the pool.</summary>
     public bool HasCalls => Volatile.Read(ref _users) > 1;
 
+    /// <summary>Whether it is out of the pool, and its last call has ended.</summary>
+    public bool IsClosed => Volatile.Read(ref _users) == 0;
+
     /// <summary>Whether <see cref="HangDetector"/> has taken it out of use.</summary>
     public bool IsHung => _hung.IsCancellationRequested;
 

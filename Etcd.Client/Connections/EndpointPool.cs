@@ -21,6 +21,9 @@ internal sealed class EndpointPool : IDisposable
     private readonly bool _sendsProbes;
     private readonly bool _expectsTls;
     private readonly Lock _gate = new();
+
+    // Replaced endpoints that may still have calls.
+    private readonly List<Endpoint> _retired = [];
     private Endpoint[] _endpoints;
     private uint _turn;
 
@@ -102,6 +105,7 @@ internal sealed class EndpointPool : IDisposable
                 return false;
             gone = [.. _endpoints.Where(old => !addresses.Contains(old.Address.Text))];
             Volatile.Write(ref _endpoints, [.. addresses.Distinct(StringComparer.Ordinal).Select(FindOrCreate)]);
+            Retire(gone);
         }
 
         gone.ForEach(endpoint => endpoint.Leave());
@@ -124,6 +128,7 @@ internal sealed class EndpointPool : IDisposable
             _reconnectedAt = _time.GetTimestamp();
             _reconnectDelay = age > 4 * ReconnectDelayMax ? ReconnectDelayMin : TimeSpan.FromTicks(Math.Min(2 * _reconnectDelay.Ticks, ReconnectDelayMax.Ticks));
             Volatile.Write(ref _endpoints, [Create(failed.Address.Text)]);
+            Retire([failed]);
         }
 
         failed.Leave();
@@ -138,7 +143,7 @@ internal sealed class EndpointPool : IDisposable
             _disposed = true;
         }
 
-        foreach (Endpoint endpoint in _endpoints)
+        foreach (Endpoint endpoint in _endpoints.Concat(_retired))
             endpoint.Abort();
     }
 
@@ -149,6 +154,12 @@ internal sealed class EndpointPool : IDisposable
 
     // Lower is better.
     private static int RankOf(Endpoint endpoint, bool prefersLeader) => (endpoint.IsFar ? 2 : 0) + (prefersLeader && !endpoint.IsLeader ? 1 : 0);
+
+    private void Retire(List<Endpoint> endpoints)
+    {
+        _retired.RemoveAll(static endpoint => endpoint.IsClosed);
+        _retired.AddRange(endpoints);
+    }
 
     private IEnumerable<string> Addresses() => _endpoints.Select(endpoint => endpoint.Address.Text);
 
@@ -176,7 +187,12 @@ internal sealed class EndpointPool : IDisposable
     private Endpoint Pick(Endpoint[] endpoints, List<Endpoint>? tried, bool prefersLeader)
     {
         if (endpoints.Length == 1)
+        {
+            // A stream would otherwise collect every replaced endpoint of a long outage.
+            tried?.RemoveAll(static endpoint => endpoint.IsClosed);
             return endpoints[0];
+        }
+
         if (tried is { Count: > 0 } && !HasUntried(endpoints, tried))
             tried.Clear();
         long now = _time.GetTimestamp();

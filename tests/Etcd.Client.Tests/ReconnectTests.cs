@@ -41,6 +41,26 @@ public sealed class ReconnectTests : ClientSuite
         Assert.Equal(later, await ConnectionsAfterFailuresAsync(client));
     }
 
+    [Fact]
+    public async Task Disposal_ends_a_call_on_a_replaced_connection()
+    {
+        var arrived = new TaskCompletionSource();
+        _url = Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, http =>
+        {
+            arrived.TrySetResult();
+            return new TaskCompletionSource().Task.WaitAsync(http.RequestAborted);
+        }, Token)).Url;
+        EtcdClient client = NewClient(configure: static options => options.Retry.MaxRetries = 0);
+        Task endless = client.Kv.GetAsync("k", new EtcdGetOptions { Timeout = Timeout.InfiniteTimeSpan }, Token).AsTask();
+        await arrived.Task.WaitAsync(Patience, Token);
+        await Assert.ThrowsAsync<EtcdTimeoutException>(
+            async () => await client.Kv.GetAsync("k", new EtcdGetOptions { Timeout = TimeSpan.FromMilliseconds(50) }, Token));
+
+        await client.DisposeAsync();
+
+        await Assert.ThrowsAnyAsync<EtcdException>(() => endless.WaitAsync(Patience, Token));
+    }
+
     private async Task<int> ConnectionsAfterFailuresAsync(EtcdClient client)
     {
         for (int i = 0; i < 5; i++)
