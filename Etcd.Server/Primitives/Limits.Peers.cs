@@ -64,7 +64,8 @@ internal static partial class Limits
     public const int PeerLeaseRequestBytesMax = 64 * 1024;
 
     /// <summary>
-    /// Renewals in flight to a leader that takes them one by one, like etcd; each needs a connection. Beyond: one for each stream.
+    /// Renewals that the streams send concurrently to a leader that takes them one by one, like etcd; each needs a connection. The
+    /// streams share the limit evenly, but each may send one.
     /// </summary>
     public const int PeerSingleRenewalsMax = 128;
 

@@ -77,7 +77,7 @@ internal static partial class Limits
     /// <summary>The smallest limit for a batch of expired leases, however fast the last batch was.</summary>
     public const int LeaseRevokesPerBatchMin = 32;
 
-    /// <summary>The largest such limit. It is below <see cref="CommittedApplyGapMax"/>, so that a batch causes no refusals.</summary>
+    /// <summary>The largest such limit. It is below <see cref="CommittedApplyGapMax"/>, at which the leader would refuse writes.</summary>
     public const int LeaseRevokesPerBatchMax = 4096;
 
     /// <summary>Interval of requested progress notifications on idle watches, milliseconds (--watch-progress-notify-interval).</summary>

@@ -23,6 +23,9 @@ namespace Etcd.Server.Lease.Expiry;
 internal sealed class LeaseExpirer(
     MemberNode node, LeaseManager leases, ClusterState cluster, AuthStore? auth, TimeProvider clock, IMemberEvents events, ICompletionScheduler pool)
 {
+    private const ConfigureAwaitOptions WhateverTheOutcome =
+        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
+
     // 1 while a batch is in flight, which then owns the other fields.
     private int _busy;
     private int _expiredMax = Limits.LeaseRevokesPerBatchMin;
@@ -85,13 +88,15 @@ internal sealed class LeaseExpirer(
             LogIndex seen = node.Applied;
             (List<LeaseId> expired, Task checkpointed) = TakeDue(term, seen);
             Task[] revokes = [.. expired.Select(lease => ProposeRevoke(lease, term, seen))];
-            await Task.WhenAll([checkpointed, .. revokes])
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            for (int i = 0; i < revokes.Length; i++)
-                hasFailed |= !IsRevoked(expired[i], revokes[i]);
 
+            // Only the first revoke is timed. The time of all would grow with the batch, and so enlarge the next one.
+            await revokes.FirstOrDefault(checkpointed).ConfigureAwait(WhateverTheOutcome);
             double atRate = clock.GetElapsedTime(began).TotalSeconds * Limits.LeaseRevokesPerSecond;
             _expiredMax = (int)Math.Clamp(atRate, Limits.LeaseRevokesPerBatchMin, Limits.LeaseRevokesPerBatchMax);
+
+            await Task.WhenAll([checkpointed, .. revokes]).ConfigureAwait(WhateverTheOutcome);
+            for (int i = 0; i < revokes.Length; i++)
+                hasFailed |= !IsRevoked(expired[i], revokes[i]);
         }
         finally
         {

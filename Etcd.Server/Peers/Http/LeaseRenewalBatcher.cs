@@ -7,8 +7,8 @@ namespace Etcd.Server.Peers.Http;
 /// <summary>
 /// Forwards the lease renewals of all streams in shared requests: big-endian 64-bit lease ids, with their TTLs or a
 /// <see cref="RenewalResult"/> as the response. A batch collects renewals until the previous batch to that member is answered, but only
-/// briefly. If the batch has no result for a caller's first lease, or the leader runs etcd, that caller uses etcd's route for single
-/// leases. Thread-safe.
+/// briefly. Renewals that get no result there, or all of them if the leader runs etcd, take etcd's route for single leases.
+/// Thread-safe.
 /// </summary>
 /// <param name="renewOne">Renews a lease by etcd's route; fails with LeaseNotFound.</param>
 /// <param name="post">Posts a batch; fails with LeaseNotFound if the member lacks the route.</param>
@@ -20,7 +20,7 @@ internal sealed class LeaseRenewalBatcher(
     public static readonly TimeSpan CollectTimeout = TimeSpan.FromMilliseconds(5);
 
     // A lease that waits for the log must not hold up the other streams for long. A healthy leader needs a round trip or two for it.
-    private static readonly TimeSpan StragglerTimeout = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan StragglerTimeout = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan RecheckInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
@@ -28,7 +28,6 @@ internal sealed class LeaseRenewalBatcher(
     private Batch? _open;
     private Batch? _newest;
     private int _callers;
-    private int _singles;
 
     /// <summary>The receiving side. Renewals that take much longer than the others get no result.</summary>
     public static async Task<byte[]> AnswerAsync(byte[] request, IPeerServices services, CancellationToken cancellation)
@@ -39,12 +38,12 @@ internal sealed class LeaseRenewalBatcher(
             return [];
 
         Task renewing = services.RenewAsync(ids, ttls, cancellation).MayFailLate();
-        do
+        for (bool hadResult = false; !hadResult && !renewing.IsCompleted; cancellation.ThrowIfCancellationRequested())
         {
+            // The last wait begins after the first result, however long the quorum took for that.
+            hadResult = ttls.ContainsAnyExcept(RenewalResult.Unknown);
             await renewing.WaitAtMostAsync(StragglerTimeout, TimeProvider.System, cancellation);
-            cancellation.ThrowIfCancellationRequested();
         }
-        while (!renewing.IsCompleted && !ttls.ContainsAnyExcept(RenewalResult.Unknown));
 
         if (!ttls.ContainsAnyExcept(RenewalResult.Unknown))
             await renewing;
@@ -58,13 +57,13 @@ internal sealed class LeaseRenewalBatcher(
         bool isAlone = Interlocked.Increment(ref _callers) == 1 && leases.Length == 1;
         try
         {
-            if (!isAlone && Join(url, leases, cancellation) is ({ } sent, int at) && await sent.WaitAsync(cancellation) is { } ttls
-                && ttls[at] != RenewalResult.Unknown)
-            {
-                return RenewalResult.KnownPrefix(ttls.AsSpan(at, leases.Length));
-            }
-
-            return await RenewSinglyAsync(url, leases, cancellation);
+            long[] ttls = !isAlone && Join(url, leases, cancellation) is ({ } sent, int at) && await sent.WaitAsync(cancellation) is { } shared
+                ? shared[at..(at + leases.Length)]
+                : new long[leases.Length];
+            int share = Math.Max(1, Limits.PeerSingleRenewalsMax / Volatile.Read(ref _callers));
+            await Task.WhenAll(Enumerable.Range(0, ttls.Length).Where(i => ttls[i] == RenewalResult.Unknown).Take(share)
+                .Select(async i => ttls[i] = await RenewOneAsync(url, leases[i], cancellation)));
+            return RenewalResult.KnownPrefix(ttls);
         }
         finally
         {
@@ -90,29 +89,15 @@ internal sealed class LeaseRenewalBatcher(
         return bytes;
     }
 
-    private async Task<long[]> RenewSinglyAsync(string url, LeaseId[] leases, CancellationToken cancellation)
+    private async Task<long> RenewOneAsync(string url, LeaseId lease, CancellationToken cancellation)
     {
-        int count = Math.Clamp(Limits.PeerSingleRenewalsMax - Volatile.Read(ref _singles), 1, leases.Length);
-        Interlocked.Add(ref _singles, count);
         try
         {
-            return await Task.WhenAll(leases.Take(count).Select(RenewOneAsync));
+            return await renewOne(url, lease, cancellation);
         }
-        finally
+        catch (EtcdErrorException e) when (e.Error == EtcdErrors.LeaseNotFound)
         {
-            Interlocked.Add(ref _singles, -count);
-        }
-
-        async Task<long> RenewOneAsync(LeaseId lease)
-        {
-            try
-            {
-                return await renewOne(url, lease, cancellation);
-            }
-            catch (EtcdErrorException e) when (e.Error == EtcdErrors.LeaseNotFound)
-            {
-                return RenewalResult.Gone;
-            }
+            return RenewalResult.Gone;
         }
     }
 

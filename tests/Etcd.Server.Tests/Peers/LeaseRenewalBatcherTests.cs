@@ -28,12 +28,12 @@ public sealed class LeaseRenewalBatcherTests
     }
 
     [Fact]
-    public async Task A_stream_gets_the_results_before_its_straggler()
+    public async Task Only_the_renewals_of_a_stream_that_got_no_result_are_sent_again()
     {
         _leader.HangingLease = new LeaseId(3);
         long[] ttls = await RenewRangeAsync("leader", 1, 5);
-        Assert.Equal([2, 3], ttls);
-        Assert.Empty(_alone);
+        Assert.Equal([2, 3, 4, 5, 6], ttls);
+        Assert.Equal([3L], _alone);
     }
 
     [Fact]
@@ -41,6 +41,19 @@ public sealed class LeaseRenewalBatcherTests
     {
         _isEtcd = true;
         Assert.Equal(Enumerable.Range(2, Limits.PeerSingleRenewalsMax).Select(static ttl => (long)ttl), await RenewRangeAsync("leader", 1, 1000));
+    }
+
+    [Fact]
+    public async Task A_stream_that_waits_for_single_renewals_leaves_others_their_share()
+    {
+        _isEtcd = true;
+        await RenewTenAsync();
+        _delays["leader"] = new TaskCompletionSource().Task;
+        Task stuck = RenewRangeAsync("leader", 1, 1000);
+        _delays.Clear();
+
+        Assert.Equal(Limits.PeerSingleRenewalsMax / 2, (await RenewRangeAsync("leader", 1, 1000)).Length);
+        Assert.False(stuck.IsCompleted);
     }
 
     [Fact]
