@@ -41,9 +41,6 @@ internal static partial class ClientLog
     [LoggerMessage(12, LogLevel.Warning, "The restore cannot keep all schedules as they were. Check their pauses and last runs.")]
     public static partial void SchedulesRestored(ILogger log);
 
-    [LoggerMessage(13, LogLevel.Warning, "{Operation} replaces leased keys, so locks may change hands and old fencing tokens may pass. To keep them, use {Alternative}.")]
-    public static partial void LeasedKeysReplaced(ILogger log, string operation, string alternative);
-
     [LoggerMessage(11, LogLevel.Warning, "Failed to renew the token; calls, watches and locks will fail when it expires at {Expires:u}: {Reason}")]
     public static partial void TokenNotRenewed(ILogger log, DateTimeOffset expires, string reason);
 

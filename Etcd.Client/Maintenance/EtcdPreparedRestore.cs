@@ -10,7 +10,7 @@ namespace Etcd.Client;
 /// <code>
 /// await using FileStream backup = File.OpenRead("backup.db");
 /// await using EtcdPreparedRestore prepared = await client.Maintenance.PrepareRestoreAsync(backup, cancellationToken: stopping);
-/// EtcdRestoreResult restored = await prepared.SwitchKeepingLeasesAsync(cancellationToken: stopping);
+/// EtcdRestoreResult restored = await prepared.SwitchAsync(cancellationToken: stopping);
 /// Console.WriteLine($"{restored.Kept.KeyCount} leased keys were kept; revision {restored.ReplacedRevision} was the last one before");
 /// </code>
 /// </example>
@@ -31,11 +31,10 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     public long KeyCount { get; }
 
     /// <summary>
-    /// Atomically replaces the keys and leases of all members with those of the snapshot. Members, users, roles and alarms are
-    /// kept. The revision keeps increasing and the earlier history is gone, so watches end with
-    /// <see cref="EtcdCompactedException"/> or list their range again.
-    /// <para>This evicts the holders of locks and revives released locks. <see cref="SwitchKeepingLeasesAsync"/> does
-    /// neither.</para>
+    /// Atomically replaces the keys that have no lease with those of the snapshot, on all members. The cluster's leases and their keys stay
+    /// as they are, and the snapshot's are omitted: no lock changes hands, and no old fencing token becomes valid.
+    /// <para>Members, users, roles and alarms are kept. The revision keeps increasing and the earlier history is gone, so watches end with
+    /// <see cref="EtcdCompactedException"/> or list their range again.</para>
     /// </summary>
     /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one.</param>
     /// <param name="cancellationToken">Cancels the call. The cluster may have switched anyway.</param>
@@ -44,19 +43,15 @@ public sealed class EtcdPreparedRestore : IAsyncDisposable
     /// object before you check the keys; after that, the switch can no longer happen.
     /// </exception>
     public ValueTask<EtcdRestoreResult> SwitchAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
-        _staged.SwitchAsync(keepsLeases: false, options, cancellationToken);
+        _staged.SwitchAsync(keepsLeases: true, options, cancellationToken);
 
     /// <summary>
-    /// Restores the snapshot's keys that have no lease, in one step. The cluster's leases and their keys stay exactly as they are, and the
-    /// snapshot's are omitted: no lock changes hands, and no old fencing token becomes valid. Watches end as after a compaction.
+    /// Like <see cref="SwitchAsync"/>, but also replaces the leases and their keys. This evicts the holders of locks, revives released
+    /// locks, and lets old fencing tokens pass, so stop the users of locks first.
     /// </summary>
-    /// <param name="options">Options for the call; null for the defaults. There is a timeout only if they set one.</param>
-    /// <param name="cancellationToken">Cancels the call. The cluster may have switched anyway.</param>
-    /// <exception cref="EtcdException">
-    /// The cluster has not switched, unless <see cref="EtcdException.OutcomeUnknown"/> is true.
-    /// </exception>
-    public ValueTask<EtcdRestoreResult> SwitchKeepingLeasesAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
-        _staged.SwitchAsync(keepsLeases: true, options, cancellationToken);
+    /// <inheritdoc cref="SwitchAsync" path="/*[not(self::summary)]"/>
+    public ValueTask<EtcdRestoreResult> SwitchExactAsync(EtcdCallOptions? options = null, CancellationToken cancellationToken = default) =>
+        _staged.SwitchAsync(keepsLeases: false, options, cancellationToken);
 
     /// <summary>Discards the snapshot on all members, unless the cluster has switched to it. Never throws.</summary>
     public ValueTask DisposeAsync() => _staged.DisposeAsync();
@@ -70,10 +65,10 @@ public sealed record EtcdRestoreResult(EtcdHeader Header, long ReplacedRevision)
     /// <summary>The first revision of the restored state.</summary>
     public long Revision => Header.Revision;
 
-    /// <summary>The cluster's leases and leased keys that <see cref="EtcdPreparedRestore.SwitchKeepingLeasesAsync"/> left unchanged.</summary>
+    /// <summary>The cluster's leases and leased keys that <see cref="EtcdPreparedRestore.SwitchAsync"/> left unchanged.</summary>
     public EtcdLeasedKeys Kept { get; internal init; } = EtcdLeasedKeys.None;
 
-    /// <summary>The snapshot's leases and leased keys that <see cref="EtcdPreparedRestore.SwitchKeepingLeasesAsync"/> did not revive.</summary>
+    /// <summary>The snapshot's leases and leased keys that <see cref="EtcdPreparedRestore.SwitchAsync"/> did not revive.</summary>
     public EtcdLeasedKeys Omitted { get; internal init; } = EtcdLeasedKeys.None;
 
     /// <summary>The prefixes of the schedules that kept their state, so that no job runs again and no pause is lifted.</summary>

@@ -62,9 +62,6 @@ internal sealed class StagedRestore(EtcdConnection connection, ulong id, long re
         if (_isOver)
             throw new InvalidOperationException("The cluster has switched to this snapshot already, or it was discarded.");
 
-        if (!keepsLeases)
-            ClientLog.LeasedKeysReplaced(connection.Log, "The restore", nameof(EtcdPreparedRestore.SwitchKeepingLeasesAsync));
-
         // Do not save the schedules again after a lost response, because the keys may already be the snapshot's.
         if (!_mayHaveSwitched)
             await _schedules.SaveAsync(cancellation).ConfigureAwait(false);

@@ -10,9 +10,9 @@ public static class EtcdRollbackExtensions
     /// the rest. A key that another client writes after the rollback has begun is kept and reported. Unchanged keys are not
     /// written.</para>
     /// <para>Before the first write, the rollback reads everything it needs, and checks that the user may write the keys and that
-    /// there is enough space. A key gets its lease back if that lease still exists; <see cref="EtcdRollbackOptions.EndedLeases"/>
-    /// decides what happens otherwise. If the range may contain locks or elections, set
-    /// <see cref="EtcdRollbackOptions.KeepLeases"/>.</para>
+    /// there is enough space.</para>
+    /// <para>Keys that have or had a lease are left unchanged, so no lock changes hands; see <see cref="EtcdRollbackOptions.KeepLeases"/>
+    /// and <see cref="EtcdRollbackOptions.EndedLeases"/>.</para>
     /// <para>The schedules of Etcd.Client.Hosting keep their state, unless the range lies within <c>schedules/</c>.</para>
     /// </summary>
     /// <param name="client">The client. Its namespace applies.</param>

@@ -10,9 +10,11 @@ public sealed record EtcdRollbackOptions : EtcdCallOptions
     /// Whether to leave every key unchanged that has a lease now or had one at the target, so that no lock changes hands and no
     /// released lock is revived. <see cref="EtcdRollbackResult.Leased"/> and <see cref="EtcdRollbackResult.LeftOut"/> report such
     /// keys if they differ. The one exception is <see cref="EtcdEndedLeasePolicy.RestoreWithoutLease"/>, which still applies to
-    /// keys that have no lease now. False by default.
+    /// keys that have no lease now. True by default.
+    /// <para>False makes the rollback exact: a key gets its lease back if that lease still exists. This evicts the holders of locks,
+    /// revives released locks, and lets old fencing tokens pass.</para>
     /// </summary>
-    public bool KeepLeases { get; init; }
+    public bool KeepLeases { get; init; } = true;
 
     /// <summary>Keys to neither change nor report, such as those that are rewritten all the time. The client's namespace applies.</summary>
     public IReadOnlyList<EtcdRange> Exclude { get; init; } = [];

@@ -32,7 +32,6 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
 
     // Whether a response was lost. After that, no failure may claim that nothing was written.
     private bool _mayHaveWritten;
-    private bool _hasWarnedOfLeases;
     private Action<EtcdRollbackResult>? _beforeFirstWrite = options.BeforeFirstWrite;
 
     public async ValueTask<EtcdRollbackResult> RunAsync(long revision)
@@ -263,11 +262,6 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
     {
         _beforeFirstWrite?.Invoke(result);
         _beforeFirstWrite = null;
-        if (!_hasWarnedOfLeases && writes.Any(IsLeased) && client.Leases is LeaseClient leases)
-        {
-            _hasWarnedOfLeases = true;
-            ClientLog.LeasedKeysReplaced(leases.Connection.Log, "The rollback", nameof(EtcdRollbackOptions.KeepLeases));
-        }
 
         // Each key has its own condition, so a concurrent write to one key does not prevent the rollback of the others.
         EtcdOp<EtcdRangeResult>[] reads = [.. writes.Select(change => EtcdOp.Get(change.Key))];
@@ -314,9 +308,6 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
 
         return [.. left];
     }
-
-    private bool IsLeased(EtcdRollbackChange write) =>
-        write.Now is { Lease.IsNone: false } || (write.Action == EtcdRollbackAction.Restore && !_comparison.LeaseOf(write.Then!).IsNone);
 
     private EtcdOp OperationOf(EtcdRollbackChange change, bool isQuestion) => change.Action == EtcdRollbackAction.Delete
         ? EtcdOp.Delete(change.Key)

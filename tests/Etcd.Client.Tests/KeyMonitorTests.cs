@@ -104,7 +104,7 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
     [Theory]
     [MemberData(nameof(WaysBack))]
     [Trait("Category", "CI")]
-    public async Task Going_back_with_leases_kept_disturbs_no_holder_or_waiter(string kind, string way)
+    public async Task Going_back_by_default_disturbs_no_holder_or_waiter(string kind, string way)
     {
         EtcdSession session = await NewSessionAsync();
         Holder released = await HoldAsync(kind, session);
@@ -222,12 +222,12 @@ public sealed class KeyMonitorTests : CoordinationSuite, IAsyncLifetime
     {
         var now = EtcdPointInTime.AtRevision((await Client.Kv.PutAsync("data", "", cancellationToken: Token)).Revision);
         if (way == "rollback")
-            return async () => await Client.RollbackAsync(EtcdRange.All, now, new EtcdRollbackOptions { KeepLeases = keepsLeases }, Token);
+            return async () => await Client.RollbackAsync(EtcdRange.All, now, keepsLeases ? null : new() { KeepLeases = false }, Token);
         await using EtcdSnapshotStream snapshot = await Client.Maintenance.SnapshotAsync(cancellationToken: Token);
         EtcdPreparedRestore prepared = Keep(await Client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token));
         if (keepsLeases)
-            return async () => await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token);
-        return async () => await prepared.SwitchAsync(cancellationToken: Token);
+            return async () => await prepared.SwitchAsync(cancellationToken: Token);
+        return async () => await prepared.SwitchExactAsync(cancellationToken: Token);
     }
 
     private async Task<bool> PassesAsync(Holder holder) =>

@@ -1,8 +1,6 @@
 using Etcd.Client.Tests.Suites;
-using Etcd.TestKit;
 using Etcd.TestKit.Processes;
 using Grpc.Core;
-using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Client.Tests;
 
@@ -34,34 +32,6 @@ public sealed class RestoreTests(ClientServerFixture member) : CoordinationSuite
         Assert.Equal(1, await Client.Kv.CountAsync(EtcdRange.All, cancellationToken: Token));
         await Assert.ThrowsAsync<EtcdCompactedException>(() => next.WaitAsync(Patience, Token));
         await Assert.ThrowsAsync<InvalidOperationException>(async () => await prepared.SwitchAsync(cancellationToken: Token));
-    }
-
-    [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 0)]
-    public async Task Replacing_leased_keys_logs_one_warning(bool keepsLeases, int expected)
-    {
-        await ResetAsync("old");
-        var log = new FakeLogCollector();
-        await using var client = new EtcdClient(new EtcdClientOptions { Endpoints = { Url }, Timeout = Patience, ConnectTimeout = Patience }, log.Factory);
-        var options = new EtcdRollbackOptions { KeepLeases = keepsLeases };
-        var before = EtcdPointInTime.AtRevision((await client.Kv.PutAsync("leased/k", "old", null, Token)).Revision);
-        await client.Kv.PutAsync("leased/k", "new", null, Token);
-        await client.RollbackAsync(EtcdRange.Prefix("leased/"), before, options, Token);
-        Assert.Equal(0, Warnings("The rollback"));
-
-        EtcdLeaseGrant lease = await client.Leases.GrantAsync(TimeSpan.FromHours(1), null, Token);
-        await client.Kv.PutAsync("leased/k", "held", new EtcdPutOptions { Lease = lease.Id }, Token);
-        await client.RollbackAsync(EtcdRange.Prefix("leased/"), before, options, Token);
-        await client.Leases.RevokeAsync(lease.Id, cancellationToken: Token);
-        Assert.Equal(expected, Warnings("The rollback"));
-
-        using MemoryStream snapshot = await SaveAsync();
-        await using EtcdPreparedRestore prepared = await client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        await (keepsLeases ? prepared.SwitchKeepingLeasesAsync(null, Token) : prepared.SwitchAsync(null, Token));
-        Assert.Equal(expected, Warnings("The restore"));
-
-        int Warnings(string operation) => log.Warnings.Count(w => w.StartsWith($"{operation} replaces leased keys", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -141,6 +141,7 @@ public sealed class RollbackTimeTests : IAsyncLifetime
             await using InProcessMember member = await InProcessMember.StartAsync(configure: options => options with { DataDir = data.FullName }, clock: _clock);
             await using var client = new EtcdClient(member.Url);
             var range = EtcdRange.Prefix(prefix);
+            var exact = new EtcdRollbackOptions { KeepLeases = false, EndedLeases = EtcdEndedLeasePolicy.RestoreWithoutLease };
             string[] then = await ContentAsync();
             long revision = (await client.Kv.GetRangeAsync(range, new EtcdRangeOptions { CountOnly = true }, Token)).Header.Revision;
             _clock.Advance(TimeSpan.FromMinutes(10));
@@ -150,11 +151,11 @@ public sealed class RollbackTimeTests : IAsyncLifetime
             EtcdException unknown = await Assert.ThrowsAsync<EtcdCompactedException>(
                 async () => await client.RollbackAsync(range, EtcdPointInTime.Ago(TimeSpan.FromDays(1)), cancellationToken: Token));
             Assert.Equal("Times are known back to 2030-01-01 00:00:01Z, not to 2029-12-31 00:10:00Z.", unknown.Message);
-            await client.RollbackAsync(range, EtcdPointInTime.Ago(TimeSpan.FromMinutes(1)), new EtcdRollbackOptions { EndedLeases = EtcdEndedLeasePolicy.RestoreWithoutLease }, Token);
+            await client.RollbackAsync(range, EtcdPointInTime.Ago(TimeSpan.FromMinutes(1)), exact, Token);
             Assert.Equal(then, await ContentAsync());
 
             await client.Kv.DeleteAsync(range, cancellationToken: Token);
-            await client.RollbackAsync(range, EtcdPointInTime.AtRevision(revision), new EtcdRollbackOptions { EndedLeases = EtcdEndedLeasePolicy.RestoreWithoutLease }, Token);
+            await client.RollbackAsync(range, EtcdPointInTime.AtRevision(revision), exact, Token);
             Assert.Equal(then, await ContentAsync());
 
             async Task<string[]> ContentAsync() =>

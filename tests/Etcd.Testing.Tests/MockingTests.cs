@@ -124,8 +124,8 @@ public sealed class MockingTests
             keepsLeases => EtcdModelFactory.RestoreResult(9, 8, keepsLeases ? EtcdModelFactory.LeasedKeys(1, 2) : null),
             onDiscard: () => Assert.Fail("discarded after the switch"));
 
-        Assert.Equal(2, (await prepared.SwitchKeepingLeasesAsync(null, Token)).Kept.KeyCount);
-        await Assert.ThrowsAsync<InvalidOperationException>(async () => await prepared.SwitchAsync(null, Token));
+        Assert.Equal(2, (await prepared.SwitchAsync(null, Token)).Kept.KeyCount);
+        await Assert.ThrowsAsync<InvalidOperationException>(async () => await prepared.SwitchExactAsync(null, Token));
     }
 
     [Fact]

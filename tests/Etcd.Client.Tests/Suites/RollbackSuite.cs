@@ -153,7 +153,7 @@ public abstract class RollbackSuite : ClientSuite
     }
 
     [Fact]
-    public async Task A_leased_key_is_restored_only_if_its_lease_is_alive()
+    public async Task An_exact_rollback_restores_a_leased_key_only_if_its_lease_is_alive()
     {
         EtcdClient client = NewClient();
         EtcdLeaseId living = (await client.Leases.GrantAsync(TimeSpan.FromMinutes(5), cancellationToken: Token)).Id;
@@ -163,7 +163,8 @@ public abstract class RollbackSuite : ClientSuite
         await client.Leases.RevokeAsync(ended, cancellationToken: Token);
         await client.Kv.PutAsync(Prefix + "living", "b", cancellationToken: Token);
 
-        EtcdRollbackResult result = await client.RollbackAsync(EtcdRange.Prefix(Prefix), EtcdPointInTime.AtRevision(then), cancellationToken: Token);
+        var exact = new EtcdRollbackOptions { KeepLeases = false };
+        EtcdRollbackResult result = await client.RollbackAsync(EtcdRange.Prefix(Prefix), EtcdPointInTime.AtRevision(then), exact, Token);
         Assert.Equal(["ended"], result.LeftOut.Select(Name));
         Assert.Equal(["living"], result.Restored.Select(Name));
         Assert.Equal(living, (await client.Kv.GetAsync(Prefix + "living", cancellationToken: Token))!.Lease);
@@ -187,7 +188,7 @@ public abstract class RollbackSuite : ClientSuite
 
         var report = new AtFirst(() => Task.Run(() => client.Leases.RevokeAsync(lease, cancellationToken: Token).AsTask()).GetAwaiter().GetResult());
         EtcdRollbackResult result = await client.RollbackAsync(
-            EtcdRange.Prefix(Prefix), EtcdPointInTime.AtRevision(then), new EtcdRollbackOptions { Progress = report }, Token);
+            EtcdRange.Prefix(Prefix), EtcdPointInTime.AtRevision(then), new EtcdRollbackOptions { KeepLeases = false, Progress = report }, Token);
 
         Assert.Empty(await ContentAsync(client, 0));
         Assert.Equal(400, result.Restored.Count + result.LeftOut.Count);
@@ -210,7 +211,6 @@ public abstract class RollbackSuite : ClientSuite
         EtcdLock? second = null;
         var options = new EtcdRollbackOptions
         {
-            KeepLeases = true,
             Exclude = [EtcdRange.Single(Prefix + "busy")],
             BeforeFirstWrite = _ => Task.Run(async () =>
             {

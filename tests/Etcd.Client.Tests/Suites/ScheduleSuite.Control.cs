@@ -70,7 +70,7 @@ public abstract partial class ScheduleSuite
         await SetTimeAsync(Noon);
         await EndedAsync(0);
 
-        await Client.RollbackAsync(EtcdRange.Prefix(Keys), EtcdPointInTime.AtRevision(before), new() { KeepLeases = true }, Token);
+        await Client.RollbackAsync(EtcdRange.Prefix(Keys), EtcdPointInTime.AtRevision(before), null, Token);
 
         await StatusAsync(static status => status is { History: [{ Result: EtcdRunResult.Succeeded }], LastRun: not null });
         Assert.Equal([0], Hours);

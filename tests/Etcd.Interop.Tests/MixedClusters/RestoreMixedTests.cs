@@ -72,6 +72,6 @@ public sealed class RestoreMixedTests
 
         await using EtcdSnapshotStream snapshot = await foreign.Maintenance.SnapshotAsync(cancellationToken: Token);
         await using EtcdPreparedRestore prepared = await client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        Assert.Equal(1, (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Kept.KeyCount);
+        Assert.Equal(1, (await prepared.SwitchAsync(cancellationToken: Token)).Kept.KeyCount);
     }
 }

@@ -21,7 +21,7 @@ public sealed class EtcdSnapshotTests
 
         await using EtcdSnapshotStream snapshot = await from.Maintenance.SnapshotAsync(cancellationToken: Token);
         await using EtcdPreparedRestore prepared = await to.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        EtcdRestoreResult restored = await prepared.SwitchAsync(cancellationToken: Token);
+        EtcdRestoreResult restored = await prepared.SwitchExactAsync(cancellationToken: Token);
 
         StateDescription there = await StateDescription.OfAsync(etcd.ClientUrl, Token);
         StateDescription here = await StateDescription.OfAsync(ours.ClientUrl, Token);

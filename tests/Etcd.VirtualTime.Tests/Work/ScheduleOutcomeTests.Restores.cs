@@ -23,7 +23,7 @@ public sealed partial class ScheduleOutcomeTests
         await second.StopAsync();
 
         IReadOnlyList<EtcdKey> kept = how == "rollback"
-            ? (await Client.RollbackAsync(EtcdRange.All, EtcdPointInTime.AtRevision(before), null, Token)).KeptSchedules
+            ? (await Client.RollbackAsync(EtcdRange.All, EtcdPointInTime.AtRevision(before), new() { KeepLeases = false }, Token)).KeptSchedules
             : (await RestoreBySdkAsync(backup, isExact: how != "restore")).KeptSchedules;
 
         Assert.Equal($"schedules/{Name}/", Assert.Single(kept).ToString());
@@ -89,7 +89,7 @@ public sealed partial class ScheduleOutcomeTests
             EtcdPreparedRestore prepared = await Client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
             using var interruption = new CancellationTokenSource();
             World.After(delay, interruption.Cancel);
-            Task call = prepared.SwitchKeepingLeasesAsync(cancellationToken: interruption.Token).AsTask();
+            Task call = prepared.SwitchAsync(cancellationToken: interruption.Token).AsTask();
             await PassAsync(1);
             await prepared.DisposeAsync();
 
@@ -129,7 +129,7 @@ public sealed partial class ScheduleOutcomeTests
         await JoinAsync("b");
         await PassNightsAsync(0, nights);
 
-        await Client.RollbackAsync(EtcdRange.Prefix("schedules/"), EtcdPointInTime.AtRevision(before), new() { KeepLeases = true }, Token);
+        await Client.RollbackAsync(EtcdRange.Prefix("schedules/"), EtcdPointInTime.AtRevision(before), null, Token);
         await PassAsync(5);
 
         Assert.Equal(1 + nights, _runs.Count);
@@ -208,6 +208,6 @@ public sealed partial class ScheduleOutcomeTests
         await using EtcdClient client = Clock.NewClient(Url);
         using var snapshot = new MemoryStream(backup);
         await using EtcdPreparedRestore prepared = await client.Maintenance.PrepareRestoreAsync(snapshot, cancellationToken: Token);
-        return await (isExact ? prepared.SwitchAsync(cancellationToken: Token) : prepared.SwitchKeepingLeasesAsync(cancellationToken: Token));
+        return await (isExact ? prepared.SwitchExactAsync(cancellationToken: Token) : prepared.SwitchAsync(cancellationToken: Token));
     }
 }

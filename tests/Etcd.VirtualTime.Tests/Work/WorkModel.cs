@@ -300,7 +300,7 @@ internal sealed class WorkModel : IAsyncDisposable
         bool hasWitness = !isBare || (_random.Next(4) > 0 && await HasWitnessAsync());
         long restored = isBare
             ? await BareRestore.SwitchAsync(_operator, prepared, Token)
-            : (await prepared.SwitchKeepingLeasesAsync(cancellationToken: Token)).Revision;
+            : (await prepared.SwitchAsync(cancellationToken: Token)).Revision;
         _ledger.Count(isBare ? "bare restores" : "restores by the SDK");
         _jobs.Rewound(revision, restored, new[] { time, saved.NextRun!.Value }.Min(), _clock.GetUtcNow().AddSeconds(SkewSecondsMax), hasWitness);
         _skips.Note(Cause.Absence, time);
@@ -315,7 +315,7 @@ internal sealed class WorkModel : IAsyncDisposable
     {
         if (_snapshot is var (_, revision, time, _) && revision > _compacted)
         {
-            await _operator.RollbackAsync(EtcdRange.Prefix("schedules/job/"), EtcdPointInTime.AtRevision(revision), new() { KeepLeases = true }, Token);
+            await _operator.RollbackAsync(EtcdRange.Prefix("schedules/job/"), EtcdPointInTime.AtRevision(revision), null, Token);
             _skips.Note(Cause.Absence, time);
             _ledger.Count("rollbacks");
         }

@@ -125,13 +125,13 @@ public sealed class WorkStoreTests : WorkSuite
         await UntilAsync(() => instance.Owned.Count == 2);
         EtcdPartition old = instance.Owned[0];
 
-        await RestoreAsync(prepared => prepared.SwitchKeepingLeasesAsync(cancellationToken: Token));
+        await RestoreAsync(prepared => prepared.SwitchAsync(cancellationToken: Token));
         // It has read the keys again once it notices this.
         await Client.Kv.DeleteAsync($"partitions/{Name}/2/owners/1", Token);
         await UntilAsync(() => instance.CountLogged(Lost) == 1);
         Assert.True(await HoldsAsync(old) && !old.IsLost);
 
-        await RestoreAsync(prepared => prepared.SwitchAsync(cancellationToken: Token));
+        await RestoreAsync(prepared => prepared.SwitchExactAsync(cancellationToken: Token));
         await FiresAsync(old.LostToken);
         await UntilAsync(() => instance.Owned is [var first, _] && first.FencingRevision > old.FencingRevision);
 

@@ -164,7 +164,7 @@ internal sealed class RestoreCommand : ClientCommand
         cancellation.ThrowIfCancellationRequested();
         try
         {
-            return await (call.Get(_exact) ? prepared.SwitchAsync(options, cancellation) : prepared.SwitchKeepingLeasesAsync(options, cancellation));
+            return await (call.Get(_exact) ? prepared.SwitchExactAsync(options, cancellation) : prepared.SwitchAsync(options, cancellation));
         }
         catch (Exception e) when (e is OperationCanceledException or EtcdException { OutcomeUnknown: true })
         {
