@@ -77,9 +77,6 @@ internal static partial class ClientLog
     [LoggerMessage(61, LogLevel.Warning, "Lease {Lease} lost the lock or candidacy that it created at revision {Revision}: {Reason}")]
     public static partial void KeyLost(ILogger log, EtcdLeaseId lease, long revision, string reason);
 
-    [LoggerMessage(62, LogLevel.Warning, "A lock was not acquired within {Timeout} because etcd is unavailable, not because it is held: {Reason}")]
-    public static partial void LockUnavailable(ILogger log, TimeSpan timeout, string reason);
-
     [LoggerMessage(63, LogLevel.Warning, "The waiters of a lock cannot read its line, and keep trying: {Reason}")]
     public static partial void LineUnreadable(ILogger log, string reason);
 

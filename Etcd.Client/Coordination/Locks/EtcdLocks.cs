@@ -22,7 +22,6 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     private readonly TimeProvider _time;
     private readonly EtcdConnection? _connection;
     private readonly ILogger _log;
-    private readonly bool _throwsIfUnavailable;
     private readonly string? _serviceName;
     private bool _hasLoggedPlaceholder;
 
@@ -39,7 +38,6 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
         _retry = _connection?.Options.Retry ?? new EtcdRetryOptions();
         _time = _connection?.Time ?? TimeProvider.System;
         _log = _connection?.Log ?? NullLogger.Instance;
-        _throwsIfUnavailable = options?.ThrowIfUnavailable ?? false;
         _serviceName = options?.ServiceName;
         _sessions = new SharedSession(client.Leases, timeToLive);
     }
@@ -114,7 +112,7 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     private string OneLevel(string name) => WorkNames.Escape(Expand(name));
 
     private ValueTask<EtcdLock?> TakeAsync(Func<EtcdSession, LockCalls.Take> lockIn, TimeSpan timeout, CancellationToken cancellation) =>
-        LockCalls.RunAsync(_connection, limit => TakeInAnySessionAsync(lockIn, limit), timeout, _throwsIfUnavailable, cancellation);
+        LockCalls.RunAsync(_connection, limit => TakeInAnySessionAsync(lockIn, limit), timeout, cancellation);
 
     private async ValueTask<EtcdLock?> TakeInAnySessionAsync(Func<EtcdSession, LockCalls.Take> lockIn, LockTimeout timeout)
     {

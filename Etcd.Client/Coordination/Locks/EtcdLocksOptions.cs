@@ -10,12 +10,6 @@ public sealed class EtcdLocksOptions
     public TimeSpan TimeToLive { get; set; } = TimeSpan.FromSeconds(15);
 
     /// <summary>
-    /// Whether a timeout during an outage throws <see cref="EtcdUnavailableException"/>, so that null always means that the lock is held. By default,
-    /// it returns null and logs a warning.
-    /// </summary>
-    public bool ThrowIfUnavailable { get; set; }
-
-    /// <summary>
     /// The value of <c>[service]</c> in a lock's name. A host builder's <c>AddEtcdClient</c> sets it to the service's name. If it
     /// is not set, such names are taken literally, and a warning is logged.
     /// </summary>

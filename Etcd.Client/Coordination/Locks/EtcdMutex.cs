@@ -51,7 +51,8 @@ public sealed class EtcdMutex
     /// <summary>Takes the lock if it becomes free within the timeout.</summary>
     /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is not to wait.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The lock; null if another holder kept it, or if the cluster was unavailable, which is logged.</returns>
+    /// <returns>The lock; null if another holder kept it.</returns>
+    /// <exception cref="EtcdUnavailableException">The cluster was unavailable, so it is unknown whether the lock is free.</exception>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         LockCalls.TakeAsync(_session, TakeAsync, timeout, cancellationToken);

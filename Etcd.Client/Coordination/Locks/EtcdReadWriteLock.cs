@@ -39,7 +39,8 @@ public sealed class EtcdReadWriteLock
         (await Readers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock for reading if that is possible within the timeout. The default is not to wait.</summary>
-    /// <returns>The lock; null if a writer kept it, or if the cluster was unavailable, which is logged.</returns>
+    /// <returns>The lock; null if a writer kept it.</returns>
+    /// <exception cref="EtcdUnavailableException">The cluster was unavailable, so it is unknown whether the lock is free.</exception>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryReadLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Readers.TakeAsync(timeout, cancellationToken);
@@ -50,7 +51,8 @@ public sealed class EtcdReadWriteLock
         (await Writers.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes the lock for writing if that is possible within the timeout. The default is not to wait.</summary>
-    /// <returns>The lock; null if another holder kept it, or if the cluster was unavailable, which is logged.</returns>
+    /// <returns>The lock; null if another holder kept it.</returns>
+    /// <exception cref="EtcdUnavailableException">The cluster was unavailable, so it is unknown whether the lock is free.</exception>
     /// <exception cref="EtcdSessionLostException">The session was lost before the lock was taken.</exception>
     public ValueTask<EtcdLock?> TryWriteLockAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Writers.TakeAsync(timeout, cancellationToken);

@@ -38,7 +38,8 @@ public sealed class EtcdSemaphore
         (await Slots.TakeAsync(Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false))!;
 
     /// <summary>Takes a slot if one becomes free within the timeout. The default is not to wait.</summary>
-    /// <returns>The slot; null if all slots stayed taken, or if the cluster was unavailable, which is logged.</returns>
+    /// <returns>The slot; null if all slots stayed taken.</returns>
+    /// <exception cref="EtcdUnavailableException">The cluster was unavailable, so it is unknown whether a slot is free.</exception>
     /// <exception cref="EtcdSessionLostException">The session was lost before a slot was taken.</exception>
     public ValueTask<EtcdLock?> TryAcquireAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         Slots.TakeAsync(timeout, cancellationToken);

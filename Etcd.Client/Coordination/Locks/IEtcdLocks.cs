@@ -5,9 +5,10 @@ namespace Etcd.Client;
 /// an outage, the next lock gets a new one. Safe for concurrent use.
 /// </summary>
 /// <remarks>
-/// Waiting survives outages: the methods throw only for permanent failures, such as a missing permission. When a session
-/// expires, the <see cref="EtcdLock.LostToken"/> of each of its locks fires before another process can take the lock. No lock
-/// is reentrant: a second caller waits, even in the same process.
+/// Waiting survives outages: the methods throw only for permanent failures, such as a missing permission, or if their timeout
+/// passes in an outage. Null always means that somebody else was ahead. When a session expires, the
+/// <see cref="EtcdLock.LostToken"/> of each of its locks fires before another process can take the lock. No lock is reentrant: a
+/// second caller waits, even in the same process.
 /// </remarks>
 /// <example>
 /// <code>
@@ -32,19 +33,12 @@ public interface IEtcdLocks
 
     /// <summary>Takes a lock if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="timeout">
-    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
-    /// </param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>
-    /// The lock; null if another holder kept it, or if the cluster was unavailable, which is logged (see
-    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
-    /// </returns>
+    /// <returns>The lock; null if another holder kept it.</returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">The timeout is negative and not infinite.</exception>
-    /// <exception cref="EtcdUnavailableException">
-    /// The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.
-    /// </exception>
+    /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, so it is unknown whether anybody else is ahead.</exception>
     /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock?> TryAcquireAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
@@ -58,14 +52,9 @@ public interface IEtcdLocks
 
     /// <summary>Takes a read lock, like <see cref="AcquireReadAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name.</param>
-    /// <param name="timeout">
-    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
-    /// </param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>
-    /// The lock; null if another holder kept it, or if the cluster was unavailable, which is logged (see
-    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
-    /// </returns>
+    /// <returns>The lock; null if another holder kept it.</returns>
     /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireReadAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
@@ -78,14 +67,9 @@ public interface IEtcdLocks
 
     /// <summary>Takes a write lock, like <see cref="AcquireWriteAsync"/>, if that is possible within the timeout.</summary>
     /// <param name="name">The lock's name, as for <see cref="AcquireReadAsync"/>.</param>
-    /// <param name="timeout">
-    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
-    /// </param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>
-    /// The lock; null if another holder kept it, or if the cluster was unavailable, which is logged (see
-    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
-    /// </returns>
+    /// <returns>The lock; null if another holder kept it.</returns>
     /// <inheritdoc cref="TryAcquireAsync" path="/exception"/>
     ValueTask<EtcdLock?> TryAcquireWriteAsync(string name, TimeSpan timeout = default, CancellationToken cancellationToken = default);
 
@@ -103,19 +87,12 @@ public interface IEtcdLocks
     /// <summary>Takes a slot of a semaphore if one becomes free within the timeout.</summary>
     /// <param name="name">The semaphore's name.</param>
     /// <param name="places">How many can hold a slot at a time. All users of the semaphore must pass the same number.</param>
-    /// <param name="timeout">
-    /// How long to wait for a holder. Requests may take two seconds longer. The default is to ask once, which throws in an outage.
-    /// </param>
+    /// <param name="timeout">How long to wait for a holder. Requests may take two seconds longer. The default is to ask once.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>
-    /// The slot; null if all stayed taken, or if the cluster was unavailable, which is logged (see
-    /// <see cref="EtcdLocksOptions.ThrowIfUnavailable"/>).
-    /// </returns>
+    /// <returns>The slot; null if all stayed taken.</returns>
     /// <exception cref="ArgumentException">The name is null or empty.</exception>
     /// <exception cref="ArgumentOutOfRangeException">There is less than one slot, or the timeout is negative and not infinite.</exception>
-    /// <exception cref="EtcdUnavailableException">
-    /// The timeout passed in an outage, and <see cref="EtcdLocksOptions.ThrowIfUnavailable"/> is set.
-    /// </exception>
+    /// <exception cref="EtcdUnavailableException">The timeout passed in an outage, so it is unknown whether anybody else is ahead.</exception>
     /// <exception cref="EtcdException">A request failed permanently. With a zero timeout, transient failures are thrown too.</exception>
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     ValueTask<EtcdLock?> TryAcquireSemaphoreAsync(

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
 using Grpc.Core;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Etcd.Client;
 
@@ -15,7 +14,7 @@ internal static class LockCalls
 
     /// <exception cref="EtcdSessionLostException">The session is lost.</exception>
     public static ValueTask<EtcdLock?> TakeAsync(EtcdSession session, Take take, TimeSpan timeout, CancellationToken cancellation) =>
-        RunAsync(session.Connection, limit => TakeAsync(session, take, limit), timeout, throwsIfUnavailable: false, cancellation);
+        RunAsync(session.Connection, limit => TakeAsync(session, take, limit), timeout, cancellation);
 
     /// <exception cref="EtcdSessionLostException">The session is lost.</exception>
     public static ValueTask<EtcdLock?> TakeAsync(EtcdSession session, Take take, LockTimeout limit) =>
@@ -43,9 +42,10 @@ internal static class LockCalls
         }
     }
 
-    /// <returns>The lock. Null if somebody else had it, or after an outage that was logged.</returns>
+    /// <returns>The lock. Null if somebody else had it.</returns>
+    /// <exception cref="EtcdUnavailableException">The timeout passed, and it is unknown whether the lock is free.</exception>
     public static async ValueTask<EtcdLock?> RunAsync(
-        EtcdConnection? connection, Func<LockTimeout, ValueTask<EtcdLock?>> take, TimeSpan timeout, bool throwsIfUnavailable, CancellationToken cancellation)
+        EtcdConnection? connection, Func<LockTimeout, ValueTask<EtcdLock?>> take, TimeSpan timeout, CancellationToken cancellation)
     {
         if (timeout < TimeSpan.Zero && timeout != Timeout.InfiniteTimeSpan)
             throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "The timeout must not be negative, unless it is infinite.");
@@ -79,13 +79,7 @@ internal static class LockCalls
             Telemetry.LockAwaited(started, isTaken: taken is not null);
         }
 
-        if (throwsIfUnavailable)
-        {
-            string message = $"The lock was not acquired within {timeout}: {outage.Message}";
-            throw new EtcdUnavailableException(Failure.Of(outage) with { Code = StatusCode.Unavailable, Message = message, OutcomeUnknown = false });
-        }
-
-        ClientLog.LockUnavailable(connection?.Log ?? NullLogger.Instance, timeout, outage.Message);
-        return null;
+        string message = $"The lock was not acquired within {timeout}: {outage.Message}";
+        throw new EtcdUnavailableException(Failure.Of(outage) with { Code = StatusCode.Unavailable, Message = message, OutcomeUnknown = false });
     }
 }

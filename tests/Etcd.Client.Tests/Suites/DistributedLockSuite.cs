@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Etcd.DistributedLock;
+using Etcd.TestKit.Network;
 using Medallion.Threading;
 
 namespace Etcd.Client.Tests.Suites;
@@ -13,6 +14,28 @@ public abstract class DistributedLockSuite : ClientSuite
     private const string Name = "report";
 
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+
+    [Fact]
+    public async Task An_outage_is_not_reported_as_a_held_lock()
+    {
+        var time = new FakeTimeProvider();
+        FaultProxy proxy = NewProxy();
+        await proxy.RefuseAsync();
+        var provider = new EtcdDistributedSynchronizationProvider(Keep(new EtcdLocks(NewClient(proxy.Url, o => o.TimeProvider = time))));
+
+        Task[] calls =
+        [
+            provider.TryAcquireLockAsync(Name, Moment, Token).AsTask(),
+            provider.TryAcquireReadLockAsync(Name, Moment, Token).AsTask(),
+            provider.TryAcquireWriteLockAsync(Name, Moment, Token).AsTask(),
+            provider.TryAcquireSemaphoreAsync(Name, 1, Moment, Token).AsTask(),
+            provider.AcquireLockAsync(Name, Moment, Token).AsTask(),
+        ];
+        await time.AdvanceUntilAsync(TimeSpan.FromSeconds(1), () => calls.All(static call => call.IsCompleted));
+
+        foreach (Task call in calls)
+            await Assert.ThrowsAsync<EtcdUnavailableException>(() => call);
+    }
 
     [Fact]
     public void A_lock_is_taken_once_and_again_after_its_release()

@@ -71,15 +71,28 @@ public abstract class HandoffSuite : CoordinationSuite
             for (int i = 0; i < 8; i++)
             {
                 TimeSpan timeout = i == impatient ? TimeSpan.FromMilliseconds(random.Next(1, 20)) : Timeout.InfiniteTimeSpan;
-                await using EtcdLock? held = await (places == 1
-                    ? new EtcdMutex(session, Name).TryLockAsync(timeout, Token)
-                    : new EtcdSemaphore(session, Name, places).TryAcquireAsync(timeout, Token));
+                await using EtcdLock? held = await TryAsync(session, timeout);
                 if (held is null)
                     continue;
                 EtcdRangeResult line = await Client.Kv.GetRangeAsync(EtcdRange.Prefix(Name), cancellationToken: Token);
                 Assert.Contains(held.FencingRevision, line.Items.Select(key => key.CreateRevision).Order().Take(places));
                 if (Interlocked.Increment(ref turns) % 20 == 0)
                     proxy.Cut();
+            }
+        }
+
+        async Task<EtcdLock?> TryAsync(EtcdSession session, TimeSpan timeout)
+        {
+            try
+            {
+                return await (places == 1
+                    ? new EtcdMutex(session, Name).TryLockAsync(timeout, Token)
+                    : new EtcdSemaphore(session, Name, places).TryAcquireAsync(timeout, Token));
+            }
+            catch (EtcdUnavailableException) when (timeout != Timeout.InfiniteTimeSpan)
+            {
+                // The time ran out while the connection was cut.
+                return null;
             }
         }
     }

@@ -196,7 +196,7 @@ public abstract class LockSuite : CoordinationSuite
         await UntilKeysAsync(Name + "/", 1);
 
         await time.AdvanceUntilAsync(Step, () => trying.IsCompleted);
-        Assert.Null(await trying);
+        await Assert.ThrowsAsync<EtcdUnavailableException>(() => trying);
         proxy.Release();
 
         await UntilKeysAsync(Name + "/", 0, time);
@@ -216,7 +216,7 @@ public abstract class LockSuite : CoordinationSuite
         Task<EtcdLock?> trying = new EtcdMutex(session, Name).TryLockAsync(TimeSpan.FromMilliseconds(300), Token).AsTask();
         await UntilKeysAsync(Name + "/", 1);
         await time.AdvanceUntilAsync(Step, () => trying.IsCompleted);
-        Assert.Null(await trying);
+        await Assert.ThrowsAsync<EtcdUnavailableException>(() => trying);
         proxy.Release();
         await UntilKeysAsync(Name + "/", 0, time);
 

@@ -167,15 +167,13 @@ public abstract class NamedLockSuite : CoordinationSuite
         await FiresAsync(other.LostToken);
         await one.DisposeAsync();
         Task<EtcdLock> next = locks.AcquireAsync(Name, Token).AsTask();
-        EtcdLock? none = null;
         Task<EtcdLock?> trying = locks.TryAcquireAsync("third", TimeSpan.FromSeconds(20), Token).AsTask();
         await time.AdvanceUntilAsync(TimeSpan.FromSeconds(1), () => trying.IsCompleted);
-        none = await trying;
+        await Assert.ThrowsAsync<EtcdUnavailableException>(() => trying);
         Assert.False(next.IsCompleted);
         proxy.Accept();
         await time.AdvanceUntilAsync(TimeSpan.FromMilliseconds(20), () => next.IsCompleted);
 
-        Assert.Null(none);
         await using EtcdLock again = await next;
         Assert.False(again.IsLost);
         Assert.True(again.FencingRevision > one.FencingRevision);

@@ -126,31 +126,25 @@ public sealed class UserCodeTests : ClientSuite
         Assert.Equal("bug", (await LoggedAsync(43)).Exception!.Message);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_timeout_in_an_outage_does_not_pass_for_a_held_lock(bool throws)
+    [Fact]
+    public async Task A_timeout_in_an_outage_does_not_pass_for_a_held_lock()
     {
-        const int Unavailable = 62;
         var timeout = TimeSpan.FromMilliseconds(200);
         VirtualPort port = NewPort();
-        EtcdLocks locks = NewLocks(port.Url, new EtcdLocksOptions { ThrowIfUnavailable = throws });
+        EtcdLocks locks = NewLocks(port.Url);
         await locks.AcquireAsync(Prefix, Token);
         Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token));
-        Assert.DoesNotContain(_logged.GetSnapshot(), static record => record.Id.Id == Unavailable);
 
         port.Hold(ProxyDirection.ToServer);
-        Exception? failure = await Record.ExceptionAsync(async () => Assert.Null(await locks.TryAcquireAsync(Prefix, timeout, Token)));
 
-        Assert.Equal(throws ? typeof(EtcdUnavailableException) : null, failure?.GetType());
-        Assert.Equal(!throws, _logged.GetSnapshot().Any(static record => record.Id.Id == Unavailable));
+        await Assert.ThrowsAsync<EtcdUnavailableException>(async () => await locks.TryAcquireAsync(Prefix, timeout, Token));
         port.Release();
     }
 
-    private EtcdLocks NewLocks(string url, EtcdLocksOptions? options = null)
+    private EtcdLocks NewLocks(string url)
     {
         ILoggerFactory logging = LoggerFactory.Create(builder => builder.AddProvider(new FakeLoggerProvider(_logged)));
-        return Keep(new EtcdLocks(Keep(new EtcdClient(new() { Endpoints = { url }, TimeProvider = Time }, logging)), options));
+        return Keep(new EtcdLocks(Keep(new EtcdClient(new() { Endpoints = { url }, TimeProvider = Time }, logging))));
     }
 
     private async Task<FakeLogRecord> LoggedAsync(int id)

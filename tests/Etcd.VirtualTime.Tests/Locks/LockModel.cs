@@ -1,6 +1,4 @@
 using Etcd.Client;
-using Etcd.TestKit;
-using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.VirtualTime.Tests.Locks;
 
@@ -11,7 +9,6 @@ namespace Etcd.VirtualTime.Tests.Locks;
 internal sealed class LockModel(World world, VirtualMember member)
 {
     private const int Rounds = 12;
-    private const int OutageLogged = 62;
 
     // At most: the session, a position, two attempts to create the key, and two reads.
     private const int RoundTripsMax = 8;
@@ -57,7 +54,7 @@ internal sealed class LockModel(World world, VirtualMember member)
         for (int round = 0; round < Rounds; round++)
         {
             var link = new Link(TimeSpan.FromMilliseconds(_random.Next(4) * 40), TimeSpan.FromMilliseconds(_random.Next(3) * 400));
-            await using var process = new Process(world, world.NewPort(member), link, throws: _random.Next(2) == 0);
+            await using var process = new Process(world, world.NewPort(member), link);
             await RunRoundAsync(process, others, $"lock{round}");
         }
     }
@@ -102,16 +99,15 @@ internal sealed class LockModel(World world, VirtualMember member)
 
     private sealed class Process : IAsyncDisposable
     {
-        private readonly FakeLogCollector _logged = new();
         private readonly World _world;
         private readonly VirtualPort _port;
         private readonly EtcdClient _client;
 
-        public Process(World world, VirtualPort port, Link link, bool throws)
+        public Process(World world, VirtualPort port, Link link)
         {
             (_world, _port, Link) = (world, port, link);
-            _client = new EtcdClient(new() { Endpoints = { port.Url }, TimeProvider = new VirtualProcess(world) { Link = link } }, _logged.Factory);
-            Locks = new EtcdLocks(_client, new() { ThrowIfUnavailable = throws });
+            _client = new EtcdClient(new EtcdClientOptions { Endpoints = { port.Url }, TimeProvider = new VirtualProcess(world) { Link = link } });
+            Locks = new EtcdLocks(_client);
         }
 
         public Link Link { get; }
@@ -130,8 +126,7 @@ internal sealed class LockModel(World world, VirtualMember member)
         {
             try
             {
-                EtcdLock? taken = await LockModel.TryAsync(Locks, kind, name, timeout);
-                return (taken, _logged.GetSnapshot().Any(static record => record.Id.Id == OutageLogged));
+                return (await LockModel.TryAsync(Locks, kind, name, timeout), false);
             }
             catch (EtcdUnavailableException)
             {

@@ -1,7 +1,5 @@
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
-using Etcd.TestKit;
-using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.VirtualTime.Tests.Locks;
 
@@ -32,30 +30,54 @@ public sealed class TryTimeoutTests : ClientSuite
     [InlineData(3.5, false)]
     public async Task A_stall_is_an_outage_only_beyond_two_seconds_after_the_timeout(double stallSeconds, bool isTaken)
     {
-        var logged = new FakeLogCollector();
         VirtualPort port = NewPort();
-        EtcdClient client = Keep(new EtcdClient(new() { Endpoints = { port.Url }, TimeProvider = Time }, logged.Factory));
+        EtcdClient client = Keep(new EtcdClient(new EtcdClientOptions { Endpoints = { port.Url }, TimeProvider = Time }));
         EtcdSession session = Keep(await client.Leases.CreateSessionAsync(TimeSpan.FromMinutes(1), Token));
         var second = TimeSpan.FromSeconds(1);
 
         port.Hold();
-        Task<EtcdLock?[]> trying = Task.WhenAll(
+        Task<EtcdLock?>[] tries =
+        [
             new EtcdMutex(session, "mutex").TryLockAsync(second, Token).AsTask(),
             new EtcdSemaphore(session, "semaphore", 1).TryAcquireAsync(second, Token).AsTask(),
             new EtcdReadWriteLock(session, "read").TryReadLockAsync(second, Token).AsTask(),
-            new EtcdReadWriteLock(session, "write").TryWriteLockAsync(second, Token).AsTask());
+            new EtcdReadWriteLock(session, "write").TryWriteLockAsync(second, Token).AsTask(),
+        ];
         await World.PassAsync(TimeSpan.FromSeconds(stallSeconds));
         port.Release();
 
-        Assert.All(await trying, held => Assert.Equal(isTaken, held is not null));
-        Assert.Equal(isTaken ? 0 : 4, logged.Warnings.Count(static line => line.Contains("not because it is held", StringComparison.Ordinal)));
+        foreach (Task<EtcdLock?> trying in tries)
+        {
+            if (isTaken)
+                Assert.NotNull(await trying);
+            else
+                await Assert.ThrowsAsync<EtcdUnavailableException>(() => trying);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_try_for_a_free_lock_of_each_kind_throws_in_an_outage(bool hasSession)
+    {
+        foreach (LockModel.Kind kind in Enum.GetValues<LockModel.Kind>())
+        {
+            VirtualPort port = NewPort();
+            EtcdLocks locks = Keep(new EtcdLocks(NewClient(port.Url)));
+            if (hasSession)
+                await locks.AcquireAsync($"beside/{kind}", Token);
+            port.Close();
+
+            await Assert.ThrowsAsync<EtcdUnavailableException>(async () => await LockModel.TryAsync(locks, kind, "free", TimeSpan.FromSeconds(3)));
+            port.Open();
+        }
     }
 
     [Fact]
     public async Task Of_two_callers_in_a_slow_process_one_gets_the_lock()
     {
         var process = new VirtualProcess(World) { Link = new(TimeSpan.FromMilliseconds(75), TimeSpan.FromMilliseconds(700)) };
-        EtcdLocks locks = Keep(new EtcdLocks(Keep(process.NewClient(Url)), new() { ThrowIfUnavailable = true }));
+        EtcdLocks locks = Keep(new EtcdLocks(Keep(process.NewClient(Url))));
 
         EtcdLock?[] taken = await Task.WhenAll(locks.TryAcquireAsync("a", Short, Token).AsTask(), locks.TryAcquireAsync("a", Short, Token).AsTask());
 
