@@ -80,7 +80,8 @@ internal static class ErrorMapper
             Advice = advice,
             IsTransient = error.Code == StatusCode.Unavailable || advice is RetryAdvice.Always or RetryAdvice.IfRepeatable or RetryAdvice.Elsewhere
                 || error.Id is EtcdErrorId.TooManyRequests or EtcdErrorId.AuthOldRevision,
-            OutcomeUnknown = changes && advice == RetryAdvice.IfRepeatable,
+            // etcd applies a committed write that exceeds its quota, and then returns NOSPACE all the same (quotaApplierV3).
+            OutcomeUnknown = changes && (advice == RetryAdvice.IfRepeatable || error.Id == EtcdErrorId.NoSpace),
         });
     }
 
@@ -138,7 +139,9 @@ internal static class ErrorMapper
         }
 
         bool hasDelay = int.TryParse(trailers.GetValue(LimitTrailer.RetryAfterKey), NumberStyles.None, CultureInfo.InvariantCulture, out int milliseconds);
-        return Make(Naming(failure, limit) with { RetryAfter = hasDelay ? TimeSpan.FromMilliseconds(milliseconds) : null });
+        TimeSpan? retryAfter = hasDelay ? TimeSpan.FromMilliseconds(milliseconds) : null;
+        // Only this project's server names a limit, and only for a request that it has not applied.
+        return Make(Naming(failure, limit) with { RetryAfter = retryAfter, OutcomeUnknown = false });
     }
 
     private static Failure Naming(EtcdException failure, string? limit) => Failure.Of(failure) with

@@ -13,13 +13,13 @@ namespace Etcd.Client;
 /// {
 ///     await client.Kv.PutAsync("greeting", "hello");
 /// }
-/// catch (EtcdException e) when (e.ErrorId == EtcdErrorId.NoSpace)
-/// {
-///     // Ask an administrator to raise the quota.
-/// }
 /// catch (EtcdException e) when (e.OutcomeUnknown)
 /// {
 ///     // The put may have been carried out: read the key before retrying.
+/// }
+/// catch (EtcdException e) when (e.ErrorId == EtcdErrorId.NoSpace)
+/// {
+///     // Ask an administrator to raise the quota.
 /// }
 /// </code>
 /// </example>
@@ -70,6 +70,7 @@ public class EtcdException : Exception
 
     /// <summary>
     /// Whether a write may have been carried out despite the failure. False for reads, and for writes that certainly had no effect.
+    /// True for a write that the original etcd fails with <c>NoSpace</c>, because it applies some of those.
     /// </summary>
     public bool OutcomeUnknown { get; }
 
@@ -89,6 +90,9 @@ public class EtcdException : Exception
     internal string MessageWithoutKeys { get => field ?? Message; private init; }
 
     internal RetryAdvice Advice { get; }
+
+    /// <summary>Whether the outcome is unknown, and repeating an idempotent write can settle it. A full store would refuse every repeat.</summary>
+    internal bool IsSettledByRepeating => OutcomeUnknown && ErrorId != EtcdErrorId.NoSpace;
 
     /// <summary>The value of the <see cref="WriteTrailer"/>; null if the failure has none.</summary>
     internal string? Trailer => (InnerException as RpcException)?.Trailers.GetValue(WriteTrailer.Key);

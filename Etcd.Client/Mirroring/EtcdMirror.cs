@@ -135,7 +135,7 @@ public sealed class EtcdMirror
             catch (EtcdException e)
             {
                 _hasUnconfirmedWrite = e.OutcomeUnknown;
-                if (!_hasUnconfirmedWrite)
+                if (!e.IsSettledByRepeating)
                     throw;
 
                 // Idempotent, so a retry is safe.
@@ -153,7 +153,7 @@ public sealed class EtcdMirror
                 _written = (await _destination.Kv.PutAsync(_fence, default, null, cancellation).ConfigureAwait(false)).Revision;
                 _hasUnconfirmedWrite = false;
             }
-            catch (EtcdException e) when (e.OutcomeUnknown)
+            catch (EtcdException e) when (e.IsSettledByRepeating)
             {
                 // If it lands late, the next write is refused and then retried.
             }

@@ -154,7 +154,7 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
             foreach (EtcdRollbackChange[] half in Halves(part))
                 await DryRunAsync(half).ConfigureAwait(false);
         }
-        catch (EtcdException e) when (e.OutcomeUnknown && tries < TriesMax)
+        catch (EtcdException e) when (e.IsSettledByRepeating && tries < TriesMax)
         {
             // A dry run changes nothing, so it can be repeated.
             await DryRunAsync(part, tries + 1).ConfigureAwait(false);

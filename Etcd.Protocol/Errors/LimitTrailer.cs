@@ -9,6 +9,9 @@ internal static class LimitTrailer
     /// <summary>The milliseconds to wait before a retry, under gRPC's own name (gRFC A6). Absent if the member cannot tell.</summary>
     public const string RetryAfterKey = "grpc-retry-pushback-ms";
 
+    /// <summary>The limit's name if the NOSPACE alarm has rejected the call.</summary>
+    public const string Alarm = "alarm";
+
     private const string Infix = "; " + Key + ": ";
 
     /// <summary>Names the limit in the cancel reason of a watch, which has no trailers.</summary>

@@ -190,7 +190,7 @@ internal sealed partial class StateMachine : IStateMachine
         if (!fits)
             _quota.RequireFit();
 
-        return fits || outcome is not { Error: null } ? outcome : ApplyOutcome.BeyondQuota(outcome, command.Retryable is not null);
+        return fits || outcome is not { Error: null } ? outcome : ApplyOutcome.BeyondQuota(outcome);
     }
 
     private long RetryBytes => Math.Clamp(_store.Budget.QueueBytes, 2 * Limits.RememberedResponseBytesMax, Limits.RememberedResponsesBytesMax);

@@ -3,7 +3,7 @@ using Etcd.Protocol.Errors;
 namespace Etcd.Server.Commands;
 
 /// <summary>
-/// The outcome of one committed command. It is the same on every member, except for <see cref="BeyondQuota"/> and for returned keys, which
+/// The outcome of one committed command. It is the same on every member, except for <see cref="IsBeyondQuota"/> and for returned keys, which
 /// are included only where a client may ask for them.
 /// </summary>
 internal sealed class ApplyOutcome
@@ -31,14 +31,12 @@ internal sealed class ApplyOutcome
     }
 
     /// <summary>
-    /// Creates the outcome of a command that was applied although this member has run out of space: its client gets an error, and
-    /// the member must raise its alarm. Members may differ in which commands this affects, but not in what they apply.
+    /// Creates the outcome of a command that was applied although this member has run out of space, so that it must raise its alarm.
+    /// Members may differ in which commands this affects, but not in what they apply. The client gets the normal response: etcd's
+    /// error in its place would suggest that nothing was written.
     /// </summary>
     /// <param name="applied">The command's successful outcome.</param>
-    /// <param name="isRetryable">A retryable write keeps its response, because its attempts must get the same result on all members.</param>
-    public static ApplyOutcome BeyondQuota(ApplyOutcome applied, bool isRetryable) => isRetryable
-        ? new(applied.Revision, applied.Body) { IsBeyondQuota = true }
-        : new(EtcdErrors.NoSpace, applied.Revision) { IsBeyondQuota = true };
+    public static ApplyOutcome BeyondQuota(ApplyOutcome applied) => new(applied.Revision, applied.Body) { IsBeyondQuota = true };
 
     /// <summary>
     /// Creates the outcome of a command that was applied, but whose response is not available. etcd's clients get a timeout, which

@@ -32,8 +32,8 @@ internal sealed class NoSpaceAlarm(MemberNode node, RaisedAlarm alarm, ICompleti
     }
 
     /// <summary>
-    /// For the apply step, which may neither propose nor wait: raises the alarm soon, then delivers a response, so that a client that
-    /// receives the error finds the alarm in the list.
+    /// For the apply step, which may neither propose nor wait: raises the alarm soon, then delivers a response, so that the client
+    /// whose write has exceeded the quota finds the alarm in the list.
     /// </summary>
     /// <param name="pendingCompletion">The response; null if there is none.</param>
     public void RaiseSoon(IPendingCompletion? pendingCompletion) => completionScheduler.Post(new Raising(this, pendingCompletion));
@@ -46,7 +46,7 @@ internal sealed class NoSpaceAlarm(MemberNode node, RaisedAlarm alarm, ICompleti
         }
         catch (EtcdErrorException)
         {
-            // The waiting requests fail with NoSpace in any case.
+            // The responses to the waiting requests do not depend on the alarm.
         }
 
         lock (_gate)

@@ -205,7 +205,7 @@ internal sealed class WaitQueueKey(EtcdSession session, EtcdKey key, LocalLocks.
             {
                 return await session.Client.Kv.CommitAsync(transaction, null, cancellation).ConfigureAwait(false);
             }
-            catch (EtcdException e) when (e.OutcomeUnknown)
+            catch (EtcdException e) when (e.IsSettledByRepeating)
             {
                 cancellation.ThrowIfCancellationRequested();
             }
@@ -254,11 +254,11 @@ internal sealed class WaitQueueKey(EtcdSession session, EtcdKey key, LocalLocks.
             {
                 return await session.Client.Kv.CommitAsync(create, null, cancellation).ConfigureAwait(false);
             }
-            catch (EtcdException e) when (e.OutcomeUnknown)
+            catch (EtcdException e) when (e.IsSettledByRepeating)
             {
                 _wasUnknown = _mayArriveLate = true;
             }
-            catch (Exception e) when (e is not EtcdException)
+            catch (Exception e) when (e is not EtcdException { OutcomeUnknown: false })
             {
                 _wasUnknown = _mayArriveLate = true;
                 throw;

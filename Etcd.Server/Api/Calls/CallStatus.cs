@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.Protocol.Errors;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -38,6 +39,16 @@ internal static class CallStatus
         http.Response.Headers.GrpcStatus.Count > 0 ? http.Response.Headers
         : http.Feature<IHttpResponseTrailersFeature>()?.Trailers is { } trailers && trailers.GrpcStatus.Count > 0 ? trailers
         : null;
+
+    /// <summary>
+    /// Names the alarm as the limit of a call that has failed with NOSPACE; a more specific refusal may replace it. A named limit tells
+    /// the SDK that the write was not applied, which the same error from etcd does not.
+    /// </summary>
+    public static void ExplainNoSpace(IHeaderDictionary ending)
+    {
+        if (!ending.IsReadOnly && ending.GrpcMessage == EtcdErrors.NoSpace.Text)
+            ending[LimitTrailer.Key] = LimitTrailer.Alarm;
+    }
 
     /// <summary>Writes a status.</summary>
     /// <param name="ending">Headers or trailers.</param>

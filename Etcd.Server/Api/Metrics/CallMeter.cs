@@ -48,6 +48,7 @@ internal static class CallMeter
             return code;
 
         RefusedMessage.Explain(http, ending, api.Options.MessageBytesMax);
+        CallStatus.ExplainNoSpace(ending);
         return Parse(ending.GrpcStatus);
     }
 

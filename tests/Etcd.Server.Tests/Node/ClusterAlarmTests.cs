@@ -36,7 +36,7 @@ public sealed class ClusterAlarmTests
     }
 
     [Fact]
-    public void A_client_that_is_told_of_it_finds_the_alarm_raised_and_its_put_applied()
+    public void A_put_that_is_applied_beyond_the_quota_succeeds_after_the_alarm_is_raised()
     {
         var cluster = new TestCluster(1);
         Limit(cluster);
@@ -48,7 +48,7 @@ public sealed class ClusterAlarmTests
             _ => alarmFirst = member.Alarms.Has(AlarmKind.NoSpace),
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         cluster.Tick(2);
-        Assert.Same(EtcdErrors.NoSpace, Assert.IsType<EtcdErrorException>(put.Exception?.GetBaseException()).Error);
+        Assert.True(put.IsCompletedSuccessfully);
         Assert.True(alarmFirst);
         Assert.Equal("1", member.Get("a"));
     }

@@ -121,7 +121,7 @@ public sealed class QuotaTests
 
     private static void AssertBeyond(ApplyOutcome? outcome, long revision)
     {
-        Assert.Same(EtcdErrors.NoSpace, outcome!.Error);
+        Assert.Null(outcome!.Error);
         Assert.True(outcome.IsBeyondQuota);
         Assert.Equal(revision, outcome.Revision);
     }

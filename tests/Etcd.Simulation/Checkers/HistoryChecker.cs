@@ -125,16 +125,15 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     /// <summary>Checks the outcome of an entry that a member applied.</summary>
     public void OnOutcome(MemberId member, ulong index, ApplyOutcome? outcome)
     {
-        // The quota is each member's own: a full member applies the command like the others, and only tells its client of the problem.
-        bool isBeyondQuota = outcome is { IsBeyondQuota: true };
-        if (isBeyondQuota)
+        // The quota is each member's own: a full member applies the command like the others, and only raises its alarm.
+        if (outcome is { IsBeyondQuota: true })
         {
             _beyondQuota.Add((member.Value, index));
             OnLackOfRoom(member);
         }
 
-        ulong hash = outcome is null ? 1 : Fnv.Of((ulong)outcome.Revision, Fnv.Of(isBeyondQuota || outcome.Error is null ? 0 : 1 + (ulong)outcome.Error.Id, Fnv.Start));
-        ulong body = outcome is null || isBeyondQuota || _applied[(int)index].ReturnsKeys ? 0 : Fnv.Of(outcome.Body.Span, Fnv.Start);
+        ulong hash = outcome is null ? 1 : Fnv.Of((ulong)outcome.Revision, Fnv.Of(outcome.Error is null ? 0 : 1 + (ulong)outcome.Error.Id, Fnv.Start));
+        ulong body = outcome is null || _applied[(int)index].ReturnsKeys ? 0 : Fnv.Of(outcome.Body.Span, Fnv.Start);
         (ulong Outcome, ulong Body) before = _outcomes[(int)index];
         if ((before.Outcome != 0 && before.Outcome != hash) || (before.Body != 0 && body != 0 && before.Body != body))
             throw new SimulationFailure("same outcome", $"{member} applies entry {index} with another outcome than the members before it");
@@ -148,7 +147,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     /// <summary>Whether that was the case within the last <paramref name="ticks"/>.</summary>
     public bool LackedRoom(MemberId member, long ticks) => _lackedRoom.TryGetValue(member.Value, out long at) && scheduler.Now - at <= ticks;
 
-    /// <summary>Whether a member carried out a request for which it had no space left, and must tell the client so.</summary>
+    /// <summary>Whether a member carried out a request for which it had no space left, and must raise its alarm.</summary>
     public bool IsBeyondQuota(MemberId member, ulong id) => _places.TryGetValue(id, out ulong index) && _beyondQuota.Contains((member.Value, index));
 
     /// <summary>Whether an error promises that the call had no effect and never will, so that a client may retry it elsewhere.</summary>
@@ -180,14 +179,13 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
 
     /// <summary>Checks an answer that tells the outcome of a command.</summary>
     /// <param name="client">The client's name.</param>
-    /// <param name="member">The member that answered.</param>
     /// <param name="id">The request's id.</param>
     /// <param name="askedAfter">The highest index of an answered command when the client sent it.</param>
     /// <param name="outcome">The outcome; null if it was refused.</param>
     /// <param name="error">The refusal; null if there was none.</param>
-    public void OnAnswer(string client, MemberId member, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error)
+    public void OnAnswer(string client, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error)
     {
-        ModelOutcome expected = CheckAnswer(client, id, askedAfter, outcome, error, IsBeyondQuota(member, id));
+        ModelOutcome expected = CheckAnswer(client, id, askedAfter, outcome, error);
         Answers++;
         Puts += outcome is not null && expected.Response is PutResponse ? 1 : 0;
     }
@@ -197,7 +195,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
     /// it does not count as progress.
     /// </summary>
     public void OnWriteResult(string client, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error) =>
-        CheckAnswer(client, id, askedAfter, outcome, error, isBeyondQuota: false);
+        CheckAnswer(client, id, askedAfter, outcome, error);
 
     /// <summary>Checks the answer to a read of one key.</summary>
     /// <param name="client">The client's name.</param>
@@ -288,7 +286,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
         }
     }
 
-    private ModelOutcome CheckAnswer(string client, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error, bool isBeyondQuota)
+    private ModelOutcome CheckAnswer(string client, ulong id, ulong askedAfter, ApplyOutcome? outcome, EtcdError? error)
     {
         if (!_places.TryGetValue(id, out ulong index))
             throw new SimulationFailure("committed lost", $"{client}: request {id:x} was answered and is nowhere in the log that was applied");
@@ -300,7 +298,7 @@ internal sealed class HistoryChecker(Scheduler scheduler, bool clocksAreRight, b
         }
 
         ModelOutcome expected = _applied[(int)index].Outcome;
-        EtcdError? refusal = expected.Error ?? (isBeyondQuota ? EtcdErrors.NoSpace : null);
+        EtcdError? refusal = expected.Error;
         if (refusal != error)
             throw new SimulationFailure("answer", $"{client}: entry {index} was answered with {error?.Text ?? "success"}; expected {refusal?.Text ?? "success"}");
 

@@ -66,7 +66,10 @@ internal sealed class CommandRequest(Requester client, SimMemberProcess simMembe
 
     private void OnDone(ApplyOutcome outcome)
     {
-        Cluster.History.OnAnswer(Client.Name, SimMemberProcess.Machine.Id, Command.Id, _askedAfter, outcome, null);
+        Cluster.History.OnAnswer(Client.Name, Command.Id, _askedAfter, outcome, null);
+        if (Cluster.History.IsBeyondQuota(SimMemberProcess.Machine.Id, Command.Id))
+            CheckAlarm();
+
         Cluster.Trace.Mix(11, Command.Id, (ulong)outcome.Revision);
         if (Cluster.Trace.IsOn)
             Cluster.Trace.Say(Client.Name, $"request {Command.Id:x} answered: revision {outcome.Revision}");
@@ -104,15 +107,9 @@ internal sealed class CommandRequest(Requester client, SimMemberProcess simMembe
         }
 
         if (Command.Id == 0)
-        {
             OnRefused(error);
-        }
         else
-        {
-            Cluster.History.OnAnswer(Client.Name, SimMemberProcess.Machine.Id, Command.Id, _askedAfter, null, error);
-            if (Cluster.History.IsBeyondQuota(SimMemberProcess.Machine.Id, Command.Id))
-                CheckAlarm();
-        }
+            Cluster.History.OnAnswer(Client.Name, Command.Id, _askedAfter, null, error);
 
         OnAnswered();
     }

@@ -136,7 +136,7 @@ public sealed class AccessRuleTests
         Put = new PutRequest { Key = ByteString.CopyFromUtf8("k3"), Value = ByteString.CopyFromUtf8("v") },
     };
 
-    private void Answer(ApplyOutcome? outcome, EtcdError? error) => _history.OnAnswer("c", Member, _last, 0, outcome, error);
+    private void Answer(ApplyOutcome? outcome, EtcdError? error) => _history.OnAnswer("c", _last, 0, outcome, error);
 
     private void Apply(InternalRaftRequest command, string user = "")
     {

@@ -15,7 +15,6 @@ namespace Etcd.Simulation.Tests;
 /// </summary>
 public sealed class HistoryRuleTests
 {
-    private static readonly MemberId Answering = new(1);
     private readonly Scheduler _scheduler = new();
     private readonly HistoryChecker _checker;
     private ulong _last;
@@ -68,7 +67,7 @@ public sealed class HistoryRuleTests
     [Fact]
     public void An_acknowledged_request_is_in_the_log()
     {
-        Breaks("committed lost", () => _checker.OnAnswer("c", Answering, 7, _checker.AcknowledgedIndex, new ApplyOutcome(2), null));
+        Breaks("committed lost", () => _checker.OnAnswer("c", 7, _checker.AcknowledgedIndex, new ApplyOutcome(2), null));
     }
 
     [Fact]
@@ -76,17 +75,17 @@ public sealed class HistoryRuleTests
     {
         Put(7, "v");
         Put(8, "w");
-        _checker.OnAnswer("c", Answering, 8, _checker.AcknowledgedIndex, new ApplyOutcome(3), null);
-        Breaks("real time", () => _checker.OnAnswer("c", Answering, 7, _checker.AcknowledgedIndex, new ApplyOutcome(2), null));
+        _checker.OnAnswer("c", 8, _checker.AcknowledgedIndex, new ApplyOutcome(3), null);
+        Breaks("real time", () => _checker.OnAnswer("c", 7, _checker.AcknowledgedIndex, new ApplyOutcome(2), null));
     }
 
     [Fact]
     public void Responses_match_the_model()
     {
         Put(7, "v");
-        Breaks("answer", () => _checker.OnAnswer("c", Answering, 7, _checker.AcknowledgedIndex, new ApplyOutcome(3), null));
-        Breaks("answer", () => _checker.OnAnswer("c", Answering, 7, _checker.AcknowledgedIndex, null, EtcdErrors.LeaseNotFound));
-        _checker.OnAnswer("c", Answering, 7, _checker.AcknowledgedIndex, new ApplyOutcome(2), null);
+        Breaks("answer", () => _checker.OnAnswer("c", 7, _checker.AcknowledgedIndex, new ApplyOutcome(3), null));
+        Breaks("answer", () => _checker.OnAnswer("c", 7, _checker.AcknowledgedIndex, null, EtcdErrors.LeaseNotFound));
+        _checker.OnAnswer("c", 7, _checker.AcknowledgedIndex, new ApplyOutcome(2), null);
     }
 
     [Fact]

@@ -63,7 +63,7 @@ internal sealed class Scenario
         var asked = new Asked();
         ulong after = Cluster.History.AcknowledgedIndex;
         machine.Do(simMemberProcess, () => asked.Answer = simMemberProcess.Node.ProposeAsync(command));
-        asked.WhenAnswered = answer => Cluster.History.OnAnswer("test", machine.Id, command.Id, after, answer, null);
+        asked.WhenAnswered = answer => Cluster.History.OnAnswer("test", command.Id, after, answer, null);
         return asked;
     }
 
