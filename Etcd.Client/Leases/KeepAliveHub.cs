@@ -179,8 +179,13 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private void Lose(KeptLease lease, string reason)
     {
         Drop(lease);
-        Telemetry.LeaseLost();
-        ClientLog.LeaseLost(_connection.Log, lease.Id, reason);
+        // A lease that the application has given up, by orphaning it or by disposing of the client, ends as intended.
+        if (lease.Renewers != 0 && !_connection.IsDisposed)
+        {
+            Telemetry.LeaseLost();
+            ClientLog.LeaseLost(_connection.Log, lease.Id, reason);
+        }
+
         foreach (EtcdLeaseKeeper keeper in lease.Keepers)
         {
             keeper.Renews = false;
