@@ -131,11 +131,19 @@ internal sealed class PeerLink : IAsyncDisposable
         foreach (PeerStreamReader reader in _readers)
             reader.OnReached();
 
+        ResetStuckStreams();
         if (_status.Activate())
         {
             Traffic.BecameActive();
             PeerLogMessages.Active(_context.Log, Member.ToString());
         }
+    }
+
+    /// <inheritdoc cref="PeerStreamWriter.ResetIfStuck"/>
+    public void ResetStuckStreams()
+    {
+        Volatile.Read(ref _attached[0])?.ResetIfStuck();
+        Volatile.Read(ref _attached[1])?.ResetIfStuck();
     }
 
     /// <summary>Reports that the member could not be reached.</summary>

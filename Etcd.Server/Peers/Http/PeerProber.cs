@@ -73,6 +73,7 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
                 throw new HttpRequestException("unhealthy");
 
             Metrics.Record(roundTrip, context.Clock.GetUtcNow(), health.RootElement.GetProperty("Now").GetDateTimeOffset());
+            link.ResetStuckStreams();
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException or OperationCanceledException
             or KeyNotFoundException or InvalidOperationException or FormatException)

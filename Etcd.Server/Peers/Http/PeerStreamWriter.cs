@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Primitives;
@@ -12,6 +13,10 @@ namespace Etcd.Server.Peers.Http;
 /// in progress, the caller writes itself, which saves a single message a thread switch. Messages added while a write waits for the network are sent
 /// together, with one flush. Any thread.
 /// </summary>
+/// <remarks>
+/// Only the reader can replace a stream, and etcd's reader notices a dead one only after 30 seconds, by TCP keepalive. So etcd's stream is never
+/// given up during an outage, when no reset can reach it. TCP resumes it, or <see cref="ResetIfStuck"/> ends it once the network is back.
+/// </remarks>
 internal sealed class PeerStreamWriter : IDisposable
 {
     // The write timeout applies to each chunk, so that a backlog on a slow link is not mistaken for a dead connection.
@@ -22,6 +27,7 @@ internal sealed class PeerStreamWriter : IDisposable
     private readonly StreamOutbox _outbox;
     private readonly HttpContext _http;
     private readonly IConnectionLifetimeFeature? _connection;
+    private readonly Socket? _socket;
     private readonly PipeWriter _body;
     private readonly CancellationTokenSource _cut = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -47,8 +53,10 @@ internal sealed class PeerStreamWriter : IDisposable
         _outbox = link.Outbox[kind];
         _http = http;
         _connection = http.Features.Get<IConnectionLifetimeFeature>();
-        if (http.Features.Get<IConnectionSocketFeature>() is { } connection)
-            TcpOptions.FailWhenStuck(connection.Socket, context.Options.StuckTimeout);
+        _socket = http.Features.Get<IConnectionSocketFeature>()?.Socket;
+        // Only this server sends the header, and its reader probes a silent stream every second.
+        if (_socket is not null && http.Request.Headers.ContainsKey(PeerHeaders.Process))
+            TcpOptions.FailWhenStuck(_socket, context.Options.StuckTimeout);
 
         _body = http.Response.BodyWriter;
         _number = _outbox.Attach(out bool lost);
@@ -57,6 +65,8 @@ internal sealed class PeerStreamWriter : IDisposable
     }
 
     public StreamKind Kind { get; }
+
+    private TimeSpan? UnacknowledgedFor => _socket is null ? null : TcpOptions.UnacknowledgedFor(_socket);
 
     /// <summary>Runs until the connection ends. Nothing uses the request afterwards.</summary>
     public async Task RunAsync()
@@ -80,19 +90,27 @@ internal sealed class PeerStreamWriter : IDisposable
             _ = WriteAsync();
     }
 
-    /// <summary>Called periodically: sends a heartbeat, and closes a connection that accepts no data.</summary>
+    /// <summary>Called periodically: sends a heartbeat, and closes a connection whose reader is reachable but accepts no data.</summary>
     public void Tick()
     {
-        if (_context.IsOver(Volatile.Read(ref _writeStarted), _context.Options.WriteTimeout))
+        if (_context.IsOver(Volatile.Read(ref _writeStarted), _context.Options.WriteTimeout) && UnacknowledgedFor is null)
         {
-            Close("i/o timeout");
-            // Abort the connection, not the request: Kestrel may reuse the request's objects as soon as it has ended.
-            _connection?.Abort();
+            Reset();
             return;
         }
 
         _outbox.AddHeartbeat(_number);
         Kick();
+    }
+
+    /// <summary>
+    /// Call it when the member has responded on another connection. After a long outage, TCP's next retransmission may be as far away as the
+    /// outage has lasted, whereas a reset makes the reader redial immediately. A shorter one is left to TCP, which loses no messages.
+    /// </summary>
+    public void ResetIfStuck()
+    {
+        if (UnacknowledgedFor >= _context.Options.WriteTimeout)
+            Reset();
     }
 
     /// <summary>Closes the stream. Repeated calls have no effect.</summary>
@@ -164,6 +182,16 @@ internal sealed class PeerStreamWriter : IDisposable
             Close(ConnectionErrorText.Of(e));
             End();
         }
+    }
+
+    private void Reset()
+    {
+        if (_socket is not null)
+            TcpOptions.ResetOnClose(_socket);
+
+        Close("i/o timeout");
+        // Abort the connection, not the request: Kestrel may reuse the request's objects as soon as it has ended.
+        _connection?.Abort();
     }
 
     private void End() => _ended.TrySetResult();
