@@ -1,4 +1,3 @@
-using System.Diagnostics.Metrics;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -9,7 +8,7 @@ namespace Etcd.Client.Hosting;
 /// leadership can be lost, and the leadership is released only after they have stopped. So the services of two instances never run at the same time,
 /// unless one exceeds its stop timeout or the leader's key is deleted, which gives no notice.
 /// </summary>
-internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElection
+internal sealed partial class LeaderElectionService : SessionService, IEtcdLeaderElection
 {
     private static readonly TimeSpan ResignTimeout = TimeSpan.FromSeconds(2);
 
@@ -25,8 +24,10 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
         : base($"the election '{WorkNames.Expand(key, ServiceNames.Of(services))}'", options, services)
     {
         (Name, Options, _factories) = (ServiceNames.Expand(key, services), options, [.. services.GetKeyedServices<LeaderServiceFactory>(key).Distinct()]);
-        KeyValuePair<string, object?> tag = new("etcd.election.name", Name);
-        Meter.CreateObservableGauge("etcd.client.election.leading", () => new Measurement<int>(IsLeader ? 1 : 0, tag), "{leader}", "Whether this instance leads.");
+        _tag = new("etcd.election.name", Name);
+        _failures = Meter.CreateCounter<long>("etcd.client.election.failures", "{failure}", "Failures of leader services.");
+        Observe("leading", "Whether this instance leads.", () => IsLeader);
+        Observe("failing", "Whether a leader service on this instance fails or does not stop.", () => DescribeHealth().Any());
     }
 
     public string Name { get; }
@@ -132,10 +133,14 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
 
         HostingLog.Leads(Log, Name, leadership.FencingRevision);
         using var term = new LeaderTerm(this, leadership, Scopes.CreateAsyncScope(), ending.Token);
+        long started = Time.GetTimestamp();
+        _activeTerm = term;
         CountRunning(1);
         try
         {
             bool succeeded = await term.RunAsync(_factories).ConfigureAwait(false);
+            if (term.Failure is { } failure)
+                ReportServiceFailure(failure, Time.GetElapsedTime(started));
             CountResult(succeeded);
             return succeeded;
         }
@@ -146,6 +151,7 @@ internal sealed class LeaderElectionService : SessionService, IEtcdLeaderElectio
                 (_leadership, _term) = (null, null);
             // Stop the term on the thread pool. This code may be running on the canceling thread, which has yet to notify the services.
             await Task.WhenAll(ending.CancelAsync(), Task.Run(term.StopAsync, CancellationToken.None)).ConfigureAwait(false);
+            _activeTerm = null;
             HostingLog.HasLed(Log, Name);
         }
     }

@@ -19,6 +19,7 @@ internal sealed class LeaderTerm : IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenRegistration _link;
     private readonly TaskCompletionSource _callbacks = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile string? _notStopping;
 
     /// <summary>
     /// Create the term before anything else registers with <paramref name="ending"/>. Callbacks run in reverse order of
@@ -30,6 +31,12 @@ internal sealed class LeaderTerm : IDisposable
         // The services are canceled directly on the canceling thread, so a lost lease stops them even if the thread pool is starved.
         _link = ending.Register(CancelServices);
     }
+
+    /// <summary>The failure that has ended the term, for the health check; null if there is none.</summary>
+    public string? Failure { get; private set; }
+
+    /// <summary>What had not stopped when the stop timeout passed; null before that. Any thread may read it.</summary>
+    public string? NotStopping => _notStopping;
 
     /// <summary>Starts the services in order, and waits until the term ends or one of them fails.</summary>
     /// <returns>True unless a service has failed.</returns>
@@ -54,8 +61,12 @@ internal sealed class LeaderTerm : IDisposable
     public async Task StopAsync()
     {
         (string Name, Task Task)[] stops = [("callbacks of their token", _callbacks.Task), .. Enumerable.Reverse(_running).Select(s => (s.Name, StopAsync(s)))];
-        using ITimer slow = After(_election.Options.StopTimeout, () => HostingLog.StopsSlowly(
-            _log, _election.Name, _election.Options.StopTimeout, string.Join(", ", stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name).DefaultIfEmpty("their StoppedAsync or disposal"))));
+        using ITimer slow = After(_election.Options.StopTimeout, () =>
+        {
+            IEnumerable<string> late = stops.Where(static s => !s.Task.IsCompleted).Select(static s => s.Name);
+            _notStopping = string.Join(", ", late.DefaultIfEmpty("their StoppedAsync or disposal"));
+            HostingLog.StopsSlowly(_log, _election.Name, _election.Options.StopTimeout, _notStopping);
+        });
         var stopping = Task.WhenAll(stops.Select(static s => s.Task));
         await stopping.WaitAsync(_leadership.LostToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!stopping.IsCompleted)
@@ -112,6 +123,7 @@ internal sealed class LeaderTerm : IDisposable
                 {
                     // This includes a cancellation that the term did not ask for, such as the timeout of an HttpClient.
                     service.IsReported = true;
+                    Failure = $"{service.Name} failed with {e.GetType().Name}.";
                     HostingLog.ServiceFailed(_log, service.Name, _election.Name, e);
                     return false;
                 }

@@ -7,10 +7,6 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal sealed partial class PartitionGroup
 {
-    // A service counts as recovered once it has run for this many TTLs. That is longer than the timeouts of database and HTTP
-    // clients, so the partition of a service that fails slowly is released too.
-    private const int RecoveryTimesToLive = 25;
-
     private void Start(Slot slot, EtcdKeyValue key)
     {
         WorkItem workItem = Add(key, $"partition {slot.Name} of '{Name}'");
@@ -36,10 +32,9 @@ internal sealed partial class PartitionGroup
             if (error is null)
                 return;
 
-            bool isInRow = IsWithin(started, Options.TimeToLive * RecoveryTimesToLive);
-            failures = isInRow ? failures + 1 : 1;
-            // Keep reporting the failure until the next attempt has run well past the point where this one failed.
-            shownFor = TimeSpan.FromTicks(Math.Max(Options.TimeToLive.Ticks, isInRow ? 2 * Time.GetElapsedTime(started).Ticks : 0));
+            TimeSpan ranFor = Time.GetElapsedTime(started);
+            failures = ServiceFailures.HadRecovered(ranFor, Options.TimeToLive) ? 1 : failures + 1;
+            shownFor = ServiceFailures.ShownFor(ranFor, Options.TimeToLive);
             workItem.SetFailure(failure = $"{type.Name} failed with {error.GetType().Name}");
             _failures.Add(1, _tag);
             WorkLog.ServiceFailed(Log, type.Name, workItem.Title, error);

@@ -127,6 +127,41 @@ tests:
               summary: No instance leads gone
               description: Its services do not run. See "etcdctl locks list", and the health checks of the instances.
 
+  - name: failing services
+    interval: 1m
+    input_series:
+      - series: etcd_client_election_failing{etcd_election_name="taking-turns", instance="a"}
+        values: 1x4 0x5 1x4 0x5
+      - series: etcd_client_election_failing{etcd_election_name="taking-turns", instance="b"}
+        values: 0x5 1x3 0x6 1x4
+      - series: etcd_client_election_failing{etcd_election_name="failed-once"}
+        values: 1x10 0x10
+      - series: etcd_client_partitions_failing{etcd_partitions_group="moving", instance="a"}
+        values: 2x7 0x13
+      - series: etcd_client_partitions_failing{etcd_partitions_group="moving", instance="b"}
+        values: 0x8 1x12
+      - series: etcd_client_partitions_failing{etcd_partitions_group="failed-once"}
+        values: 1x10 0x10
+    alert_rule_test:
+      - alertname: EtcdAppLeaderFailing
+        eval_time: 14m
+      - alertname: EtcdAppLeaderFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, etcd_election_name: taking-turns}
+            exp_annotations:
+              summary: The leader's services of taking-turns keep failing
+              description: A service fails or does not stop. The health checks and the logs of the instances name it.
+      - alertname: EtcdAppPartitionsFailing
+        eval_time: 14m
+      - alertname: EtcdAppPartitionsFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, etcd_partitions_group: moving}
+            exp_annotations:
+              summary: Partitions of moving keep failing
+              description: Their service fails or does not stop. See "etcdctl partition list", and the logs of the instances.
+
   - name: settings
     interval: 1m
     input_series:

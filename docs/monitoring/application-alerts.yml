@@ -50,6 +50,17 @@ groups:
           summary: "Partitions of {{ $labels.etcd_partitions_group }} have no owner"
           description: Their work is not being done. See "etcdctl partition list", and the health checks of the instances.
 
+      # Failing work moves between instances, and the range bridges the gaps. A single failure is reported for at most 50 TTLs, which is
+      # ten minutes by default, so it does not fire this rule or EtcdAppLeaderFailing.
+      - alert: EtcdAppPartitionsFailing
+        expr: max by (namespace, cluster, etcd_partitions_group) (max_over_time(etcd_client_partitions_failing[2m])) > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Partitions of {{ $labels.etcd_partitions_group }} keep failing"
+          description: Their service fails or does not stop. See "etcdctl partition list", and the logs of the instances.
+
       - alert: EtcdAppNoLeader
         expr: >-
           group by (namespace, cluster, etcd_election_name) (last_over_time(etcd_client_election_leading[7d]))
@@ -60,6 +71,15 @@ groups:
         annotations:
           summary: "No instance leads {{ $labels.etcd_election_name }}"
           description: Its services do not run. See "etcdctl locks list", and the health checks of the instances.
+
+      - alert: EtcdAppLeaderFailing
+        expr: max by (namespace, cluster, etcd_election_name) (max_over_time(etcd_client_election_failing[2m])) > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The leader's services of {{ $labels.etcd_election_name }} keep failing"
+          description: A service fails or does not stop. The health checks and the logs of the instances name it.
 
       - alert: EtcdAppSettingsRejected
         expr: max by (job, namespace, cluster, keys) (etcd_configuration_rejected) == 1
