@@ -23,7 +23,9 @@ public static class EtcdScheduleExtensions
     /// <param name="timeZone">The time zone of the expression; null (the default) for UTC. On Linux, looking one up needs tzdata,
     /// which chiseled images have only in their <c>-extra</c> variant.</param>
     /// <param name="configure">Sets the options; null (the default) to keep the defaults.</param>
-    /// <exception cref="ArgumentException">The expression is invalid, or never occurs.</exception>
+    /// <exception cref="ArgumentException">
+    /// The expression is invalid, never occurs, or has Quartz's form with weekday numbers, such as <c>0 0 12 ? * 2</c>.
+    /// </exception>
     /// <example>
     /// <code>
     /// builder.AddEtcdClient("etcd");

@@ -22,10 +22,11 @@ public sealed class EtcdScheduleOptions : EtcdWorkOptions
     public TimeSpan? Timeout { get; set; }
 
     /// <summary>
-    /// How long a run may continue once the application stops, up to 30 days; <see cref="System.Threading.Timeout.InfiniteTimeSpan"/> for as long as
-    /// the host's shutdown timeout allows. With the default, zero, it is cancelled immediately.
+    /// Limits how long a run may continue once the application stops, up to 30 days; zero to cancel it immediately. With the default,
+    /// <see cref="System.Threading.Timeout.InfiniteTimeSpan"/>, it gets the host's shutdown timeout, less <see cref="EtcdWorkOptions.StopTimeout"/>
+    /// to stop and record its result.
     /// </summary>
-    public TimeSpan ShutdownGrace { get; set; }
+    public TimeSpan ShutdownGrace { get; set; } = System.Threading.Timeout.InfiniteTimeSpan;
 
     internal override IEnumerable<string> FindProblems()
     {

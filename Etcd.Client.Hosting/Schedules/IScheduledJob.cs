@@ -23,7 +23,7 @@ public interface IScheduledJob
     /// </summary>
     /// <param name="occurrence">The occurrence, with its fencing token.</param>
     /// <param name="stoppingToken">
-    /// Fires when the application stops and <see cref="EtcdScheduleOptions.ShutdownGrace"/> has passed, the run times out or is
+    /// Fires when a shutdown has used up its time (see <see cref="EtcdScheduleOptions.ShutdownGrace"/>), the run times out or is
     /// cancelled, or the claim is or may soon be lost. The run then does not count as a success.
     /// </param>
     Task RunAsync(EtcdOccurrence occurrence, CancellationToken stoppingToken);

@@ -1,3 +1,7 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+
 namespace Etcd.Client.Hosting;
 
 /// <summary>
@@ -30,8 +34,7 @@ internal sealed partial class ScheduleService : WorkService, IEtcdSchedule
         (Name, _timetable, _jobType, _options, _keys) = (name, timetable, jobType, options, new ScheduleKeys(name));
         (_store, _planner, _created) = (new(_keys), new(timetable, options, _keys), Time.GetTimestamp());
         _metrics = new(Meter, name, timetable, Time, () => _memory.Known);
-        if (timetable.Warning is { } warning)
-            WorkLog.Concern(Log, name, warning);
+        ShutdownGrace = GraceWithin(services.GetRequiredService<IOptions<HostOptions>>().Value.ShutdownTimeout, options);
     }
 
     public string Name { get; }
@@ -45,7 +48,7 @@ internal sealed partial class ScheduleService : WorkService, IEtcdSchedule
 
     protected override bool HasUnrecordedResults => _reports.Count > 0;
 
-    protected override TimeSpan ShutdownGrace => _options.ShutdownGrace;
+    protected override TimeSpan ShutdownGrace { get; }
 
     public ValueTask<EtcdScheduleStatus?> GetStatusAsync(CancellationToken cancellationToken) =>
         Client.GetScheduleAsync(QuotedName, cancellationToken);
@@ -105,6 +108,15 @@ internal sealed partial class ScheduleService : WorkService, IEtcdSchedule
         foreach (string key in reports.Keys.Where(found.Runs.ContainsKey))
             write.Then(EtcdOp.Delete(key));
         return new(write, () => Announce(decision));
+    }
+
+    // A run must have stopped and recorded its result when the host's timeout ends. Kubernetes kills the process after the same 30 seconds.
+    private static TimeSpan GraceWithin(TimeSpan hostTimeout, EtcdScheduleOptions options)
+    {
+        if (hostTimeout == Timeout.InfiniteTimeSpan)
+            return options.ShutdownGrace;
+        TimeSpan available = hostTimeout - TimeSpan.FromTicks(Math.Min(options.StopTimeout.Ticks, hostTimeout.Ticks / 2));
+        return options.ShutdownGrace == Timeout.InfiniteTimeSpan || options.ShutdownGrace > available ? available : options.ShutdownGrace;
     }
 
     // Finds a key to delete: this instance's member key during shutdown, the cancellation request of a run that has ended, or a run

@@ -36,7 +36,7 @@ internal sealed class WorkItem(EtcdKeyValue key, string title, EtcdSession sessi
     public CancellationToken StoppingToken => _stopping.Token;
 
     /// <summary>Whether a cancellation is expected. The code may see the application's token, or a loss, before its own token fires.</summary>
-    public bool IsEnding => _stopping.IsCancellationRequested || IsLost || owner.IsStoppingWork;
+    public bool IsEnding => _stopping.IsCancellationRequested || IsLost || owner.IsShuttingDown;
 
     public Task Stopped => _stopped.Task;
 

@@ -8,9 +8,6 @@ internal abstract partial class WorkService
     private readonly CancellationTokenSource _graceOver = new();
     private volatile bool _hasGivenUp;
 
-    /// <summary>Whether the shutdown has cancelled the work, or is about to.</summary>
-    public bool IsStoppingWork => IsShuttingDown && ShutdownGrace == TimeSpan.Zero;
-
     /// <summary>How long running work may continue once the application stops. The host's shutdown timeout ends it too.</summary>
     protected virtual TimeSpan ShutdownGrace => TimeSpan.Zero;
 

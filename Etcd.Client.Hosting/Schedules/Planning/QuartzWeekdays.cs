@@ -15,7 +15,7 @@ internal static partial class QuartzWeekdays
     private static partial Regex DayNumber { get; }
 
     /// <summary>
-    /// Returns a warning if a valid expression looks like Quartz syntax and means other weekdays there, or null.
+    /// If a valid expression looks like Quartz syntax and means other weekdays there, returns how to write each meaning. Otherwise null.
     /// </summary>
     public static string? FindMismatch(string[] fields)
     {
@@ -25,8 +25,9 @@ internal static partial class QuartzWeekdays
         string named = DayNumber.Replace(weekdays, static day => Names[day.Groups[1].Value[0] - '1']);
         DayOfWeek[] days = DaysOf(weekdays);
         return days.SequenceEqual(DaysOf(named)) ? null
-            : $"'{string.Join(' ', fields)}' looks like a Quartz expression, where 1 is Sunday. Here 1 is Monday, as in Unix cron, so it runs on "
-                + $"{string.Join(", ", days)}. Write weekdays as names, which mean the same in both: '{string.Join(' ', fields[..^1])} {named}' for Quartz's days.";
+            : $"'{string.Join(' ', fields)}' is ambiguous: weekday 1 is Sunday in Quartz, but Monday in Unix cron. "
+                + $"Write '{string.Join(' ', fields[..^1])} {named}' for Quartz's days, "
+                + $"or '{string.Join(' ', fields[..3])} * {string.Join(' ', fields[4..])}' for {string.Join(", ", days)}.";
     }
 
     private static DayOfWeek[] DaysOf(string weekdays) =>

@@ -9,9 +9,6 @@ namespace Etcd.Client.Hosting;
 /// <param name="IsHourly">Whether the occurrences are the same in every hour.</param>
 internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOffset, DateTimeOffset> After, bool IsHourly = true)
 {
-    /// <summary>A warning that the expression may not mean what its author intended, or null.</summary>
-    public string? Warning { get; private init; }
-
     public static Timetable OfCron(string cron, TimeZoneInfo zone)
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(cron);
@@ -29,10 +26,12 @@ internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOf
 
         if (expression.GetNextOccurrence(DateTime.UnixEpoch) is null)
             throw new ArgumentException($"The cron expression '{cron}' never occurs.", nameof(cron));
+        if (QuartzWeekdays.FindMismatch(fields) is { } mismatch)
+            throw new ArgumentException(mismatch, nameof(cron));
         bool isMacro = fields.Length == 1;
         bool isHourly = isMacro ? text.ToUpperInvariant() is "@HOURLY" or "@EVERY_MINUTE" or "@EVERY_SECOND" : fields[^4] is "*" or "?";
         bool isPeriodic = isHourly || (!isMacro && fields[..^3].Any(static field => field.AsSpan().ContainsAny("*?-/")));
-        return new($"{text} ({zone.Id})", zone, new ZonedCron(expression, zone, isPeriodic).After, isHourly) { Warning = QuartzWeekdays.FindMismatch(fields) };
+        return new($"{text} ({zone.Id})", zone, new ZonedCron(expression, zone, isPeriodic).After, isHourly);
     }
 
     public static Timetable OfInterval(TimeSpan interval)

@@ -86,7 +86,10 @@ public sealed class WorkPageTests
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = service });
         builder.Services.AddSingleton<IEtcdClient>(store.Client);
         builder.Services.AddEtcdSchedule<Endless>("[service]/report", "0 3 29 2 *", null, options =>
-            (options.Instance, options.TimeToLive, options.Interruption) = ($"<u>{service}", Patience, EtcdInterruptionPolicy.RunAgain));
+        {
+            (options.Instance, options.TimeToLive) = ($"<u>{service}", Patience);
+            (options.Interruption, options.ShutdownGrace) = (EtcdInterruptionPolicy.RunAgain, TimeSpan.Zero);
+        });
         builder.Services.AddEtcdPartitions("outbox", 4, options => options.Instance = service).AddPartitionService<Endless>();
         builder.Services.AddEtcdLeaderElection("elections/cleanup");
         IHost host = builder.Build();

@@ -345,6 +345,8 @@ public abstract partial class ScheduleSuite : WorkSuite
     {
         string name = Guid.NewGuid().ToString("n");
         configure += options => (options.Instance, options.TimeToLive, options.StopTimeout) = (name, TimeToLive, TimeSpan.FromSeconds(1));
+        // The fake clock would never end a grace period.
+        configure += static options => options.ShutdownGrace = TimeSpan.Zero;
         WorkInstance instance = Keep(new WorkInstance(name, NewClient(), new FakeTimeProvider(_now + skew), services => _ = cron is null
             ? services.AddEtcdSchedule<WorkInstance.Job>(Name, TimeSpan.FromHours(1), configure)
             : services.AddEtcdSchedule<WorkInstance.Job>(Name, cron, zone, configure)));

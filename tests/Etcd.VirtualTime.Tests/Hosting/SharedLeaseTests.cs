@@ -2,6 +2,7 @@ using Etcd.Client;
 using Etcd.Client.Hosting;
 using Etcd.Client.Tests.Suites;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Etcd.VirtualTime.Tests.Hosting;
 
@@ -98,7 +99,7 @@ public sealed class SharedLeaseTests : HostSuite
     public async Task The_shutdown_timeout_ends_a_grace_and_the_result_is_recorded()
     {
         App app = await StartAsync("Orders", services =>
-            AddAll(services.ConfigureAll<EtcdScheduleOptions>(static options => options.ShutdownGrace = TimeSpan.FromHours(1)), Name));
+            AddAll(services.Configure<HostOptions>(static host => host.ShutdownTimeout = TimeSpan.FromHours(1)), Name));
         app.Job = static stopping => Task.Delay(Timeout.Infinite, stopping);
         await UntilAsync(() => app.Runs.Count == 1);
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(30), Time);

@@ -160,6 +160,26 @@ public sealed partial class ScheduleOutcomeTests : WorkSuite
     }
 
     [Theory]
+    [InlineData("0 0 12 ? * MON", 7)]
+    [InlineData("0 0 12 * * 2", 8)]
+    public async Task A_schedule_that_was_stored_with_Quartz_weekday_numbers_continues_with_either_spelling(string cron, int nextDay)
+    {
+        WorkInstance old = await JoinAsync("old", "0 0 12 * * 2");
+        await ReachAsync(12);
+        await old.StopAsync();
+        string key = $"schedules/{Uri.EscapeDataString(Name)}/state";
+        string state = (await Client.Kv.GetAsync(key, null, Token))!.Value.ToString();
+        await Client.Kv.PutAsync(key, state.Replace("12 * * 2", "12 ? * 2", StringComparison.Ordinal), null, Token);
+        Assert.Equal("0 0 12 ? * 2 (UTC)", (await Client.GetScheduleAsync(Name, Token))!.Schedule);
+
+        await JoinAsync("new", cron);
+        await PassAsync(20);
+
+        Assert.Equal(["12 Succeeded"], await HistoryAsync());
+        Assert.Equal(Midnight.AddDays(nextDay - 1).AddHours(12), (await Client.GetScheduleAsync(Name, Token))!.NextRun);
+    }
+
+    [Theory]
     [InlineData(90, 2030)]
     [InlineData(180, 2031)]
     public async Task A_name_that_returns_with_another_expression_waits_for_its_time(int days, int year)
