@@ -35,8 +35,10 @@ public sealed class EtcdClient : IEtcdClient, IDisposable
     /// <exception cref="ArgumentException">The options are invalid; the message lists every problem.</exception>
     public EtcdClient(EtcdClientOptions options, ILoggerFactory? loggerFactory = null)
     {
+        ArgumentNullException.ThrowIfNull(options);
+        string prefix = WorkNames.Literal(options.Namespace ?? "", nameof(options));
         _connection = new EtcdConnection(options, loggerFactory);
-        _view = new NamespacedClient(_connection, options.Namespace is { Length: > 0 } prefix ? prefix : default(EtcdKey));
+        _view = new NamespacedClient(_connection, prefix);
     }
 
     /// <inheritdoc/>

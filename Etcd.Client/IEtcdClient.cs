@@ -28,6 +28,7 @@ public interface IEtcdClient : IAsyncDisposable
     /// Returns a view of this client that adds a prefix to all keys, after any prefix that this client has already. The view shares this client's
     /// connections and ends with it; disposing of the view does nothing.
     /// </summary>
+    /// <exception cref="ArgumentException">The prefix contains <c>[service]</c>, which is not expanded here.</exception>
     /// <example>
     /// <code>
     /// IEtcdClient tenant = client.WithNamespace("tenants/7/");

@@ -1,3 +1,5 @@
+using System.Text;
+
 namespace Etcd.Client;
 
 /// <summary>A client for one namespace, on a connection that it does not own.</summary>
@@ -31,7 +33,12 @@ internal sealed class NamespacedClient : IEtcdClient, IDisposable
 
     public IEtcdAuth Auth { get; }
 
-    public IEtcdClient WithNamespace(EtcdKey prefix) => new NamespacedClient(_connection, _prefix.Append(prefix));
+    public IEtcdClient WithNamespace(EtcdKey prefix)
+    {
+        // Latin-1 keeps every byte of a prefix that is not text.
+        string literal = WorkNames.Literal(Encoding.Latin1.GetString(prefix.Span), nameof(prefix));
+        return new NamespacedClient(_connection, _prefix.Append(Encoding.Latin1.GetBytes(literal)));
+    }
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 

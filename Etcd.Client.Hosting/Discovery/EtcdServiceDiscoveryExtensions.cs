@@ -1,3 +1,4 @@
+using Etcd.Client;
 using Etcd.Client.Hosting;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -9,6 +10,8 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds etcd to .NET's service discovery.</summary>
 public static class EtcdServiceDiscoveryExtensions
 {
+    private const string UnexpandedPrefix = "Prefix does not expand [service]. Write the service's name, or [[service]] for the literal text.";
+
     /// <summary>
     /// Resolves services from their endpoints in etcd, in the format of Go's naming/endpoints, with the application's
     /// <see cref="Etcd.Client.IEtcdClient"/>. Endpoints found by an earlier provider, such as the configuration's, take precedence.
@@ -29,7 +32,9 @@ public static class EtcdServiceDiscoveryExtensions
         ArgumentNullException.ThrowIfNull(services);
         OptionsBuilder<EtcdServiceDiscoveryOptions> options = services.AddOptions<EtcdServiceDiscoveryOptions>()
             .Validate(static o => o.Timeout > TimeSpan.Zero, "Timeout must be positive.")
-            .Validate(static o => o.Prefix is not null && o.Handles is not null, "Prefix and Handles must not be null.");
+            .Validate(static o => o.Prefix is not null && o.Handles is not null, "Prefix and Handles must not be null.")
+            .Validate(static o => !WorkNames.HasPlaceholder(o.Prefix ?? ""), UnexpandedPrefix)
+            .ValidateOnStart();
         if (configure is not null)
             options.Configure(configure);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceEndpointProviderFactory, EtcdServiceEndpointProviderFactory>());
@@ -55,6 +60,7 @@ public static class EtcdServiceDiscoveryExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        _ = WorkNames.Literal(name);
         if (configure is not null)
             services.Configure(name, configure);
         if (services.Any(service => service.ServiceType == typeof(ServiceRegistration) && Equals(service.ServiceKey, name)))
@@ -62,6 +68,7 @@ public static class EtcdServiceDiscoveryExtensions
 
         services.AddOptions<EtcdServiceRegistrationOptions>(name)
             .Validate(static o => o.TimeToLive >= TimeSpan.FromSeconds(1), "TimeToLive must be at least one second.")
+            .Validate(static o => !WorkNames.HasPlaceholder(o.Prefix ?? ""), UnexpandedPrefix)
             .Validate(static o => o.Host is null || Uri.CheckHostName(o.Host) != UriHostNameType.Unknown, "Host must be a host name or an IP address.")
             .Validate(static o => o.HealthCheckInterval > TimeSpan.Zero, "HealthCheckInterval must be positive.")
             .Validate(

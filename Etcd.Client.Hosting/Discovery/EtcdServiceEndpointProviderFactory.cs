@@ -21,7 +21,7 @@ internal sealed class EtcdServiceEndpointProviderFactory(
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
         EtcdServiceDiscoveryOptions how = options.Value;
-        string target = how.Prefix + query.ServiceName;
+        string target = WorkNames.Unquote(how.Prefix) + query.ServiceName;
         provider = query.ServiceName.Length != 0 && how.Handles(query.ServiceName)
             ? new EtcdServiceEndpointProvider(Follow(target), new EndpointSelector(query, discovery.Value), how.Timeout, () => Release(target), _log)
             : null;

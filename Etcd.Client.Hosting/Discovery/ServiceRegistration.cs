@@ -82,7 +82,7 @@ internal sealed class ServiceRegistration(string name, IServiceProvider services
     {
         KeyValuePair<EtcdKey, EtcdServiceEndpoint?>[] endpoints =
             [.. addresses.Select((address, i) => new KeyValuePair<EtcdKey, EtcdServiceEndpoint?>($"{_instance}{i}", address))];
-        var service = new EtcdEndpointManager(_client, _options.Prefix + name.ToLowerInvariant());
+        var service = new EtcdEndpointManager(_client, WorkNames.Unquote(_options.Prefix + name.ToLowerInvariant()));
         while (true)
         {
             if (_health is not null)

@@ -83,10 +83,10 @@ internal static partial class ClientLog
     [LoggerMessage(64, LogLevel.Warning, "A lock cannot be requested because of the server's limit {Limit}; retrying: {Reason}")]
     public static partial void LockRefused(ILogger log, string limit, string reason);
 
-    [LoggerMessage(65, LogLevel.Warning, "[service] in lock names is taken literally, so other services may share these locks. Set EtcdLocksOptions.ServiceName, or write [[service]] to keep the names.")]
+    [LoggerMessage(65, LogLevel.Warning, "Lock names with [service] are refused, because EtcdLocksOptions.ServiceName is not set.")]
     public static partial void NoServiceName(ILogger log);
 
-    [LoggerMessage(70, LogLevel.Warning, "A key contains [service] literally. Only IEtcdLocks and the names of hosted elections, schedules and partitions expand it; elsewhere, write the service's name. Ignore this if you have written [[service]] there.")]
+    [LoggerMessage(70, LogLevel.Warning, "A key contains [service] literally. Only IEtcdLocks and the names of hosted elections, schedules and partitions expand it; elsewhere, write the service's name. Ignore this if you have written [[service]] in a name or a prefix.")]
     public static partial void PlaceholderInKey(ILogger log);
 
     [LoggerMessage(EventId = 80, Message = "Failed to watch the endpoints of '{Service}'; keeping the known ones and retrying: {Reason}")]

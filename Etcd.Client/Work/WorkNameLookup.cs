@@ -17,7 +17,7 @@ internal static class WorkNameLookup
         T found;
         try
         {
-            found = await find(WorkNames.Expand(name, service: null)).ConfigureAwait(false);
+            found = await find(WorkNames.Unquote(name)).ConfigureAwait(false);
         }
         catch (EtcdException e) when (hasPlaceholder && e.ErrorId == EtcdErrorId.PermissionDenied)
         {

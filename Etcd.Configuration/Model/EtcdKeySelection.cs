@@ -56,10 +56,11 @@ public sealed record EtcdKeySelection
     /// <param name="prefix">The prefix, which is removed from the names of the settings; empty for all keys.</param>
     /// <param name="format">The format of the values. The default is text.</param>
     /// <param name="section">The section to put the settings under; null (the default) for none.</param>
+    /// <exception cref="ArgumentException">The prefix contains <c>[service]</c>, which is not expanded here.</exception>
     public static EtcdKeySelection Prefix(string prefix, EtcdValueFormat format = EtcdValueFormat.Raw, string? section = null)
     {
         ArgumentNullException.ThrowIfNull(prefix);
-        return new EtcdKeySelection(prefix, isSingle: false) { Format = format, Section = section };
+        return new EtcdKeySelection(WorkNames.Literal(prefix), isSingle: false) { Format = format, Section = section };
     }
 
     /// <summary>
@@ -69,10 +70,11 @@ public sealed record EtcdKeySelection
     /// <param name="key">The key.</param>
     /// <param name="format">The format of the value. The default is text.</param>
     /// <param name="section">The section to put the settings under; null (the default) for none.</param>
+    /// <exception cref="ArgumentException">The key contains <c>[service]</c>, which is not expanded here.</exception>
     public static EtcdKeySelection Key(string key, EtcdValueFormat format = EtcdValueFormat.Raw, string? section = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(key);
-        return new EtcdKeySelection(key, isSingle: true) { Format = format, Section = section };
+        return new EtcdKeySelection(WorkNames.Literal(key), isSingle: true) { Format = format, Section = section };
     }
 
     /// <summary>The same keys with a delimiter in front, or without it. Both spellings are common, and easily confused.</summary>

@@ -1,4 +1,5 @@
 using Aspire.Hosting.Users;
+using Etcd.Client;
 
 namespace Aspire.Hosting;
 
@@ -32,7 +33,9 @@ public static class EtcdServiceBuilderExtensions
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
     /// <param name="limits">What the user may do through each member; null (the default) for no limits. Only this project's server has them.</param>
     /// <returns>The service, for chaining.</returns>
-    /// <exception cref="ArgumentException">A prefix is empty, the name is invalid or "root", or the limits are invalid.</exception>
+    /// <exception cref="ArgumentException">
+    /// A prefix is empty or has <c>[service]</c> outside <paramref name="locks"/>, the name is invalid or "root", or the limits are invalid.
+    /// </exception>
     /// <example>
     /// <code>
     /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
@@ -56,6 +59,8 @@ public static class EtcdServiceBuilderExtensions
         ArgumentException.ThrowIfNullOrEmpty(settingsPrefix);
         if (locks?.Any(string.IsNullOrEmpty) == true)
             throw new ArgumentException("No prefix may be empty. Pass null to allow all locks.", nameof(locks));
+        if (((string[])[settingsPrefix, .. read ?? [], .. readWrite ?? []]).FirstOrDefault(static p => WorkNames.HasPlaceholder(p ?? "")) is { } shared)
+            throw new ArgumentException($"Only locks expands [service], so all services would share '{shared}'. Write the service's name instead.");
 
         string userName = ServiceUser.NameFrom(name ?? service.Resource.Name, nameof(name));
         string? applicationName = name is null ? ServiceHost.ApplicationNameOf(service.Resource) : null;

@@ -14,6 +14,7 @@ public static class EtcdDataProtectionBuilderExtensions
     /// <summary>Stores the keys in etcd, with the client that <c>AddEtcdClient</c> registers.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="prefix">The prefix of the keys in etcd. Applications that share it share their keys.</param>
+    /// <exception cref="ArgumentException">The prefix contains <c>[service]</c>, which is not expanded here.</exception>
     /// <example>
     /// <code>
     /// services.AddEtcdClient("http://localhost:2379");
@@ -34,8 +35,9 @@ public static class EtcdDataProtectionBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(client);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
+        string literal = WorkNames.Literal(prefix);
         builder.Services.AddSingleton<IConfigureOptions<KeyManagementOptions>>(provider => new ConfigureOptions<KeyManagementOptions>(
-            options => options.XmlRepository = new EtcdXmlRepository(client(provider), prefix)));
+            options => options.XmlRepository = new EtcdXmlRepository(client(provider), literal)));
         return builder;
     }
 }

@@ -64,6 +64,12 @@ public static class EtcdDistributedLockServiceCollectionExtensions
         if (services.FirstOrDefault(service => key.Equals(service.ServiceKey))?.KeyedImplementationInstance is string earlier && earlier != prefix)
             throw new InvalidOperationException($"The provider was already added with the prefix '{earlier}', so it cannot have the prefix '{prefix}'.");
         services.AddKeyedSingleton<string>(key, prefix);
+        if (WorkNames.HasPlaceholder(prefix))
+        {
+            services.AddOptions<EtcdLocksOptions>(key.ClientKey)
+                .Validate(static locks => !string.IsNullOrEmpty(locks.ServiceName), WorkNames.ExplainMissingService(prefix))
+                .ValidateOnStart();
+        }
     }
 
     private sealed record Added(string? ClientKey);

@@ -2,7 +2,6 @@ using Etcd.Client;
 using Etcd.Client.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Testing.Tests;
@@ -48,11 +47,10 @@ public sealed class ServiceNameTests
     }
 
     [Theory]
-    [InlineData(null, "[service]", "[service]", LogLevel.Warning)]
-    [InlineData("Orders", "[service]", "Orders", null)]
-    [InlineData("Orders", "[[Service]]", "[Service]", null)]
-    [InlineData(null, "[[service]]", "[service]", null)]
-    public async Task An_unexpanded_placeholder_is_logged_once(string? service, string written, string name, LogLevel? level)
+    [InlineData("Orders", "[service]", "Orders")]
+    [InlineData("Orders", "[[Service]]", "[Service]")]
+    [InlineData(null, "[[service]]", "[service]")]
+    public async Task An_expanded_or_escaped_placeholder_is_not_logged(string? service, string written, string name)
     {
         CancellationToken cancellation = TestContext.Current.CancellationToken;
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(new(), cancellation);
@@ -60,11 +58,10 @@ public sealed class ServiceNameTests
         IEtcdClient client = services.GetRequiredService<IEtcdClient>();
         await using var locks = new EtcdLocks(client, new EtcdLocksOptions { ServiceName = service });
 
-        await using EtcdLock first = await locks.AcquireAsync($"{written}/a", cancellation);
-        await using EtcdLock second = await locks.AcquireAsync($"{written}/b", cancellation);
+        await using EtcdLock held = await locks.AcquireAsync($"{written}/a", cancellation);
 
-        Assert.Equal(2, await client.Kv.CountAsync(EtcdRange.Prefix($"locks/{name}/"), null, cancellation));
+        Assert.Equal(1, await client.Kv.CountAsync(EtcdRange.Prefix($"locks/{name}/"), null, cancellation));
         IReadOnlyList<FakeLogRecord> records = services.GetFakeLogCollector().GetSnapshot();
-        Assert.Equal(level, records.SingleOrDefault(static record => record.Message.Contains("[service]", StringComparison.Ordinal))?.Level);
+        Assert.DoesNotContain(records, static record => record.Message.Contains("[service]", StringComparison.Ordinal));
     }
 }

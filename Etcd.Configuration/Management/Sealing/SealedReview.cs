@@ -122,8 +122,9 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         [
             .. from m in layers
                let format = Enum.TryParse(m.Format, out EtcdValueFormat known) ? known : EtcdValueFormat.ByExtension
+               let layer = WorkNames.Quote(m.Layer)
                select new SettingNameMapper(
-                   m.Layer is "" or [.., '/'] ? EtcdKeySelection.Prefix(m.Layer, format, m.Section) : EtcdKeySelection.Key(m.Layer, format, m.Section), "/"),
+                   layer is "" or [.., '/'] ? EtcdKeySelection.Prefix(layer, format, m.Section) : EtcdKeySelection.Key(layer, format, m.Section), "/"),
         ];
     }
 

@@ -61,6 +61,7 @@
   "needs a permission: service, owns, views, read, readWrite, locks or editSettings" (not $grants)
   "needs service, for [service] in locks" (and (join "," $user.locks | lower | replace "[[service]]" "" | contains "[service]") (not $user.service))
   "takes no placeholder but [service] in locks" (join "," $user.locks | lower | replace "[service]" "" | regexMatch "\\[[\\w -]+\\]")
+  "expands [service] only in locks: elsewhere, write the service's name" (and $user.service (list $user.read $user.readWrite $user.settingsPrefix | toJson | lower | contains "[service]"))
   "takes prefixes, not patterns: remove the * at the end" (contains "%2A," $grants)
   "takes either existingSecret or passwordVersions" (and $user.existingSecret (gt (len ($user.passwordVersions | default list)) 1))
   "takes either existingSecret or password=false" (and $user.existingSecret (not (dig "password" true $user)))

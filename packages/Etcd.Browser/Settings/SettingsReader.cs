@@ -43,7 +43,8 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             if (isPrefix)
                 await CheckSizeAsync(layer, cancellationToken);
 
-            _ = isPrefix ? source.AddPrefix(layer, EtcdValueFormat.ByExtension) : source.AddKey(layer, EtcdValueFormat.ByExtension);
+            string quoted = WorkNames.Quote(layer);
+            _ = isPrefix ? source.AddPrefix(quoted, EtcdValueFormat.ByExtension) : source.AddKey(quoted, EtcdValueFormat.ByExtension);
         }
 
         IReadOnlyList<EtcdEffectiveSetting> settings = visible is [] ? [] : await source.ExplainAsync(client, cancellationToken);

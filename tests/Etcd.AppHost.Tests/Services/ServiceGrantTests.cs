@@ -73,6 +73,19 @@ public sealed class ServiceGrantTests : IDisposable
         Assert.Equivalent((string[])["elections/Cart/", "partitions/Cart%2F", "schedules/Cart%2F"], Granted(EtcdPermissionType.ReadWrite));
     }
 
+    [Theory]
+    [InlineData("[service]/", "b/", "config/")]
+    [InlineData("a/", "data/[Service]/", "config/")]
+    [InlineData("a/", "b/", "[service]/")]
+    public void The_placeholder_is_refused_outside_locks(string read, string readWrite, string settingsPrefix)
+    {
+        IResourceBuilder<ExecutableResource> cart = _builder.AddExecutable("cart", "cart", _directory);
+
+        Exception refusal = Assert.Throws<ArgumentException>(() => cart.WithEtcdService(_etcd, "Cart", [read], [readWrite], null, settingsPrefix));
+
+        Assert.Contains("Write the service's name", refusal.Message, StringComparison.Ordinal);
+    }
+
     // deploy/tests/values compares the chart's output with the same file.
     [Fact]
     public async Task The_chart_grants_the_same()

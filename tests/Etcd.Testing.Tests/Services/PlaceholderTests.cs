@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace Etcd.Testing.Tests.Services;
 
 /// <summary>
-/// Goal: whatever takes a name expands <c>[service]</c>, throws or warns. Method: reflection finds the lookups, which must throw. Everything else
-/// ends in a request for a key, so one case for each kind of request and each package shows the warning.
+/// Goal: whatever takes a name or a prefix expands <c>[service]</c> or throws, and a key with it is warned of. Method: reflection finds the
+/// lookups. Everything that takes a key ends in a request for it, so one case for each kind of request shows the warning.
 /// </summary>
 public sealed class PlaceholderTests(ServiceUser etcd) : IClassFixture<ServiceUser>
 {
@@ -27,7 +27,6 @@ public sealed class PlaceholderTests(ServiceUser etcd) : IClassFixture<ServiceUs
         ["list"] = static async (client, _) => await client.Kv.ListAsync(EtcdRange.Prefix(Name)).ToListAsync(),
         ["transaction"] = static async (client, _) => await client.Kv.CommitAsync(new EtcdTxn().Else(EtcdOp.Txn(new EtcdTxn().Then(EtcdOp.Put(Name, ""))))),
         ["watch"] = static async (client, _) => await (await client.Watch.StartAsync(Name)).DisposeAsync(),
-        ["namespace"] = static async (client, _) => await client.WithNamespace(Name).Kv.GetAsync("a"),
         ["mutex"] = static async (_, session) => await new EtcdMutex(session, Name).TryLockAsync(),
         ["read lock"] = static async (_, session) => await new EtcdReadWriteLock(session, Name).TryReadLockAsync(),
         ["semaphore"] = static async (_, session) => await new EtcdSemaphore(session, Name, 1).TryAcquireAsync(),
@@ -38,13 +37,22 @@ public sealed class PlaceholderTests(ServiceUser etcd) : IClassFixture<ServiceUs
         ["inspection"] = static async (client, _) => await new EtcdLockInspector(client).ListAsync(EtcdRange.Prefix("locks/[service]/")),
         ["endpoints"] = static async (client, _) => await new EtcdEndpointManager(client, "services/[service]").FollowAsync().FirstAsync(),
         ["settings"] = static (client, _) => new EtcdSettingsStore(client, "config/[service]/").ExportAsync(),
-        ["data protection"] = static async (client, _) =>
-        {
-            IServiceCollection services = new ServiceCollection().AddDataProtection().PersistKeysToEtcd(_ => client, "keys/[service]/").Services;
-            await using ServiceProvider provider = services.BuildServiceProvider();
-            provider.GetDataProtector("purpose").Protect("text");
-        },
     };
+
+    private static readonly Dictionary<string, Action<HostApplicationBuilder, string>> Prefixed = new()
+    {
+        ["namespace"] = static (app, prefix) => app.Services.Configure<EtcdClientOptions>(options => options.Namespace = prefix),
+        ["settings"] = static (app, prefix) => app.Configuration.AddEtcd("", prefix, optional: true),
+        ["layers"] = static (app, prefix) => new EtcdConfigurationSource().AddLayers(prefix, app.Environment),
+        ["setting"] = static (_, prefix) => new EtcdConfigurationSource().AddKey(prefix),
+        ["data protection"] = static (app, prefix) => app.Services.AddDataProtection().PersistKeysToEtcd(prefix),
+        ["locks"] = static (app, prefix) => app.Services.AddEtcdDistributedLock(prefix: prefix),
+        ["registration"] = static (app, prefix) => app.Services.AddEtcdServiceRegistration(prefix),
+        ["registrations"] = static (app, prefix) => app.Services.AddEtcdServiceRegistration("a", options => options.Prefix = prefix),
+        ["discovery"] = static (app, prefix) => app.Services.AddEtcdServiceEndpointProvider(options => options.Prefix = prefix),
+    };
+
+    public static TheoryData<string> Prefixes => [.. Prefixed.Keys];
 
     public static TheoryData<string> Calls => [.. Literal.Keys];
 
@@ -115,15 +123,59 @@ public sealed class PlaceholderTests(ServiceUser etcd) : IClassFixture<ServiceUs
         Assert.Equal(1, WarningsOf(services));
     }
 
-    [Fact]
-    public async Task A_settings_prefix_with_the_placeholder_is_warned_of()
+    [Theory]
+    [MemberData(nameof(Prefixes))]
+    public async Task A_prefix_with_the_placeholder_is_refused_at_startup(string place)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddEtcd(etcd.Server.ConnectionString, "config/[service]/", optional: true);
-        builder.Services.AddFakeLogging();
-        using IHost host = builder.Build();
+        Exception refusal = await Assert.ThrowsAnyAsync<Exception>(() => StartAndStopAsync("[service]/"));
 
-        await UntilAsync(() => WarningsOf(host.Services) == 1);
+        Assert.Contains("[[service]]", refusal.Message, StringComparison.Ordinal);
+        await StartAndStopAsync("[[service]]/");
+
+        async Task StartAndStopAsync(string prefix)
+        {
+            HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddEtcdClient(etcd.Server.ConnectionString);
+            Prefixed[place](builder, prefix);
+            using IHost host = builder.Build();
+            await host.StartAsync(Cancel);
+            await host.StopAsync(Cancel);
+        }
+    }
+
+    [Fact]
+    public async Task A_view_and_locks_without_a_service_name_refuse_the_placeholder()
+    {
+        await using var locks = new EtcdLocks(etcd.Root);
+        Func<Task>[] calls =
+        [
+            async () => await etcd.Root.WithNamespace(Name).Kv.GetAsync("a", null, Cancel),
+            async () => await locks.AcquireAsync(Name, Cancel),
+            async () => await locks.AcquireReadAsync(Name, Cancel),
+            async () => await locks.AcquireSemaphoreAsync(Name, 1, Cancel),
+        ];
+
+        foreach (Func<Task> call in calls)
+            Assert.Contains("'[[service]]/r'", (await Assert.ThrowsAsync<ArgumentException>(call)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_escaped_prefix_reaches_the_keys_below_the_literal_placeholder()
+    {
+        const string Escaped = "kept/[[service]]/";
+        await etcd.Root.Kv.PutAsync("kept/[service]/color", "blue", null, Cancel);
+        await using var client = new EtcdClient($"{etcd.Server.ConnectionString};Namespace={Escaped}");
+        using var settings = new ConfigurationManager();
+        settings.AddEtcd(etcd.Server.ConnectionString, Escaped);
+        IServiceCollection services = new ServiceCollection().AddDataProtection().PersistKeysToEtcd(_ => etcd.Root, Escaped + "keys/").Services;
+        await using ServiceProvider provider = services.BuildServiceProvider();
+
+        provider.GetDataProtector("purpose").Protect("text");
+
+        Assert.Equal("blue", settings["color"]);
+        Assert.NotNull(await client.Kv.GetAsync("color", null, Cancel));
+        Assert.NotNull(await etcd.Root.WithNamespace(Escaped).Kv.GetAsync("color", null, Cancel));
+        Assert.Equal(1, await etcd.Root.Kv.CountAsync(EtcdRange.Prefix("kept/[service]/keys/"), null, Cancel));
     }
 
     private static int WarningsOf(IServiceProvider services) => services.GetFakeLogCollector().GetSnapshot()

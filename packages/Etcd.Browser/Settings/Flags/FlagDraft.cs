@@ -115,7 +115,7 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
             throw new EtcdConfigurationException("A flag needs a name without ':'.");
 
         var source = new EtcdConfigurationSource();
-        source.AddPrefix(Folder, EtcdValueFormat.ByExtension);
+        source.AddPrefix(WorkNames.Quote(Folder), EtcdValueFormat.ByExtension);
         IReadOnlyList<EtcdEffectiveSetting> layer = await source.ExplainAsync(client, cancellationToken);
         string section = $"{StoredFlag.DotnetSection}:{name}";
         if (layer.Any(s => IsBelow(s, section) || (IsBelow(s, StoredFlag.MicrosoftSection) && s.Name.Split(':') is [_, _, _, var id] && Names.Equals(id, "id") && Names.Equals(s.Value, name))))
