@@ -83,9 +83,6 @@ internal static partial class ClientLog
     [LoggerMessage(64, LogLevel.Warning, "A lock cannot be requested because of the server's limit {Limit}; retrying: {Reason}")]
     public static partial void LockRefused(ILogger log, string limit, string reason);
 
-    [LoggerMessage(65, LogLevel.Warning, "Lock names with [service] are refused, because EtcdLocksOptions.ServiceName is not set.")]
-    public static partial void NoServiceName(ILogger log);
-
     [LoggerMessage(70, LogLevel.Warning, "A key contains [service] literally. Only IEtcdLocks and the names of hosted elections, schedules and partitions expand it; elsewhere, write the service's name. Ignore this if you have written [[service]] in a name or a prefix.")]
     public static partial void PlaceholderInKey(ILogger log);
 

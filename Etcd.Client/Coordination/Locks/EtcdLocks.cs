@@ -23,7 +23,6 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     private readonly EtcdConnection? _connection;
     private readonly ILogger _log;
     private readonly string? _serviceName;
-    private bool _hasLoggedPlaceholder;
 
     /// <summary>Creates the locks of a client. Sends no request.</summary>
     /// <param name="client">The client, whose namespace the locks are in. It is not disposed of with the locks.</param>
@@ -97,11 +96,6 @@ public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable
     private string Expand(string name)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        // Warn only once, not once per name, because names may contain IDs.
-        bool isUnexpanded = string.IsNullOrEmpty(_serviceName) && WorkNames.HasPlaceholder(name);
-        if (isUnexpanded && !Interlocked.Exchange(ref _hasLoggedPlaceholder, true))
-            ClientLog.NoServiceName(_log);
-
         string expanded = WorkNames.Expand(name, _serviceName);
         if (expanded.Contains("[service]", StringComparison.OrdinalIgnoreCase))
             _connection?.Placeholders.Suppress();

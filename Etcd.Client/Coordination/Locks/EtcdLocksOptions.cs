@@ -11,7 +11,7 @@ public sealed class EtcdLocksOptions
 
     /// <summary>
     /// The value of <c>[service]</c> in a lock's name. A host builder's <c>AddEtcdClient</c> sets it to the service's name. If it
-    /// is not set, such names are taken literally, and a warning is logged.
+    /// is not set, such names are refused.
     /// </summary>
     public string? ServiceName { get; set; }
 }
