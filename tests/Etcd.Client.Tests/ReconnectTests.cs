@@ -3,7 +3,6 @@ using System.Globalization;
 using Etcd.Client.Tests.Suites;
 using Etcd.Protocol.Errors;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Client.Tests;
 
@@ -25,7 +24,7 @@ public sealed class ReconnectTests : ClientSuite
     [InlineData("etcdserver: too many requests", 1, 1)]
     public async Task Only_a_member_that_may_lack_a_quorum_is_left_and_with_a_delay(string text, int atFirst, int later)
     {
-        Assert.True(EtcdErrors.TryFromText(text, out EtcdError error));
+        Assert.True(EtcdErrors.TryFromText(text, out EtcdError? error));
         _url = Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, http =>
         {
             _connections[http.Connection.Id] = true;

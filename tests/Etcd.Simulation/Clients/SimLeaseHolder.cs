@@ -6,8 +6,8 @@ using Etcd.Simulation.Members;
 namespace Etcd.Simulation.Clients;
 
 /// <summary>
-/// Keeps leases alive over one stream, without waiting for responses. It abandons some of them whenever the stream ends: only a lease
-/// that expires shows whether its last acknowledged renewal counted.
+/// Keeps leases alive over one stream, without waiting for responses. Now and then it abandons one: only a lease that
+/// expires shows whether its last acknowledged renewal counted.
 /// </summary>
 internal sealed class SimLeaseHolder : Requester
 {
@@ -15,6 +15,7 @@ internal sealed class SimLeaseHolder : Requester
     private const int InFlightMax = 1000;
 
     private readonly List<long> _leases = [];
+    private readonly int _ttl;
     private long _lastLease;
     private KeepAliveCall? _stream;
 
@@ -23,6 +24,7 @@ internal sealed class SimLeaseHolder : Requester
     {
         // Below the ids of the other clients.
         _lastLease = number * 1_000_000L;
+        _ttl = random.Next(2, 9);
         User = cluster.Options.RightsRate > 0 ? SimAdministrator.SomeUser(random) : null;
     }
 
@@ -45,14 +47,15 @@ internal sealed class SimLeaseHolder : Requester
         }
         else if (!SignIn(member))
         {
-            if (_leases.Count == LeasesMax)
+            // A deposed leader acknowledges no batch with a lease that it does not know, which would hide its mistakes.
+            if (_leases.Count == LeasesMax || _stream is { InFlight: > LeasesMax })
             {
                 Think();
                 return;
             }
 
             _leases.Add(++_lastLease);
-            Send(member, RaftCommandKind.LeaseGrant, new LeaseGrantRequest { ID = _lastLease, TTL = Random.Next(2, 9) });
+            Send(member, RaftCommandKind.LeaseGrant, new LeaseGrantRequest { ID = _lastLease, TTL = _ttl });
         }
     }
 
@@ -67,19 +70,16 @@ internal sealed class SimLeaseHolder : Requester
         if (_stream is { HasEnded: false } && (_stream.InFlight > InFlightMax || Random.Chance(0.005)))
             _stream.Cancel();
 
-        if (_stream is { HasEnded: true })
-        {
-            _leases.RemoveAll(_ => Random.Chance(0.5));
-            _stream = null;
-        }
-
-        if (_stream is null && SomeMember() is { } member)
+        if (_stream is not { HasEnded: false } && SomeMember() is { } member)
         {
             _stream = new KeepAliveCall(this, member, onGone: lease => _leases.Remove(lease));
             Submit(member, _stream, _stream.Open);
         }
 
-        _stream?.Send([.. _leases.Where(_ => Random.Chance(0.7))]);
+        _leases.RemoveAll(_ => Random.Chance(0.02));
+        if (_stream is { HasEnded: false })
+            _stream.Send([.. _leases.Where(_ => Random.Chance(0.7))]);
+
         Cluster.Scheduler.After(Random.LogUniform(Scheduler.Millisecond, 600 * Scheduler.Millisecond), Renew);
     }
 

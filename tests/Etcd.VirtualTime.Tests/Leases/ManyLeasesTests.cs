@@ -78,7 +78,8 @@ public sealed class ManyLeasesTests : ClientSuite
         await admin.Auth.AddUserAsync("app", "p", null, Token);
         await admin.Auth.EnableAsync(null, Token);
         EtcdClient client = NewClient($"Endpoints={_members.First(member => member.IsLeader == atLeader).Url};Username=app;Password=p");
-        using var call = new Lease.LeaseClient(client.CreateCallInvoker()).LeaseKeepAlive(cancellationToken: Token);
+        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
+            new Lease.LeaseClient(client.CreateCallInvoker()).LeaseKeepAlive(cancellationToken: Token);
 
         foreach (long id in new[] { own, own, 404, own, foreign.Value, own })
             await call.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = id }, Token);
@@ -101,7 +102,8 @@ public sealed class ManyLeasesTests : ClientSuite
         var hour = TimeSpan.FromHours(1);
         EtcdLeaseGrant[] leases = await Task.WhenAll(Enumerable.Range(0, 1100).Select(_ => client.Leases.GrantAsync(hour, null, Token).AsTask()));
         await World.PassAsync(TimeSpan.FromMinutes(6));
-        using var call = new Lease.LeaseClient(client.CreateCallInvoker()).LeaseKeepAlive(cancellationToken: Token);
+        using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
+            new Lease.LeaseClient(client.CreateCallInvoker()).LeaseKeepAlive(cancellationToken: Token);
         foreach (EtcdLeaseGrant lease in leases)
             await call.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = lease.Id.Value }, Token);
         await call.RequestStream.CompleteAsync();
@@ -109,8 +111,8 @@ public sealed class ManyLeasesTests : ClientSuite
 
         await Leader.KillAsync();
 
-        EtcdLeaseInfo[] found = await Task.WhenAll(leases.Select(lease => client.Leases.TimeToLiveAsync(lease.Id, false, null, Token).AsTask()));
-        Assert.All(found, lease => Assert.True(lease.Remaining > hour - TimeSpan.FromMinutes(1)));
+        EtcdLeaseInfo?[] found = await Task.WhenAll(leases.Select(lease => client.Leases.TimeToLiveAsync(lease.Id, false, null, Token).AsTask()));
+        Assert.All(found, lease => Assert.True(lease?.Remaining > hour - TimeSpan.FromMinutes(1)));
     }
 
     [Theory]
