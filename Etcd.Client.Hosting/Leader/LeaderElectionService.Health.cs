@@ -4,7 +4,7 @@ namespace Etcd.Client.Hosting;
 
 /// <summary>
 /// Shows services that fail or do not stop in the health check and the metrics. A failure ends the term, so it is shown until the next attempt, on
-/// any instance, has had time to fail too. A service that always fails is therefore always shown by some instance.
+/// any instance, has had time to fail too. A service that keeps failing soon after its start is therefore always shown by some instance.
 /// </summary>
 internal sealed partial class LeaderElectionService
 {

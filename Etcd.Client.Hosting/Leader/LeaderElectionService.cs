@@ -1,4 +1,3 @@
-using Etcd.Protocol.Testing;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Client.Hosting;
@@ -10,8 +9,6 @@ namespace Etcd.Client.Hosting;
 /// </summary>
 internal sealed partial class LeaderElectionService : SessionService, IEtcdLeaderElection
 {
-    private static readonly TimeSpan ResignTimeout = TimeSpan.FromSeconds(2);
-
     private readonly LeaderServiceFactory[] _factories;
     private volatile EtcdLeadership? _leadership;
     private CancellationTokenSource? _term;
@@ -41,14 +38,6 @@ internal sealed partial class LeaderElectionService : SessionService, IEtcdLeade
     public ValueTask<EtcdKeyValue?> GetLeaderAsync(CancellationToken cancellationToken) => EtcdElection.GetLeaderAsync(Client, Name, cancellationToken);
 
     public IAsyncEnumerable<EtcdKeyValue> ObserveAsync(CancellationToken cancellationToken) => EtcdElection.ObserveAsync(Client, Name, cancellationToken);
-
-    // Allow extra time to resign if a job has used up the host's shutdown timeout. Without a resignation, the next leader would
-    // have to wait for the lease to expire.
-    public override async Task StopAsync(CancellationToken cancellationToken)
-    {
-        using var overtime = new CancellationTokenSource(ResignTimeout, Time.ForDeadlines);
-        await base.StopAsync(cancellationToken.IsCancellationRequested ? overtime.Token : cancellationToken).ConfigureAwait(false);
-    }
 
     protected override async Task<bool> ParticipateAsync(EtcdSession session)
     {
@@ -122,7 +111,8 @@ internal sealed partial class LeaderElectionService : SessionService, IEtcdLeade
     /// <returns>True unless a service has failed.</returns>
     private async Task<bool> LeadAsync(EtcdLeadership leadership)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(HostStopping, leadership.LostToken);
+        // The host stops its services one at a time, so a running job could delay this one's turn until the process is killed.
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(ShuttingDown, leadership.LostToken);
         lock (Gate)
         {
             if (leadership.Remaining <= Options.StopTimeout)

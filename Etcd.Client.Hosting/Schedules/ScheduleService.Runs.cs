@@ -94,11 +94,12 @@ internal sealed partial class ScheduleService
             result = error switch
             {
                 // A job that returns after it was canceled may have stopped halfway, so that is not a success.
-                null when !workItem.StoppingToken.IsCancellationRequested && !workItem.IsLost => EtcdRunResult.Succeeded,
+                null when !workItem.IsStopping => EtcdRunResult.Succeeded,
                 _ when _cancelled.Contains(workItem.Key.ToString()) => EtcdRunResult.Cancelled,
                 _ when limit.IsCancellationRequested => EtcdRunResult.TimedOut,
                 // Libraries report a cancellation with various exceptions, so any exception counts as an interruption here.
-                _ when workItem.IsEnding => EtcdRunResult.Interrupted,
+                _ when workItem.IsStopping => EtcdRunResult.Interrupted,
+                OperationCanceledException when workItem.IsEnding => EtcdRunResult.Interrupted,
                 _ => EtcdRunResult.Failed,
             };
             run = run with { Result = result, Ended = Time.GetUtcNow(), Error = result == EtcdRunResult.Failed ? error!.GetType().FullName : null };

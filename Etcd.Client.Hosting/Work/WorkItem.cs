@@ -35,8 +35,11 @@ internal sealed class WorkItem(EtcdKeyValue key, string title, EtcdSession sessi
 
     public CancellationToken StoppingToken => _stopping.Token;
 
-    /// <summary>Whether a cancellation is expected. The code may see the application's token, or a loss, before its own token fires.</summary>
-    public bool IsEnding => _stopping.IsCancellationRequested || IsLost || owner.IsShuttingDown;
+    /// <summary>Whether the work was told to stop. The code may see a loss before its own token fires.</summary>
+    public bool IsStopping => _stopping.IsCancellationRequested || IsLost;
+
+    /// <summary>Whether a cancellation is expected. The code may also use the application's token.</summary>
+    public bool IsEnding => IsStopping || owner.IsShuttingDown;
 
     public Task Stopped => _stopped.Task;
 

@@ -41,10 +41,42 @@ public sealed class JobShutdownTests : HostSuite
         Assert.Equal(EtcdRunResult.Interrupted, (await Client.GetScheduleAsync(Name, Token))!.LastRun!.Result);
     }
 
+    [Fact]
+    public async Task A_job_that_throws_during_the_shutdown_has_failed()
+    {
+        var work = new TaskCompletionSource();
+        App app = await RunJobAsync(TimeSpan.FromSeconds(30), (_, _) => work.Task);
+        Task stopping = app.Host.StopAsync(Token);
+        await PassAsync(5);
+
+        work.SetException(new IOException());
+        await stopping;
+
+        Assert.Equal(EtcdRunResult.Failed, (await Client.GetScheduleAsync(Name, Token))!.LastRun!.Result);
+    }
+
+    [Fact]
+    public async Task A_leader_resigns_without_waiting_for_a_job()
+    {
+        var work = new TaskCompletionSource();
+        App app = await RunJobAsync(TimeSpan.FromSeconds(30), (_, _) => work.Task);
+        await UntilAsync(() => app.Terms.Count == 1);
+
+        Task stopping = app.Host.StopAsync(Token);
+        await PassAsync(1);
+
+        Assert.Null(await EtcdElection.GetLeaderAsync(Client, "elections/" + Name, Token));
+        work.SetResult();
+        await stopping;
+    }
+
     private async Task<App> RunJobAsync(TimeSpan shutdownTimeout, Func<App, CancellationToken, Task> job)
     {
         App app = await StartAsync("Orders", services =>
-            services.Configure<HostOptions>(host => host.ShutdownTimeout = shutdownTimeout).AddEtcdSchedule<App>(Name, "0 3 29 2 *"));
+        {
+            services.AddEtcdLeaderElection("elections/" + Name).AddLeaderService<App>();
+            services.Configure<HostOptions>(host => host.ShutdownTimeout = shutdownTimeout).AddEtcdSchedule<App>(Name, "0 3 29 2 *");
+        });
         app.Job = stopping => job(app, stopping);
         await UntilAsync(async () => await Client.TriggerScheduleAsync(Name, Token));
         await UntilAsync(() => app.Runs.Count == 1);

@@ -69,7 +69,7 @@ public sealed class LeaderFailureTests : HostSuite
             if (instrument.Name == "etcd.client.election.failures")
                 self.EnableMeasurementEvents(instrument);
         };
-        listener.SetMeasurementEventCallback<long>((_, value, tags, _) => failures += Equals(tags[0].Value, Name) ? value : 0);
+        listener.SetMeasurementEventCallback<long>((_, value, tags, _) => Interlocked.Add(ref failures, Equals(tags[0].Value, Name) ? value : 0));
         listener.Start();
 
         App app = await JoinAsync(_work);
