@@ -293,6 +293,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         Require(Selections is { Count: > 0 }, "Select the keys with AddPrefix or AddKey.");
         Require(Selections.All(s => s.Parser is null || s.AsyncParser is null), "Set only one of Parser and AsyncParser.");
         Require(ReportAs is not "" && InstanceName is not "", "ReportAs and InstanceName must not be empty.");
+        Require(ReportAs?.Contains("[service]", StringComparison.OrdinalIgnoreCase) != true, "ReportAs does not expand [service]. Write the service's name instead.");
         Require(!string.IsNullOrEmpty(KeyDelimiter), "KeyDelimiter must not be empty.");
         Require(IsTimeout(LoadTimeout), "LoadTimeout must be positive, or infinite.");
         Require(IsTimeout(StaleAfter), "StaleAfter must be positive, or infinite.");

@@ -59,7 +59,8 @@ public static class EtcdServiceBuilderExtensions
         ArgumentException.ThrowIfNullOrEmpty(settingsPrefix);
         if (locks?.Any(string.IsNullOrEmpty) == true)
             throw new ArgumentException("No prefix may be empty. Pass null to allow all locks.", nameof(locks));
-        if (((string[])[settingsPrefix, .. read ?? [], .. readWrite ?? []]).FirstOrDefault(static p => WorkNames.HasPlaceholder(p ?? "")) is { } shared)
+        string[] literal = [settingsPrefix, .. read ?? [], .. readWrite ?? []];
+        if (literal.FirstOrDefault(static prefix => prefix?.Contains("[service]", StringComparison.OrdinalIgnoreCase) == true) is { } shared)
             throw new ArgumentException($"Only locks expands [service], so all services would share '{shared}'. Write the service's name instead.");
 
         string userName = ServiceUser.NameFrom(name ?? service.Resource.Name, nameof(name));

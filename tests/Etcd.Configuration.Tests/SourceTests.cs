@@ -25,6 +25,7 @@ public sealed class SourceTests(ConfigurationServerFixture etcd) : IClassFixture
         Refused("LoadTimeout", source => Complete(source).LoadTimeout = TimeSpan.Zero);
         Refused("StaleAfter", source => Complete(source).StaleAfter = TimeSpan.FromSeconds(-1));
         Refused("ReportAs", source => Complete(source).ReportAs = "");
+        Refused("ReportAs", source => Complete(source).ReportAs = "[service]");
         Refused("AsyncParser", source =>
             Complete(source).Selections.Add(EtcdKeySelection.Key("b") with { Parser = _ => [], AsyncParser = (_, _) => default }));
         Refused("TimeProvider", source => Complete(source).TimeProvider = null!);

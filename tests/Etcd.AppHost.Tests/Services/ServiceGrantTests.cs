@@ -77,6 +77,7 @@ public sealed class ServiceGrantTests : IDisposable
     [InlineData("[service]/", "b/", "config/")]
     [InlineData("a/", "data/[Service]/", "config/")]
     [InlineData("a/", "b/", "[service]/")]
+    [InlineData("a/", "[[service]]/", "config/")]
     public void The_placeholder_is_refused_outside_locks(string read, string readWrite, string settingsPrefix)
     {
         IResourceBuilder<ExecutableResource> cart = _builder.AddExecutable("cart", "cart", _directory);
