@@ -1,6 +1,7 @@
 using System.Globalization;
 using Etcd.Client;
 using Etcd.Client.Hosting;
+using Etcd.Protocol.Errors;
 using Microsoft.Extensions.Options;
 using Samples;
 
@@ -25,7 +26,7 @@ internal sealed partial class Shipping(IEtcdClient etcd, IOptionsMonitor<ShopSet
                 {
                 }
             }
-            catch (EtcdException e) when (e.IsTransient || e.OutcomeUnknown)
+            catch (EtcdException e) when ((e.IsTransient || e.OutcomeUnknown) && e.ErrorId != EtcdErrorId.NoSpace)
             {
                 // A short outage does not end the ownership. The next attempt reads the outbox again, so it does not matter whether this one
                 // succeeded.

@@ -260,7 +260,9 @@ internal sealed class WaitQueueKey(EtcdSession session, EtcdKey key, LocalLocks.
             }
             catch (Exception e) when (e is not EtcdException { OutcomeUnknown: false })
             {
-                _wasUnknown = _mayArriveLate = true;
+                // A full store has responded, so that request is no longer in flight.
+                _wasUnknown = true;
+                _mayArriveLate |= e is not EtcdException;
                 throw;
             }
         }
