@@ -39,7 +39,7 @@ public sealed class ExactlyOnceTests : ClientSuite
     [InlineData("RequestTooLarge", "? A plain", 1)]
     [InlineData("Timeout InvalidAuthToken", "? A A A", 2)]
     [InlineData("Timeout AuthOldRevision", "? A A A", 2)]
-    [InlineData("Timeout final:AuthOldRevision", "? A A B", 2)]
+    [InlineData("Timeout final:AuthOldRevision", "? A A ? B", 2)] // After a timeout, the only address gets a new connection.
     public async Task The_request_changes_only_if_no_attempt_is_in_doubt(string script, string calls, int tokens)
     {
         await PutAsync(await ConnectAsync(script));

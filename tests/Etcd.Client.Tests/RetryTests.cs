@@ -9,6 +9,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Logging.Testing;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Client.Tests;
 
@@ -96,7 +97,7 @@ public sealed class RetryTests(ClientServerFixture member) : ClientSuite, IClass
 
     /// <summary>A learner refuses until somebody promotes it. etcd's client gets an answer at once, too.</summary>
     [Fact]
-    public async Task A_call_is_not_retried_if_the_only_endpoint_is_a_learner()
+    public async Task A_call_to_a_lone_learner_is_retried_only_on_a_new_connection()
     {
         int asked = 0;
         RequestDelegate learner = http =>
@@ -107,7 +108,10 @@ public sealed class RetryTests(ClientServerFixture member) : ClientSuite, IClass
             http.Response.Headers["grpc-message"] = "etcdserver: rpc not supported for learner";
             return Task.CompletedTask;
         };
-        EtcdClient client = NewClient(Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, learner, Token)).Url);
+        // The address may be a load balancer's. While the clock stands still, the client connects again only once.
+        EtcdClient client = NewClient(
+            Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, learner, Token)).Url,
+            static options => (options.TimeProvider, options.Retry.BaseDelay) = (new FakeTimeProvider(), TimeSpan.Zero));
 
         EtcdException read = await Assert.ThrowsAnyAsync<EtcdException>(async () => await client.Kv.GetAsync("k", cancellationToken: Token));
         EtcdException write = await Assert.ThrowsAnyAsync<EtcdException>(async () => await client.Kv.PutAsync("k", "v", cancellationToken: Token));
@@ -115,7 +119,7 @@ public sealed class RetryTests(ClientServerFixture member) : ClientSuite, IClass
             async () => await client.Watch.StartAsync(EtcdRange.All, cancellationToken: Token));
 
         Assert.All([read, write, watch], e => Assert.Equal((EtcdErrorId.NotSupportedForLearner, false), (e.ErrorId, e.OutcomeUnknown)));
-        Assert.Equal(3, asked);
+        Assert.Equal(4, asked);
     }
 
     /// <summary>Two of three cannot answer yet. The learner is no reason to give up on the others.</summary>
