@@ -1,9 +1,12 @@
+using System.Runtime.CompilerServices;
+
 namespace Etcd.Client;
 
 /// <summary>
-/// Copies keys to another cluster, or to another prefix of the same one, and keeps the copies up to date. Each revision of the source is written as
-/// one transaction. Leases are not copied, and foreign writes to the copies are overwritten by the next change. Run one mirror at a time. Its user at
-/// the destination must be able to read and write the copies and <see cref="EtcdMirrorOptions.FenceKey"/>.
+/// Copies keys to another cluster, or to another prefix of the same one, and keeps the copies up to date. Each revision of the source is written in
+/// one transaction, which it may share with revisions of other keys. Leases are not copied, and foreign writes to the copies are overwritten by the
+/// next change. Run one mirror at a time. Its user at the destination must be able to read and write the copies and
+/// <see cref="EtcdMirrorOptions.FenceKey"/>.
 /// </summary>
 /// <example>
 /// <code>
@@ -53,24 +56,60 @@ public sealed class EtcdMirror
     /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
     public async Task RunAsync(CancellationToken cancellationToken = default)
     {
-        var options = new EtcdWatchOptions { OnCompaction = EtcdCompactionPolicy.ListAgain, ReportProgress = true };
         HashSet<EtcdKey> listed = [];
         // Fence before reading the source: a write by an earlier run either lands now and is overwritten, or never lands.
         await FenceAsync(cancellationToken).ConfigureAwait(false);
-        await foreach (EtcdWatchBatch batch in _source.Watch.GetThenWatchAsync(
-            EtcdRange.Prefix(_options.Prefix), options, cancellationToken).ConfigureAwait(false))
+        await foreach ((EtcdWatchBatch batch, List<EtcdWatchEvent> changes) in ReadAsync(cancellationToken).ConfigureAwait(false))
         {
             if (batch.StartsSnapshot)
                 listed.Clear();
             if (batch.Kind == EtcdWatchBatchKind.Snapshot && !_options.KeepOthers)
-                listed.UnionWith(batch.Events.Select(change => CopyOf(change.Key)));
-            await WriteAsync(batch.Events, cancellationToken).ConfigureAwait(false);
+                listed.UnionWith(changes.Select(change => CopyOf(change.Key)));
+            await WriteAsync(changes, cancellationToken).ConfigureAwait(false);
             if (batch.EndsSnapshot && !_options.KeepOthers)
                 await DeleteOthersAsync(listed, cancellationToken).ConfigureAwait(false);
             if (batch.Kind != EtcdWatchBatchKind.Snapshot || batch.EndsSnapshot)
                 Volatile.Write(ref _revision, batch.Revision);
         }
     }
+
+    /// <summary>Joins the revisions that have already arrived, so that they share a round trip to the destination.</summary>
+    private async IAsyncEnumerable<(EtcdWatchBatch Last, List<EtcdWatchEvent> Changes)> ReadAsync([EnumeratorCancellation] CancellationToken cancellation)
+    {
+        using var ending = new CancellationTokenSource();
+        var options = new EtcdWatchOptions { OnCompaction = EtcdCompactionPolicy.ListAgain, ReportProgress = true };
+        IAsyncEnumerator<EtcdWatchBatch> batches =
+            _source.Watch.GetThenWatchAsync(EtcdRange.Prefix(_options.Prefix), options, ending.Token).GetAsyncEnumerator(ending.Token);
+        Task<bool> next = batches.MoveNextAsync().AsTask();
+        try
+        {
+            while (await next.WaitAsync(cancellation).ConfigureAwait(false))
+            {
+                List<EtcdWatchEvent> changes = [];
+                EtcdWatchBatch last;
+                do
+                {
+                    last = batches.Current;
+                    changes.AddRange(last.Events);
+                    next = batches.MoveNextAsync().AsTask();
+                }
+                while (last.Kind != EtcdWatchBatchKind.Snapshot && next is { IsCompletedSuccessfully: true, Result: true } && MayJoin(changes, batches.Current));
+
+                yield return (last, changes);
+            }
+        }
+        finally
+        {
+            await Task.WhenAll(ending.CancelAsync(), next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await batches.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+
+    // All of them must fit into one transaction, which can change a key only once.
+    private bool MayJoin(List<EtcdWatchEvent> changes, EtcdWatchBatch batch) => batch.Kind != EtcdWatchBatchKind.Snapshot
+        && changes.Count + batch.Events.Count <= _options.MaxTxnOps
+        && changes.Concat(batch.Events).Sum(static change => (long)change.Key.Length + change.Value.Length) <= PartBytes
+        && !batch.Events.Any(later => changes.Exists(earlier => earlier.Key == later.Key));
 
     private EtcdKey CopyOf(EtcdKey key) => _to.Append(key.Memory[_options.Prefix.Length..]);
 
