@@ -15,37 +15,16 @@ internal sealed class NoResendHandler(HttpMessageHandler inner) : DelegatingHand
         return base.SendAsync(request, cancellationToken);
     }
 
-    private sealed class NoResendContent : HttpContent
+    private sealed class NoResendContent(HttpContent content) : DelegatingContent(content)
     {
-        private readonly HttpContent _content;
         private bool _sent;
-
-        public NoResendContent(HttpContent content)
-        {
-            _content = content;
-            foreach ((string name, IEnumerable<string> values) in content.Headers)
-                Headers.TryAddWithoutValidation(name, values);
-        }
 
         protected override Task SerializeToStreamAsync(Stream stream, TransportContext? context)
         {
             if (_sent)
                 throw new IOException("The server has refused the stream.");
             _sent = true;
-            return _content.CopyToAsync(stream, context);
-        }
-
-        protected override bool TryComputeLength(out long length)
-        {
-            length = 0;
-            return false;
-        }
-
-        protected override void Dispose(bool disposing)
-        {
-            if (disposing)
-                _content.Dispose();
-            base.Dispose(disposing);
+            return base.SerializeToStreamAsync(stream, context);
         }
     }
 }

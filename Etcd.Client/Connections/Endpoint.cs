@@ -38,6 +38,9 @@ internal sealed class Endpoint
     /// <summary>For calls that stream requests.</summary>
     public CallInvoker Streams => _channel.Streams;
 
+    /// <summary>For streams of many lease renewals (<see cref="CoalescingHandler"/>).</summary>
+    public CallInvoker Renewals => _channel.Renewals;
+
     /// <summary>The host name or the Unix socket's path, for telemetry.</summary>
     public string ServerAddress => Address.SocketPath ?? Address.Uri.Host;
 

@@ -56,7 +56,7 @@ internal sealed class HedgedRenewals(EtcdConnection connection, Action<KeptLease
         {
             (headers, CallOptions options) = await connection.CallExecutor.StreamOptionsAsync(requireLeader: true, ending.Token).ConfigureAwait(false);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
-                endpoint.Streams.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options);
+                endpoint.Renewals.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options);
             writing = WriteAsync(call.RequestStream, leases, ending.Token);
             // Responses arrive in the order of the requests.
             for (int i = 0; await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false) && i < leases.Length; i++)

@@ -44,6 +44,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private CancellationTokenSource? _session;
     private Task _loop = Task.CompletedTask;
     private long _timerDueAt = long.MaxValue;
+    private long _groupRenewAt = long.MaxValue;
     private int _renewers;
     private bool _loops;
     private bool _isCutOff;
@@ -79,7 +80,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
                 Telemetry.LeasesChanged(1);
             }
 
-            lease.Renewed(sentAt, timeToLive, _time);
+            Renewed(lease, sentAt, timeToLive);
             lease.Renewers++;
             _renewers++;
             keeper = new EtcdLeaseKeeper(this, lease, new LossSignal(Log));
@@ -337,7 +338,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             endpoint = _connection.Pool.Enter(_tried);
             using CancellationTokenSource attempt = endpoint.CancelOnHang(ending.Token);
             using AsyncDuplexStreamingCall<LeaseKeepAliveRequest, LeaseKeepAliveResponse> call =
-                endpoint.Streams.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options.WithCancellationToken(attempt.Token));
+                endpoint.Renewals.AsyncDuplexStreamingCall(RpcMethods.LeaseKeepAlive, null, options.WithCancellationToken(attempt.Token));
             writing = call.RequestStream.WriteAllAsync(Open().Reader, ending.Token);
             headers.WhenReplaced(() => Leave(ending), ending.Token);
             while (await call.ResponseStream.MoveNext(attempt.Token).ConfigureAwait(false))
@@ -483,7 +484,16 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private void Extend(KeptLease lease, DualTimestamp sentAt, LeaseKeepAliveResponse response)
     {
         if (lease.Remaining(Now) != TimeSpan.Zero)
-            lease.Renewed(sentAt, TimeSpan.FromSeconds(response.TTL), _time);
+            Renewed(lease, sentAt, TimeSpan.FromSeconds(response.TTL));
         Schedule(lease);
+    }
+
+    // Consecutive leases that are due at about the same time are renewed together, and share a wake-up, a packet and a quorum's confirmation.
+    private void Renewed(KeptLease lease, DualTimestamp sentAt, TimeSpan timeToLive)
+    {
+        lease.Renewed(sentAt, timeToLive, _time);
+        if (lease.MayRenewEarly(_groupRenewAt))
+            lease.RenewAt = _groupRenewAt;
+        _groupRenewAt = lease.RenewAt;
     }
 }

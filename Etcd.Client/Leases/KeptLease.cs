@@ -5,6 +5,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
 {
     private const int RenewalsPerTimeToLive = 3;
     private const int MarginPart = 10;
+    private const int EarlyPart = 30;
 
     // The hedge interval is the TTL divided by this number, so five rounds fit between half of the TTL and the safety margin.
     private const int HedgeIntervalPart = 12;
@@ -56,6 +57,9 @@ internal sealed class KeptLease(EtcdLeaseId id)
             (LostAt, LostAtUtc, HedgeAt) = (lostAt, sentAt.Utc + (timeToLive - margin), sentAt.Timestamp + Ticks(timeToLive / 2));
         RenewAt = sentAt.Timestamp + Third(timeToLive);
     }
+
+    /// <summary>Whether this time is shortly before its next renewal.</summary>
+    public bool MayRenewEarly(long at) => at <= RenewAt && RenewAt - at <= Ticks(TimeToLive / EarlyPart);
 
     /// <summary>Records that its renewal was sent to all endpoints.</summary>
     public void Hedged(long now) => HedgeAt = Math.Max(HedgeAt, now + Ticks(TimeToLive / HedgeIntervalPart));

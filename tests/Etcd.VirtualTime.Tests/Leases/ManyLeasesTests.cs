@@ -37,6 +37,20 @@ public sealed class ManyLeasesTests : ClientSuite
     }
 
     [Fact]
+    public async Task Sessions_that_are_due_at_about_the_same_time_are_renewed_together()
+    {
+        EtcdClient client = NewClient(Leader.Url);
+        List<EtcdSession> sessions = [];
+        while (sessions.Count < 4)
+            sessions.Add(await client.Leases.CreateSessionAsync(TimeToLive, Token));
+        Assert.Distinct(sessions.Select(static session => session.Remaining));
+
+        await World.PassAsync(TimeToLive / 2);
+
+        Assert.Single(sessions.Select(static session => session.Remaining).Distinct());
+    }
+
+    [Fact]
     public async Task Many_sessions_outlive_the_leader()
     {
         EtcdClient client = NewClient();
