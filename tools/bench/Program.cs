@@ -37,6 +37,7 @@ var root = new RootCommand("Benchmarks for the server and the SDK.")
     LoadCommand.Create(),
     SdkCommand.Create(),
     SessionsCommand.Create(),
+    RenewalsCommand.Create(),
     ExpiryCommand.Create(),
     SettingsCommand.Create(),
     SharesCommand.Create(),

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Diagnostics;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Options;
 using Etcd.Client;
@@ -28,7 +29,7 @@ internal sealed class LeaseCluster(RunningServer server)
         Console.WriteLine($"| Server | Round trip, ms | {string.Join(" | ", columns)} |\n|---|---:|{string.Concat(columns.Select(_ => "---:|"))}");
         foreach ((LeasePoint point, Side side) in points.SelectMany(point => sides.Select(side => (point, side))))
         {
-            // A thousand clients sign in at once.
+            // Signing in a thousand clients would otherwise take over a minute.
             using var server = RunningServer.StartHealthy(
                 side, 3, folder, side.Name, stop, TimeSpan.FromMilliseconds(point.RoundTripMilliseconds), ["--bcrypt-cost=4"]);
             var cluster = new LeaseCluster(server);
@@ -40,9 +41,30 @@ internal sealed class LeaseCluster(RunningServer server)
         return 0;
     }
 
-    /// <summary>A client with default options for the given members; by default, for all.</summary>
-    public EtcdClient Connect(params BenchMember[] members) =>
-        new(new EtcdClientOptions { Endpoints = UrlsOf(members.Length > 0 ? members : server.Members), Username = User, Password = _password });
+    /// <summary>A client for one member or all, with default options unless its probes are off.</summary>
+    public EtcdClient Connect(BenchMember? member = null, bool sendsProbes = true)
+    {
+        var options = new EtcdClientOptions { Endpoints = UrlsOf(member is null ? server.Members : [member]), Username = User, Password = _password };
+        if (!sendsProbes)
+            options.HangTimeout = Timeout.InfiniteTimeSpan;
+        return new(options);
+    }
+
+    /// <summary>Reads the members' metrics, because their status needs a user.</summary>
+    public async Task<BenchMember> FindLeaderAsync(CancellationToken stop)
+    {
+        using var http = new HttpClient();
+        for (var waited = Stopwatch.StartNew(); waited.Elapsed < TimeSpan.FromSeconds(30); await Task.Delay(100, stop))
+        {
+            foreach ((BenchMember member, string url) in server.Members.Zip(UrlsOf(server.Members)))
+            {
+                if ((await http.GetStringAsync(new Uri($"{url}/metrics"), stop)).Contains("\netcd_server_is_leader 1", StringComparison.Ordinal))
+                    return member;
+            }
+        }
+
+        throw server.Explain("no member leads");
+    }
 
     private static string[] UrlsOf(IEnumerable<BenchMember> members) => [.. members.Select(static member => $"http://127.0.0.1:{member.Port}")];
 

@@ -5,8 +5,8 @@ using Etcd.Client;
 namespace Etcd.Bench.Leases;
 
 /// <summary>
-/// Opens sessions with a key each, holds them, kills the leader and holds them again. A session counts as lost if its client says so,
-/// or if its key is missing at the end. Sessions that cannot be opened in time are left out.
+/// Opens sessions with a key each, client by client, holds them, kills the leader and holds them again. A session counts as lost if its
+/// client says so, or if its key is missing at the end. Sessions that cannot be opened in time are left out.
 /// </summary>
 internal sealed class SessionsRun(LeaseCluster cluster, int count, int clientCount)
 {
@@ -22,13 +22,16 @@ internal sealed class SessionsRun(LeaseCluster cluster, int count, int clientCou
 
     public async Task<FormattableString> MeasureAsync(CancellationToken stop)
     {
-        EtcdClient[] clients = [.. Enumerable.Range(0, clientCount).Select(_ => cluster.Connect())];
+        // The probes of a thousand clients would use up this process's CPU time.
+        EtcdClient[] clients = [.. Enumerable.Range(0, clientCount).Select(_ => cluster.Connect(sendsProbes: clientCount == 1))];
         try
         {
             var opening = Stopwatch.StartNew();
             var parallel = new ParallelOptions { MaxDegreeOfParallelism = Openers, CancellationToken = stop };
             await Parallel.ForEachAsync(
-                Enumerable.Range(0, count).TakeWhile(_ => opening.Elapsed < OpenTimeMax), parallel, (i, _) => OpenAsync(clients[i % clientCount], i, stop));
+                Enumerable.Range(0, count).TakeWhile(_ => opening.Elapsed < OpenTimeMax),
+                parallel,
+                (i, _) => OpenAsync(clients[(long)i * clientCount / count], i, stop));
             opening.Stop();
 
             TimeSpan cpuBefore = CpuTime();
@@ -36,7 +39,7 @@ internal sealed class SessionsRun(LeaseCluster cluster, int count, int clientCou
             double cores = (CpuTime() - cpuBefore) / HoldTime;
             int lost = _sessions.Values.Count(static session => session.IsLost);
 
-            cluster.Server.WaitForLeader(stop).Kill();
+            (await cluster.FindLeaderAsync(stop)).Kill();
             await Task.Delay(HoldTime, stop);
             return $"{clientCount:N0} | {_sessions.Count:N0} | {opening.Elapsed.TotalSeconds:F0} | {lost:N0} | {await CountLostAsync(stop):N0} | {cores:F2}";
         }

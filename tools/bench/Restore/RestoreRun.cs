@@ -29,7 +29,7 @@ internal sealed class RestoreRun(RunningServer server, int keys, string file)
         double switching = 0;
         LatencyHistogram change = await RestoreLoad.PutDuringAsync(client, async () =>
         {
-            Task call = prepared!.SwitchAsync(cancellationToken: stop).AsTask();
+            Task call = prepared!.SwitchExactAsync(cancellationToken: stop).AsTask();
             (_, switching) = await TimeAsync(() => UntilRestoredAsync(client, call, stop)).ConfigureAwait(false);
             await call.ConfigureAwait(false);
             await Task.Delay(Baseline, stop).ConfigureAwait(false);
