@@ -13,7 +13,7 @@ internal sealed class ExpiryRun(LeaseCluster cluster, int keys)
     private const int Fillers = 1000;
     private const int Writers = 10;
 
-    private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(35);
     private static readonly TimeSpan WarmUpTimeToLive = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan WriterPause = TimeSpan.FromMilliseconds(10);
 
