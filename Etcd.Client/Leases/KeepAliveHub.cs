@@ -17,7 +17,6 @@ namespace Etcd.Client;
 internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
 {
     private const string Operation = "lease_keep_alive";
-    private const string OutOfTime = "it could not be renewed in time";
 
     // Timers are limited to about 49 days, but a lease may last for years.
     private static readonly TimeSpan LongestWait = TimeSpan.FromDays(1);
@@ -45,6 +44,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private Task _loop = Task.CompletedTask;
     private long _timerDueAt = long.MaxValue;
     private long _groupRenewAt = long.MaxValue;
+    private long _sendNumber;
     private int _renewers;
     private bool _loops;
     private bool _isCutOff;
@@ -127,7 +127,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
             TimeSpan left = lease.Remaining(Now);
             // Timers do not count the time that the machine slept, so the token may be late: fire it as soon as anybody asks.
             if (left == TimeSpan.Zero && _leases.GetValueOrDefault(lease.Id.Value) == lease)
-                Lose(lease, OutOfTime);
+                LoseAsLate(lease);
             return left;
         }
     }
@@ -176,6 +176,9 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         if (lease.SentAt is not null)
             _unawaited[lease.Id.Value] = _unawaited.GetValueOrDefault(lease.Id.Value) + 1;
     }
+
+    private void LoseAsLate(KeptLease lease) =>
+        Lose(lease, lease.DeniedNumber == 0 ? "it could not be renewed in time" : "permission to renew it was denied: the user must be able to write all of its keys");
 
     private void Lose(KeptLease lease, string reason)
     {
@@ -243,7 +246,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     {
         if (lease.Remaining(now) == TimeSpan.Zero)
         {
-            Lose(lease, OutOfTime);
+            LoseAsLate(lease);
             return;
         }
 
@@ -289,7 +292,7 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         if (_requests is not { } requests || lease.Renewers == 0)
             return;
         // Taken before the request can reach a server: the lease lasts at least this time plus its time to live.
-        lease.SentAt = now;
+        (lease.SentAt, lease.SendNumber) = (now, ++_sendNumber);
         requests.Writer.TryWrite(new LeaseKeepAliveRequest { ID = lease.Id.Value });
     }
 
@@ -384,10 +387,22 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private EtcdException OnStreamFailed(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
         _connection.CallExecutor.NoteFailure(failure, endpoint, headers);
+        if (failure.ErrorId == EtcdErrorId.PermissionDenied)
+            NoteDenial();
         if (endpoint is not null && !_tried.Contains(endpoint))
             _tried.Add(endpoint);
         ClientLog.KeepAliveStreamBroke(_connection.Log, endpoint?.Address.Text ?? "none", _leases.Count, failure.Message);
         return failure;
+    }
+
+    // A server ends the call at the first renewal that it denies. The next call sends that one last, so that it holds up no other.
+    private void NoteDenial()
+    {
+        lock (_gate)
+        {
+            if (_leases.Values.Where(static lease => lease.SentAt is not null).MinBy(static lease => lease.SendNumber) is { } denied)
+                denied.DeniedNumber = denied.SendNumber;
+        }
     }
 
     private void Leave(CancellationTokenSource session)
@@ -415,10 +430,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         {
             _requests = requests;
             DualTimestamp now = Now;
-            foreach (KeptLease lease in _leases.Values)
+            foreach (KeptLease lease in _leases.Values.Where(lease => lease.RenewAt <= now.Timestamp).OrderBy(static lease => lease.DeniedNumber))
             {
-                if (lease.RenewAt > now.Timestamp)
-                    continue;
                 TrySend(lease, now);
                 _due.Enqueue(lease, lease.DueAt);
             }

@@ -30,6 +30,12 @@ internal sealed class KeptLease(EtcdLeaseId id)
     /// <summary>When the pending renewal was sent; null if none is pending.</summary>
     public DualTimestamp? SentAt { get; set; }
 
+    /// <summary>The position of its latest renewal among all that the hub has sent.</summary>
+    public long SendNumber { get; set; }
+
+    /// <summary>The <see cref="SendNumber"/> of its latest denied renewal; 0 if none was denied since the last success.</summary>
+    public long DeniedNumber { get; set; }
+
     /// <summary>When to send its renewal to all endpoints, unless one has succeeded by then.</summary>
     public long HedgeAt { get; private set; }
 
@@ -48,6 +54,7 @@ internal sealed class KeptLease(EtcdLeaseId id)
     {
         Frequency = time.TimestampFrequency;
         TimeToLive = timeToLive;
+        DeniedNumber = 0;
         TimeSpan margin = timeToLive / MarginPart;
         if (margin > MarginMax)
             margin = MarginMax;

@@ -109,6 +109,31 @@ public sealed class ManyLeasesTests : ClientSuite
     }
 
     [Fact]
+    public async Task Leases_that_their_user_may_no_longer_renew_take_no_others_with_them()
+    {
+        EtcdClient admin = NewClient();
+        await admin.Auth.AddRoleAsync("app", null, Token);
+        foreach (string user in (string[])["root", "app"])
+        {
+            await admin.Auth.AddUserAsync(user, "p", null, Token);
+            await admin.Auth.GrantRoleAsync(user, user, null, Token);
+        }
+
+        await admin.Auth.EnableAsync(null, Token);
+        EtcdClient root = NewClient($"Endpoints={Url};Username=root;Password=p");
+        EtcdClient client = NewClient($"Endpoints={Leader.Url};Username=app;Password=p");
+        EtcdSession[] sessions = await OpenAsync(client, 200);
+        EtcdSession[] denied = [sessions[0], sessions[1], sessions[50], sessions[51], sessions[150]];
+        foreach (EtcdSession session in denied)
+            await root.Kv.PutAsync($"secret/{session.LeaseId}", "", new EtcdPutOptions { Lease = session.LeaseId }, Token);
+
+        await World.PassAsync(2 * TimeToLive);
+
+        Assert.All(denied, static session => Assert.True(session.IsLost));
+        await AssertAliveAsync(root, [.. sessions.Except(denied)]);
+    }
+
+    [Fact]
     [Trait("Category", "CI")]
     public async Task Renewals_of_many_long_leases_reset_their_checkpoints_for_the_next_leader()
     {
