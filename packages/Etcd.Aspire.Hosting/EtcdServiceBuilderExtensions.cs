@@ -1,5 +1,4 @@
 using Aspire.Hosting.Users;
-using Etcd.Client;
 
 namespace Aspire.Hosting;
 

@@ -161,9 +161,11 @@ public sealed class ExactlyOnceTests : ClientSuite
     [Fact]
     public async Task Concurrent_writes_share_a_position_call_that_outlives_the_first_of_them()
     {
+        // While the clock stands still, only the first failure replaces the connection.
+        EtcdClient client = await ConnectAsync("NoLeader");
+        await client.Kv.GetAsync("k", null, Token);
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _positionGate = gate.Task;
-        EtcdClient client = await ConnectAsync();
 
         Task impatient = client.Kv.PutAsync("k", "v", new EtcdPutOptions { Timeout = TimeSpan.FromMilliseconds(1) }, Token).AsTask();
         var others = Task.WhenAll(PutAsync(client), PutAsync(client));

@@ -1,5 +1,4 @@
 using Etcd.Client.Tests.Suites;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Etcd.Client.Tests;
 

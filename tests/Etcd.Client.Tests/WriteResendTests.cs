@@ -80,10 +80,15 @@ public sealed class WriteResendTests(ClientServerFixture member) : ClientSuite, 
         {
             options.ConnectTimeout = TimeSpan.FromSeconds(60);
             options.Timeout = TimeSpan.FromSeconds(0.5);
+            (options.TimeProvider, options.Retry.BaseDelay) = (new FakeTimeProvider(), TimeSpan.Zero);
         });
-        EtcdTimeoutException failure = await Assert.ThrowsAsync<EtcdTimeoutException>(
-            async () => await client.Kv.PutAsync(Prefix + "k", "v", cancellationToken: Token));
-        Assert.False(failure.OutcomeUnknown);
+        // The first timeout replaces the connection. While the clock stands still, the second one leaves it open.
+        for (int i = 0; i < 2; i++)
+        {
+            EtcdTimeoutException failure = await Assert.ThrowsAsync<EtcdTimeoutException>(
+                async () => await client.Kv.PutAsync(Prefix + "k", "v", cancellationToken: Token));
+            Assert.False(failure.OutcomeUnknown);
+        }
 
         timedOut.SetResult();
         for (int i = 0; i < 100 && !firstRequest.Task.IsCompleted; i++)
