@@ -21,6 +21,7 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
     private readonly int _generation = traffic.Generation;
     private bool _greeted;
     private volatile bool _answered;
+    private volatile NoHandshakeException? _readFailure;
 
     public override bool CanRead => true;
 
@@ -82,20 +83,29 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            throw Failed(e);
+            throw EndWrites(Failed(e));
         }
 
         if (buffer.IsEmpty)
             return 0;
         if (count == 0)
-            throw Failed(null);
+            throw EndWrites(Failed(null));
         if (count > FrameTypeAt && buffer.Span[FrameTypeAt] != SettingsFrame)
-            throw new NoHandshakeException("It does not speak HTTP/2.");
+            throw EndWrites(new NoHandshakeException("It does not speak HTTP/2."));
         if (!traffic.TryCompleteHandshake(_generation, count))
-            throw new NoHandshakeException("It completed the handshake too late.");
+            throw EndWrites(new NoHandshakeException("It completed the handshake too late."));
         _answered = true;
         _ended.TrySetResult();
         return count;
+    }
+
+    // The handler disposes of a failed connection only after its requests have ended, and those may be queued behind a waiting write.
+    private NoHandshakeException EndWrites(NoHandshakeException failure)
+    {
+        traffic.IsDown = true;
+        _readFailure = failure;
+        _ended.TrySetResult();
+        return failure;
     }
 
     // The HTTP handler sends the preface in a single write.
@@ -146,6 +156,6 @@ internal sealed class HandshakeStream(Stream inner, TimeSpan patience, InboundTr
         }
 
         if (!_answered)
-            throw Failed(null);
+            throw _readFailure ?? Failed(null);
     }
 }

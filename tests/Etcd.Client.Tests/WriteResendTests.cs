@@ -97,6 +97,34 @@ public sealed class WriteResendTests(ClientServerFixture member) : ClientSuite, 
         Assert.Contains("KV/Range", await firstRequest.Task.WaitAsync(Patience, Token), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Calls_that_wait_for_a_handshake_fail_when_the_connection_is_closed()
+    {
+        var greeted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var queued = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Http2Script closing = Keep(Http2Script.Start(async connection =>
+        {
+            await connection.ReadGreetingAsync();
+            greeted.TrySetResult();
+            await queued.Task.WaitAsync(connection.Ending);
+        }));
+        EtcdClient client = NewPlainClient(closing.Url, static options => (options.ConnectTimeout, options.Retry.MaxRetries) = (Timeout.InfiniteTimeSpan, 0));
+        List<Task> puts = [client.Kv.PutAsync("k", "v", null, Token).AsTask()];
+        await greeted.Task.WaitAsync(Patience, Token);
+
+        // One request blocks the connection's writer, and later ones queue up behind it.
+        for (int i = 0; i < 20; i++)
+        {
+            puts.Add(client.Kv.PutAsync("k", "v", null, Token).AsTask());
+            await NewClient().Kv.GetAsync("k", null, Token);
+        }
+
+        queued.SetResult();
+
+        foreach (Task put in puts)
+            Assert.False((await Assert.ThrowsAsync<EtcdUnavailableException>(() => put.WaitAsync(Patience / 2, Token))).OutcomeUnknown);
+    }
+
     /// <summary>Made by hand: a test must not ask a resolver.</summary>
     [Fact]
     public void A_host_that_is_not_found_has_got_no_request()
