@@ -275,7 +275,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     // All renewals that are due go together, so that the number of calls does not grow with the number of leases.
     private void Hedge(DualTimestamp now)
     {
-        KeptLease[] late = [.. _leases.Values.Where(lease => lease.Renewers != 0 && Math.Min(lease.RenewAt, lease.HedgeAt) <= now.Timestamp)];
+        KeptLease[] late = [.. _leases.Values
+            .Where(lease => lease.Renewers != 0 && Math.Min(lease.RenewAt, lease.HedgeAt) <= now.Timestamp).OrderBy(static lease => lease.DeniedNumber)];
         if (late.Length == 0)
             return;
         foreach (KeptLease lease in late)
@@ -368,6 +369,8 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
         }
         catch (Exception e) when (CallExecutor.Translate(e, endpoint, changes: false, CancellationToken.None) is EtcdException failure)
         {
+            if (failure.ErrorId == EtcdErrorId.PermissionDenied && NoteDenial())
+                retry.Reset();
             return OnStreamFailed(failure, endpoint, headers);
         }
         catch (Exception e)
@@ -387,21 +390,24 @@ internal sealed class KeepAliveHub : IAsyncDisposable, IKeptLeases
     private EtcdException OnStreamFailed(EtcdException failure, Endpoint? endpoint, CallHeaders? headers)
     {
         _connection.CallExecutor.NoteFailure(failure, endpoint, headers);
-        if (failure.ErrorId == EtcdErrorId.PermissionDenied)
-            NoteDenial();
         if (endpoint is not null && !_tried.Contains(endpoint))
             _tried.Add(endpoint);
         ClientLog.KeepAliveStreamBroke(_connection.Log, endpoint?.Address.Text ?? "none", _leases.Count, failure.Message);
         return failure;
     }
 
-    // A server ends the call at the first renewal that it denies. The next call sends that one last, so that it holds up no other.
-    private void NoteDenial()
+    /// <summary>A server ends the call at a renewal that it denies. The next call sends that one last, so that it holds up no other.</summary>
+    /// <returns>Whether the denial is new, so that the next call may get further.</returns>
+    private bool NoteDenial()
     {
         lock (_gate)
         {
-            if (_leases.Values.Where(static lease => lease.SentAt is not null).MinBy(static lease => lease.SendNumber) is { } denied)
-                denied.DeniedNumber = denied.SendNumber;
+            // Otherwise the denied lease may be one that was dropped.
+            if (_unawaited.Count != 0 || _leases.Values.Where(static lease => lease.SentAt is not null).MinBy(static lease => lease.SendNumber) is not { } denied)
+                return false;
+            bool isNew = denied.DeniedNumber == 0;
+            denied.DeniedNumber = denied.SendNumber;
+            return isNew;
         }
     }
 

@@ -1,7 +1,9 @@
 using Etcd.Client;
 using Etcd.Client.Tests.Suites;
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit;
 using Grpc.Core;
+using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.VirtualTime.Tests.Leases;
 
@@ -121,15 +123,16 @@ public sealed class ManyLeasesTests : ClientSuite
 
         await admin.Auth.EnableAsync(null, Token);
         EtcdClient root = NewClient($"Endpoints={Url};Username=root;Password=p");
-        EtcdClient client = NewClient($"Endpoints={Leader.Url};Username=app;Password=p");
+        var logged = new FakeLogCollector();
+        EtcdClient client = Keep(new EtcdClient(new() { Endpoints = { Leader.Url }, Username = "app", Password = "p", TimeProvider = Time }, logged.Factory));
         EtcdSession[] sessions = await OpenAsync(client, 200);
-        EtcdSession[] denied = [sessions[0], sessions[1], sessions[50], sessions[51], sessions[150]];
-        foreach (EtcdSession session in denied)
-            await root.Kv.PutAsync($"secret/{session.LeaseId}", "", new EtcdPutOptions { Lease = session.LeaseId }, Token);
+        EtcdSession[] denied = [.. sessions[..30], sessions[50], sessions[150]];
+        await Task.WhenAll(denied.Select(one => root.Kv.PutAsync($"secret/{one.LeaseId}", "", new EtcdPutOptions { Lease = one.LeaseId }, Token).AsTask()));
 
         await World.PassAsync(2 * TimeToLive);
 
         Assert.All(denied, static session => Assert.True(session.IsLost));
+        Assert.Equal(denied.Length, logged.Warnings.Count(static warning => warning.Contains("permission to renew", StringComparison.Ordinal)));
         await AssertAliveAsync(root, [.. sessions.Except(denied)]);
     }
 
