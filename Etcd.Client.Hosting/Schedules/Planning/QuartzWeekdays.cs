@@ -15,7 +15,7 @@ internal static partial class QuartzWeekdays
     private static partial Regex DayNumber { get; }
 
     // Such a step ends on Saturday in Quartz, but goes on to Sunday in Cronos.
-    [GeneratedRegex("(?<=^|,)([A-Za-z]{3})/")]
+    [GeneratedRegex("(?<=^|,)([0-9]+)/")]
     private static partial Regex OpenStep { get; }
 
     /// <summary>
@@ -26,7 +26,7 @@ internal static partial class QuartzWeekdays
         // Quartz requires a seconds field, and '?' as the day of month if a weekday is given. It has no weekday 0.
         if (fields is not [_, _, _, "?", _, var weekdays] || DayNumber.Matches(weekdays).Any(static day => day.Groups[1].Value == "0"))
             return null;
-        string named = OpenStep.Replace(DayNumber.Replace(weekdays, static day => Names[day.Groups[1].Value[0] - '1']), "$1-SAT/");
+        string named = DayNumber.Replace(OpenStep.Replace(weekdays, "$1-7/"), static day => Names[day.Groups[1].Value[0] - '1']);
         DayOfWeek[] days = DaysOf(weekdays);
         return days.SequenceEqual(DaysOf(named)) ? null
             : $"'{string.Join(' ', fields)}' is ambiguous: weekday 1 is Sunday in Quartz, but Monday in Unix cron. "

@@ -14,7 +14,7 @@ public sealed class CronDialectTests
     [InlineData("0 0 12 ? * 6#3", "Saturday", "FRI#3")]
     [InlineData("0 0 12 ? * 6L", "Saturday", "FRIL")]
     [InlineData("0 0 12 ? * 2/3", "Tuesday, Friday", "MON-SAT/3")]
-    [InlineData("0 0 12 ? * MON/2", "Sunday, Monday, Wednesday, Friday", "MON-SAT/2")]
+    [InlineData("0 0 12 ? * 2/2", "Tuesday, Thursday, Saturday", "MON-SAT/2")]
     [InlineData("0 0 12 ? * mon,4", "Monday, Thursday", "mon,WED")]
     public void A_Quartz_weekday_number_is_refused_with_a_spelling_for_each_meaning(string cron, string days, string names)
     {
