@@ -72,7 +72,7 @@ internal static class BasicHarms
             }),
             Reason = "Outgoing requests",
         },
-        ["a leader service that throws"] = static () => Work(static (services, name) => services.AddEtcdLeaderElection(name).AddLeaderService<Worker>(), "the election"),
+        ["a leader service that throws"] = static () => Work(static (services, name) => services.AddEtcdLeaderElection(name).AddLeaderService<Worker>(), "Election"),
         ["a job that throws"] = static () => Work(static (services, name) => services.AddEtcdSchedule<Worker>(name, TimeSpan.FromSeconds(1)), "Schedule"),
         ["a partition service that throws"] = static () => Work(static (services, name) => services.AddEtcdPartitions(name, 4).AddPartitionService<Worker>(), "Partitions"),
         ["a worker that stops its host"] = static () => Work(static (services, _) => services.AddHostedService<Worker>(), "Worker"),
