@@ -18,6 +18,10 @@ internal static partial class QuartzWeekdays
     [GeneratedRegex("(?<=^|,)([0-9]+)/")]
     private static partial Regex OpenStep { get; }
 
+    // Quartz reads such a step as every nth week.
+    [GeneratedRegex("(?<=^|,)[A-Za-z]+/")]
+    private static partial Regex NamedStep { get; }
+
     /// <summary>
     /// If a valid expression looks like Quartz syntax and means other weekdays there, returns how to write each meaning. Otherwise null.
     /// </summary>
@@ -28,10 +32,12 @@ internal static partial class QuartzWeekdays
             return null;
         string named = DayNumber.Replace(OpenStep.Replace(weekdays, "$1-7/"), static day => Names[day.Groups[1].Value[0] - '1']);
         DayOfWeek[] days = DaysOf(weekdays);
+        string unix = $"'{string.Join(' ', fields[..3])} * {string.Join(' ', fields[4..])}' for {string.Join(", ", days)}";
+        if (NamedStep.IsMatch(weekdays))
+            return $"'{string.Join(' ', fields)}' is ambiguous: a step after a weekday's name counts weeks in Quartz, but days here. Write {unix}.";
         return days.SequenceEqual(DaysOf(named)) ? null
             : $"'{string.Join(' ', fields)}' is ambiguous: weekday 1 is Sunday in Quartz, but Monday in Unix cron. "
-                + $"Write '{string.Join(' ', fields[..^1])} {named}' for Quartz's days, "
-                + $"or '{string.Join(' ', fields[..3])} * {string.Join(' ', fields[4..])}' for {string.Join(", ", days)}.";
+                + $"Write '{string.Join(' ', fields[..^1])} {named}' for Quartz's days, or {unix}.";
     }
 
     private static DayOfWeek[] DaysOf(string weekdays) =>

@@ -27,6 +27,14 @@ public sealed class CronDialectTests
         Add(unix);
     }
 
+    [Fact]
+    public void A_step_that_counts_weeks_in_Quartz_is_refused()
+    {
+        string refusal = Assert.Throws<ArgumentException>("cron", static () => Add("0 0 12 ? * MON/2")).Message;
+
+        Assert.Contains("Write '0 0 12 * * MON/2' for Sunday, Monday, Wednesday, Friday.", refusal, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("0 12 * * 2")]
     [InlineData("0 12 ? * 2")]
