@@ -11,6 +11,34 @@ internal static class TextInput
     // The reader needs to see only the start.
     private const int BufferBytes = 128;
 
+    // Far more than a bundle of all public CAs.
+    private const int FileMebibytesMax = 16;
+
+#pragma warning disable RS0030 // These files are the operator's, not a member's data.
+    /// <summary>Reads a secret or a configuration file, which may be a pipe.</summary>
+    /// <exception cref="IOException">It cannot be read, or is too large to be such a file.</exception>
+    public static byte[] ReadFile(string path)
+    {
+        using FileStream file = File.OpenRead(path);
+        return ReadFile(file);
+    }
+
+    /// <inheritdoc cref="ReadFile(string)"/>
+    public static byte[] ReadFile(FileStream file)
+    {
+        using var content = new MemoryStream();
+        byte[] buffer = new byte[4096];
+        for (int read; (read = file.Read(buffer)) > 0;)
+        {
+            content.Write(buffer, 0, read);
+            if (content.Length > FileMebibytesMax << 20)
+                throw new IOException($"{file.Name} is larger than {FileMebibytesMax} MiB");
+        }
+
+        return content.ToArray();
+    }
+#pragma warning restore RS0030
+
     /// <summary>Returns the text without its byte order mark; null if the bytes are not valid text.</summary>
     public static string? Decode(ReadOnlySpan<byte> bytes)
     {

@@ -18,7 +18,7 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 
     /// <summary>Reads a file, or decodes its contents after "base64:".</summary>
     public static string ReadText(string source) =>
-        source.StartsWith(Base64, StringComparison.Ordinal) ? TextInput.FromBase64(source[Base64.Length..]) : File.ReadAllText(source);
+        source.StartsWith(Base64, StringComparison.Ordinal) ? TextInput.FromBase64(source[Base64.Length..]) : TextInput.DecodePem(TextInput.ReadFile(source));
 
     /// <summary>Serializes the list. Lists with equal contents give equal text.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);

@@ -85,7 +85,7 @@ internal static class AuthSettings
     }
 
     private static byte[]? ReadFile(Dictionary<string, string> given, string option) =>
-        given.GetValueOrDefault(option, "") is { Length: > 0 } path ? File.ReadAllBytes(path) : null;
+        given.GetValueOrDefault(option, "") is { Length: > 0 } path ? TextInput.ReadFile(path) : null;
 
     private static FormatException Invalid() => new("auth: invalid auth options");
 }

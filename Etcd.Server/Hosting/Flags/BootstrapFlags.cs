@@ -30,7 +30,6 @@ internal static class BootstrapFlags
         if (options.AutoBootstrap)
             CheckAutoBootstrap(options);
 
-        Require(!options.AutoRestore || (options.AutoBootstrap && options.Archive.Name.Length > 0), "--auto-restore needs --auto-bootstrap and --archive");
         return options;
     }
 
@@ -59,7 +58,7 @@ internal static class BootstrapFlags
     {
         try
         {
-            string text = TextInput.Decode(File.ReadAllBytes(path)) ?? throw new FlagException($"--{flag}: {path} {TextInput.Refusal}");
+            string text = TextInput.Decode(TextInput.ReadFile(path)) ?? throw new FlagException($"--{flag}: {path} {TextInput.Refusal}");
             return new Secret(text.TrimEnd('\r', '\n'));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

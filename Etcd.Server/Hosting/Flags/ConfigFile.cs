@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.Server.Primitives;
 using YamlDotNet.Core;
 using YamlDotNet.RepresentationModel;
 
@@ -44,7 +45,7 @@ internal static class ConfigFile
     {
         try
         {
-            using var text = new StreamReader(path);
+            using var text = new StreamReader(new MemoryStream(TextInput.ReadFile(path)));
             YamlStream yaml = Load(text);
             if (yaml.Documents.Count == 0)
                 return [];
@@ -78,7 +79,7 @@ internal static class ConfigFile
         var yaml = new YamlStream();
         try
         {
-            yaml.Load(new Parser(scanner));
+            yaml.Load(new ShallowParser(new Parser(scanner)));
             return yaml;
         }
         catch (SyntaxErrorException e) when (e.Message.Contains(" tab ", StringComparison.Ordinal))
@@ -127,4 +128,18 @@ internal static class ConfigFile
     private static string Text(YamlNode node) => node is YamlScalarNode { Value: { } text }
         ? text
         : throw new YamlException(node.Start, node.End, "expected a string");
+
+    /// <summary>YamlDotNet builds its tree recursively, so deep nesting would overflow the stack.</summary>
+    private sealed class ShallowParser(Parser parser) : IParser
+    {
+        private const int DepthMax = 32;
+
+        private int _depth;
+
+        public YamlDotNet.Core.Events.ParsingEvent? Current => parser.Current;
+
+        public bool MoveNext() => parser.MoveNext() && (_depth += Current!.NestingIncrease) > DepthMax
+            ? throw new YamlException(Current.Start, Current.End, $"nested more than {DepthMax} levels deep")
+            : Current is not null;
+    }
 }

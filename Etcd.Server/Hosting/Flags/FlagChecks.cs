@@ -77,6 +77,14 @@ internal static class FlagChecks
         {
             throw new FlagException($"--archive: {e.Message}");
         }
+
+        if (options.Archive is { Name.Length: > 0, IsS3: false })
+        {
+            string relative = Path.GetRelativePath(options.EffectiveDataDir, options.Archive.Name);
+            Require(
+                Path.IsPathRooted(relative) || relative.Split(Path.DirectorySeparatorChar)[0] == "..",
+                $"--archive {options.Archive.Name} is inside --data-dir, so it would be lost with the data. Put it on another volume");
+        }
     }
 
     private static void CheckDiscovery(ServerOptions options, IReadOnlySet<string> set)

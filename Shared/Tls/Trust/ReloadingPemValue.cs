@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Tls.Trust;
 
@@ -73,9 +74,9 @@ internal sealed class ReloadingPemValue<T>(string[] files, Func<string[], T> par
             return content;
 
         // On Windows, a stricter share mode would make a concurrent renewal fail.
-        using var reader = new StreamReader(new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
-        content = reader.ReadToEnd();
-        if (!reader.BaseStream.CanSeek)
+        using var stream = new FileStream(file, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        content = TextInput.DecodePem(TextInput.ReadFile(stream));
+        if (!stream.CanSeek)
             _pipes[file] = content;
 
         return content;
