@@ -112,14 +112,26 @@ internal sealed class S3ArchiveTarget : IArchiveTarget
     }
 
     /// <inheritdoc/>
-    public void Delete(string name) =>
-        Run("delete", name, StallTimeout, (client, cancel) => client.DeleteObjectAsync(_bucket, _prefix + name, cancel));
+    public void Delete(string name) => Run("delete", name, StallTimeout, async (client, cancel) =>
+    {
+        try
+        {
+            return await client.DeleteObjectAsync(_bucket, _prefix + name, cancel).ConfigureAwait(false);
+        }
+        catch (AmazonS3Exception e) when (IsMissingObject(e))
+        {
+            // Unlike S3, Google Cloud Storage reports this.
+            return null;
+        }
+    });
 
     /// <inheritdoc/>
     public void Dispose() => CloseSession();
 
     [SuppressMessage("Security", "CA5351", Justification = "S3 prescribes MD5, which only detects transmission errors here.")]
     private static string ContentMd5(ReadOnlySpan<byte> content) => Convert.ToBase64String(MD5.HashData(content));
+
+    private static bool IsMissingObject(AmazonS3Exception error) => error.StatusCode == HttpStatusCode.NotFound && error.ErrorCode != "NoSuchBucket";
 
     private async Task<byte[]?> ReadOnceAsync(AmazonS3Client client, string key, CancellationToken cancel)
     {
@@ -132,7 +144,7 @@ internal sealed class S3ArchiveTarget : IArchiveTarget
                 ? content.ToArray()
                 : throw new IOException($"only {content.Length} of {answer.ContentLength} bytes arrived");
         }
-        catch (AmazonS3Exception e) when (e.StatusCode == HttpStatusCode.NotFound && e.ErrorCode != "NoSuchBucket")
+        catch (AmazonS3Exception e) when (IsMissingObject(e))
         {
             return null;
         }

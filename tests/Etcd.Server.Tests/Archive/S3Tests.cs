@@ -35,6 +35,18 @@ public sealed class S3Tests
     }
 
     [Theory]
+    [InlineData("NoSuchKey", false)]
+    [InlineData("NoSuchBucket", true)]
+    public async Task Deleting_a_missing_object_succeeds_where_the_store_reports_it(string code, bool fails)
+    {
+        await using FakeS3 store = await FakeS3.StartAsync();
+        store.Fault = http => FakeS3.RefuseAsync(http, 404, code);
+        using IArchiveTarget target = store.Location.Open(OsFileSystem.Instance, "", Cancel);
+
+        Assert.Equal(fails, Record.Exception(() => target.Delete("a")) is not null);
+    }
+
+    [Theory]
     [InlineData(0)]
     [InlineData(100_000)]
     public async Task Uploads_have_a_checksum_that_suits_object_lock_and_older_stores(int bytes)
