@@ -28,6 +28,16 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
             return [.. _spans.Skip(_spans.Count - count)];
     }
 
+    /// <summary>The newest spans, and as many from a peer's newest term on. The end of its log may have a term that had two leaders.</summary>
+    public TermSpan[] NewestAndFrom(TermSpan theirs, int count)
+    {
+        lock (_gate)
+        {
+            int found = _spans.BinarySearch(theirs, ByTerm);
+            return [.. _spans.Skip(found < 0 ? ~found : found).Take(count).Union(_spans.Skip(_spans.Count - count)).Order(ByTerm)];
+        }
+    }
+
     /// <inheritdoc/>
     public void Add(ReadOnlySpan<Entry> entries)
     {

@@ -51,13 +51,15 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
         if (IsFromClusterCopy(termsHeader, now))
             return false;
 
-        bool agrees = Agrees(termsHeader);
-        response = agrees ? Header : $"{Header};{Refused}";
+        // A request has only the newest terms, so keep the older ones of the peer's last response.
+        IEnumerable<TermSpan> older = terms.CommittedAt(termsHeader.Peer).Where(span => span.Term < termsHeader.Terms.FirstOrDefault().Term).Take(SpansSent);
+        bool agrees = Agrees(termsHeader, older);
+        response = agrees ? $"{self};{TermsFile.Format(terms.NewestAndFrom(termsHeader.Terms.LastOrDefault(), SpansSent))}" : $"{Header};{Refused}";
         return agrees;
     }
 
     /// <inheritdoc/>
-    public bool AdmitsResponse(string header) => TermsHeader.Parse(header) is not { } termsHeader || Agrees(termsHeader);
+    public bool AdmitsResponse(string header) => TermsHeader.Parse(header) is not { } termsHeader || Agrees(termsHeader, older: []);
 
     /// <inheritdoc/>
     public Message WithOwnHistory(in Message snapshot) =>
@@ -108,11 +110,11 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     private bool IsFromClusterCopy(TermsHeader termsHeader, ClusterState.Snapshot now) => now.Find(termsHeader.Peer) is null && now.Find(self) is not null
         && ((now.Voters() is [var only] && only == self) || (terms.Newest(1) is [_] ours && EpochOf(termsHeader.Terms) > EpochOf(ours)));
 
-    private bool Agrees(TermsHeader termsHeader)
+    private bool Agrees(TermsHeader termsHeader, IEnumerable<TermSpan> older)
     {
         bool agrees = !termsHeader.HasRefused && terms.FindContradiction(termsHeader.Terms) is null;
         if (agrees)
-            terms.NoteCommitted(termsHeader.Peer, [.. termsHeader.Terms.TakeLast(SpansSent)]);
+            terms.NoteCommitted(termsHeader.Peer, [.. older, .. termsHeader.Terms.TakeLast(2 * SpansSent)]);
 
         lock (_gate)
         {
