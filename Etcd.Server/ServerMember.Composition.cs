@@ -52,7 +52,9 @@ internal sealed partial class ServerMember
         var replacement = new MemberReplacement(Node, Cluster, _services.Changes, Peers, _storage.Starts, _storage.RecoveredCommit)
         {
             Self = MemberId,
-            AdmitsNewMembers = options.AutoBootstrap,
+            Listed = options.AutoBootstrap ? ClusterBootstrap.Listed(options) : null,
+            Calls = Peers.Calls,
+            Clock = _context.Clock,
             AwaitsArchive = () => AwaitsArchive,
         };
         PeerServices = new PeerServices(Node, Cluster, Store, _services.LeaseRouter, _services.Changes, replacement, _auth.Callers, _services.RestoreCoordinator)
@@ -81,7 +83,7 @@ internal sealed partial class ServerMember
         Peers = Peers.Metrics,
         Grpc = new GrpcMetrics(Options.Metrics == MetricsDetail.Extensive) { SlowCall = Options.WarningUnaryRequestDuration, Slow = slowRequests.Called },
         HidesCallers = Options.HidesCallers,
-        Origin = () => _storage.Starts.Origin,
+        ArchiveConflict = () => ArchiveWriter?.Status.ConflictSeenAt,
         ConflictingPeers = () => Rivals.Count,
         CommandLine = Options.CommandLine,
         SlowRead = Options.WarningApplyDuration,

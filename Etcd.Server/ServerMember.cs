@@ -1,3 +1,4 @@
+using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Api;
 using Etcd.Server.Api.Audit;
@@ -9,7 +10,6 @@ using Etcd.Server.DataDirectory;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lease;
 using Etcd.Server.Lifecycle;
-using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
 using Etcd.Server.Peers;
@@ -162,8 +162,6 @@ internal sealed partial class ServerMember : IMemberStatus, IReads, IWatchesAndL
     /// <summary>The state that was recovered from the data directory at startup.</summary>
     public RecoveredMember Recovered => _storage.Recovered;
 
-    public ContactsFile Contacts => _storage.Contacts;
-
     /// <summary>The archive's writer; null without --archive, in which case <see cref="MemberStep.Archive"/> has nothing to do.</summary>
     public ArchiveWriter? ArchiveWriter => _archive.Writer;
 
@@ -208,7 +206,9 @@ internal sealed partial class ServerMember : IMemberStatus, IReads, IWatchesAndL
     public void Tick() => _ticker.Tick();
 
     /// <inheritdoc/>
-    public ValueTask LinearizeAsync(CancellationToken cancellation) => Node.LinearizeAsync(cancellation);
+    public ValueTask LinearizeAsync(CancellationToken cancellation) => AwaitsArchive
+        ? ValueTask.FromException((Leader.IsNone ? EtcdErrors.NoLeader : EtcdErrors.MemberStalled).ToException())
+        : Node.LinearizeAsync(cancellation);
 
     /// <inheritdoc/>
     public Task<StateExport> ExportAsync() => _replication.ExportAsync();
@@ -228,9 +228,8 @@ internal sealed partial class ServerMember : IMemberStatus, IReads, IWatchesAndL
     /// <inheritdoc cref="MemberReplication.ContinuesAfter"/>
     public bool ContinuesAfter(LifecycleDecision lifecycleDecision) => _replication.ContinuesAfter(lifecycleDecision);
 
-    /// <inheritdoc cref="MemberArchive.NotePeersServed"/>
-    public void NotePeersServed(long? until) => _archive.NotePeersServed(until);
+    /// <inheritdoc cref="MemberArchive.BeginCheck"/>
+    public void BeginArchiveCheck() => _archive.BeginCheck();
 
-    /// <inheritdoc cref="DirectoryGuard.IsInPlace"/>
-    internal bool IsDirectoryInPlace() => _storage.Guard.IsInPlace();
+    public void EndArchiveCheck() => _archive.EndCheck();
 }

@@ -1,9 +1,8 @@
-# Adds a continuous backup, which the members restore if all their volumes are lost. Copy it to compose.override.yaml (docs/deploy.md).
+# Adds a continuous backup, which "etcd recover" restores if all volumes are lost. Copy it to compose.override.yaml (docs/deploy.md).
 services:
   etcd-0: &archive
     environment:
       ETCD_ARCHIVE: /var/etcd/archive
-      ETCD_AUTO_RESTORE: "true"
     volumes: ["etcd-archive:/var/etcd"]
   etcd-1: *archive
   etcd-2: *archive

@@ -27,6 +27,9 @@ internal readonly record struct TimelineName(DateTimeOffset Began, ulong Cluster
     /// <summary>The folder of its marks.</summary>
     public string Marks => this + "/marks/";
 
+    public static TimelineName Now(TimeProvider clock, ulong clusterId, MemberId member) =>
+        new(DateTimeOffset.FromUnixTimeMilliseconds(clock.GetUtcNow().ToUnixTimeMilliseconds()), clusterId, member);
+
     public static bool TryParse(string name, out TimelineName parsed)
     {
         parsed = default;
@@ -162,14 +165,9 @@ internal readonly record struct ProgressMarkName(LogIndex Index, long Second, lo
 /// </summary>
 internal static class TagNames
 {
-    /// <summary>The lineage split from an earlier one, whose end is not part of its history.</summary>
-    public const string Fork = "fork";
-
     private const string PredecessorPrefix = "after-";
     private const string LineagePrefix = "lineage-";
     private const string ConflictPrefix = "conflict-";
-    private const string RecoveryPrefix = "recovery-";
-    private const string FounderPrefix = "founder-";
 
     /// <summary>The timeline belongs to this <see cref="Archive.Lineage"/>.</summary>
     public static string Lineage(TimelineName id) => LineagePrefix + id;
@@ -179,19 +177,6 @@ internal static class TagNames
 
     /// <summary>This member can reach the timeline and write to it.</summary>
     public static string Member(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"member-{id.Value:x16}");
-
-    /// <summary>
-    /// A founding member at one of the cluster's peer URLs would have this ID. The tag identifies the deployment that wrote the
-    /// timeline.
-    /// </summary>
-    public static string Founder(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"{FounderPrefix}{id.Value:x16}");
-
-    public static bool IsFounder(string tag) => tag.StartsWith(FounderPrefix, StringComparison.Ordinal);
-
-    /// <summary>A cluster was recovered at this member while the timeline was the newest.</summary>
-    public static string Recovery(MemberId id) => string.Create(CultureInfo.InvariantCulture, $"{RecoveryPrefix}{id.Value:x16}");
-
-    public static MemberId? RecoveryIn(string tag) => Hex.TryParse(First([tag], RecoveryPrefix), out ulong id) ? new MemberId(id) : null;
 
     /// <summary>From this entry on, two clusters wrote to the timeline.</summary>
     public static string Conflict(LogIndex from) => string.Create(CultureInfo.InvariantCulture, $"{ConflictPrefix}{from.Value:x16}");

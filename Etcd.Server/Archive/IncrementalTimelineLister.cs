@@ -10,9 +10,7 @@ internal sealed class IncrementalTimelineLister(IArchiveTarget target)
 {
     private readonly Dictionary<TimelineName, LogIndex> _from = [];
 
-    /// <summary>All lineages with a cluster's id.</summary>
-    public IReadOnlyList<Lineage> Lineages(ulong clusterId) =>
-        Lineage.Of(Timeline.NamesIn(target).Where(name => name.ClusterId == clusterId).Select(Read));
+    public IReadOnlyList<Lineage> Lineages() => Lineage.Of(Timeline.NamesIn(target).Select(Read));
 
     public Timeline Read(TimelineName name)
     {

@@ -1,13 +1,16 @@
 namespace Etcd.Server.Archive;
 
 /// <summary>
-/// The timelines that belong to one raft log. The cluster ID is not enough to group them: a restored copy, and a cluster that
+/// The timelines that belong to one raft log: a branch of the archive. The cluster ID is not enough to group them: a restored copy, and a cluster that
 /// restarts empty, derive the same ID from the same flags.
 /// </summary>
 /// <param name="Id">The name of its first timeline, which may have expired.</param>
 /// <param name="Timelines">Its timelines in the order of the log, including those without a state.</param>
 internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timelines)
 {
+    // A recovery has added a multiple of this to the highest log index and revision that it knew.
+    private const long RecoveryMargin = 1_000_000_000;
+
     /// <summary>The timeline that reaches furthest.</summary>
     public Timeline Newest => Timelines[^1];
 
@@ -23,17 +26,22 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     /// <summary>Whether the lineage has, or once had, a complete state to restore from.</summary>
     public bool WasRestorable => Timelines.Any(static t => t.WasRestorable);
 
-    /// <inheritdoc cref="TagNames.Fork"/>
-    public bool IsFork => Timelines.Any(static t => t.Tags.Contains(TagNames.Fork));
+    /// <summary>The tags of all its timelines.</summary>
+    public IEnumerable<string> Tags => Timelines.SelectMany(static t => t.Tags).Distinct();
+
+    /// <summary>
+    /// The timelines with which a history ends. Up to release 0.4.0, a recovery or a forced start continued its lineage, and the
+    /// timeline that it left may have gone on.
+    /// </summary>
+    public IEnumerable<Timeline> Ends => Timelines.Where(static t => t.WasRestorable).ToArray() is var all && all.Length > 0
+        ? all.Where((timeline, i) => i == all.Length - 1 || (timeline.States.Count > 0 && all[i + 1].States is [var next, ..] && MayOutlast(timeline, next)))
+        : [];
+
+    /// <summary>Describes the lineage for an operator who must choose between two histories.</summary>
+    public string Describe() => (WasRestorable ? Current.Describe() : $"the recovery {Id}, which has no full copy yet") + Branches.DescribeFork(this);
 
     /// <summary>The latest time in the lineage's object names, ignoring times after a limit.</summary>
     public long LastSecondUpTo(long limit) => Timelines.Max(t => t.LastSecondUpTo(limit));
-
-    /// <summary>
-    /// Whether this lineage begins after the end of another. A leader begins a new one after a gap in the archive, if it has neither
-    /// seen nor inherited its lineage.
-    /// </summary>
-    public bool Follows(Lineage earlier) => !IsFork && Follows(Timelines[0], earlier.Current);
 
     /// <summary>Groups timelines into lineages, oldest first.</summary>
     public static IReadOnlyList<Lineage> Of(IEnumerable<Timeline> timelines)
@@ -53,6 +61,14 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
             .. known.GroupBy(static k => k.Id, static k => k.Timeline).Select(static all => new Lineage(
                 all.Key, [.. all.OrderBy(static t => (t.LastIndex.Value, t.LastRevision, t.States.Count > 0 ? t.States[0].Index.Value : 0))])),
         ];
+    }
+
+    /// <summary>Whether a timeline reaches beyond the first state of the next, or that state is a recovery's from another point than its end.</summary>
+    private static bool MayOutlast(Timeline timeline, FullStateName next)
+    {
+        long gap = (long)next.Index.Value - (long)timeline.LastIndex.Value;
+        long added = (gap + (RecoveryMargin / 2)) / RecoveryMargin * RecoveryMargin;
+        return (gap < added || (added > 0 && next.Revision != timeline.LastRevision + added)) && !timeline.Tags.Contains(Branches.Left(timeline));
     }
 
     /// <summary>

@@ -66,12 +66,6 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<FullStateName> 
         $"revision {LastRevision}, last write at {DateTimeOffset.FromUnixTimeSeconds(LastWrite).UtcDateTime:s}Z or earlier (--timeline {Name})");
 
     /// <summary>
-    /// Whether the timeline was written by a deployment at other peer URLs than these founders'. False if it has no
-    /// <see cref="TagNames.Founder"/> tags, because its origin is then unknown.
-    /// </summary>
-    public bool IsFromOtherDeployment(IEnumerable<MemberId> founders) => Tags.Any(TagNames.IsFounder) && !founders.Select(TagNames.Founder).Any(Tags.Contains);
-
-    /// <summary>
     /// The latest time in the timeline's object names. Times after the limit came from a wrong clock and are ignored.
     /// </summary>
     public long LastSecondUpTo(long limit)

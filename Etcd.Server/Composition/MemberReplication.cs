@@ -33,7 +33,7 @@ internal sealed class MemberReplication
         (MemberSettings settings, IMemberHost host, MemberId self) = (context.Settings, context.Host, storage.MemberId);
         Ids = new RequestIds(self, context.Clock.GetUtcNow());
         Incarnations = new Incarnations(self, storage.Starts, state.Cluster, context.Logger);
-        History = new HistoryCheck(self, storage.Terms, state.Cluster, lifecycleFacts => ApplyLifecycleRules(lifecycleFacts), context.Logger);
+        History = new HistoryCheck(self, storage.Terms, state.Cluster, ApplyLifecycleRules, context.Logger);
         var identity = new PeerIdentity(self, storage.Recovered.ClusterId, storage.PeerUrls, context.Options.ClaimedVersion)
         {
             Incarnations = Incarnations,
@@ -104,13 +104,9 @@ internal sealed class MemberReplication
     }
 
     /// <summary>Lets the lifecycle rules decide on new facts, and stops the member if it must withdraw. Does nothing during the replay.</summary>
-    /// <returns>Whether the decision is to resume.</returns>
-    public bool ApplyLifecycleRules(LifecycleFacts lifecycleFacts)
+    private void ApplyLifecycleRules(LifecycleFacts lifecycleFacts)
     {
-        if (!HasReplayed)
-            return false;
-
-        LifecycleDecision lifecycleDecision = _context.Settings.Rules(_context.Options, lifecycleFacts);
-        return ContinuesAfter(lifecycleDecision) && lifecycleDecision.Step == LifecycleStep.Resume;
+        if (HasReplayed)
+            ContinuesAfter(_context.Settings.Rules(_context.Options, lifecycleFacts));
     }
 }

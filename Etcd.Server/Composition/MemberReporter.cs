@@ -82,8 +82,7 @@ internal sealed class MemberReporter(
         Terms = TermsFile.Format(storage.Terms.Newest(MemberReport.TermsMax)),
         Lineage = archive.Writer?.Lineage?.ToString(),
         Incarnations = replication.Incarnations.Header,
-        Since = storage.Starts.Since,
-        Contacts = storage.Contacts.Times,
+        AwaitsArchive = archive.IsCheckPending,
         Accepted = storage.Starts.Accepted,
     };
 

@@ -70,7 +70,6 @@ internal sealed class MemberStartup(
         try
         {
             CancellationToken stopping = context.Stopping;
-            Task? archiveCheck = archive.BeginCheckWait(Started, stopping);
             await Started.WaitAtMostAsync(Options.WaitClusterReadyTimeout, context.Clock, stopping);
             // A member without a quorum serves what it has, but not while its peers refuse it as a second process with the same ID.
             for (int refusals = 0; !Started.IsCompleted && refusals != replication.History.SecondProcessRefusals;)
@@ -92,11 +91,12 @@ internal sealed class MemberStartup(
                 await Started;
             }
 
-            if (archiveCheck is not null && Started.IsCompleted)
-                await archiveCheck;
+            // If the leader leaves to wait for an operator, this member responds like any other without a quorum.
+            while (Started.IsCompleted && archive.IsCheckPending && !Node.Leader.IsNone && !stopping.IsCancellationRequested)
+                await archive.Checked.WaitAtMostAsync(RedialTimeMax, context.Clock, stopping);
 
             stopping.ThrowIfCancellationRequested();
-            await auth.EnableAsync(Node, audit, Started, stopping);
+            await auth.EnableAsync(Node, audit, Task.WhenAll(Started, archive.Checked).MayFailLate(), stopping);
             auth.WarnOfUnusedLimits();
             await CheckDataAsync();
             await defragmenter.RunAtStartAsync();

@@ -35,14 +35,8 @@ internal sealed class MemberStorage
             settings.Memory);
         Guard = new DirectoryGuard(Recovered.Wal, Recovered.Store, file => MemberLogMessages.DirectoryMissing(context.Logger, file));
         Starts = bootstrap.Starts ?? new StartRecords(files, settings.Folders.Member, syncs);
-
-        // A restored snapshot has term 1 until its first election.
-        if (Recovered.IsNew || Starts.PendingMember == Recovered.Id || (Recovered.Log.HardState.Term.Value == 1 && Starts.Since == 0))
-            Starts.NoteSince(context.Clock);
-
         Starts.MarkParticipating();
         RecordUnannouncedIncarnation(bootstrap.Self);
-        Contacts = new ContactsFile(files, settings.Folders.Member, syncs);
         TermsFile = new TermsFile(files, settings.Folders.Member, syncs);
 
         // A long log's entries lack their data until they are replayed.
@@ -65,8 +59,6 @@ internal sealed class MemberStorage
     public DirectoryGuard Guard { get; }
 
     public StartRecords Starts { get; }
-
-    public ContactsFile Contacts { get; }
 
     public CommittedTerms Terms { get; }
 

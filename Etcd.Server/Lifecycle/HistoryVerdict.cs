@@ -14,10 +14,16 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="Cluster">Its cluster.</param>
 internal sealed record HistoryVerdict(HistoryFault Fault, string Evidence, MemberId Member = default, ulong Cluster = 0)
 {
+    /// <summary>
+    /// Whether the evidence comes from another history or the archive, and not from the member's own cluster. It is then not stored,
+    /// and the member only waits while it holds.
+    /// </summary>
+    public bool IsWait { get; init; }
+
     public MemberState State => Fault switch
     {
         HistoryFault.Removed => MemberState.Removed,
-        HistoryFault.Diverged => MemberState.Diverged,
+        HistoryFault.Diverged or HistoryFault.Rival => MemberState.Diverged,
         _ => MemberState.RolledBack,
     };
 

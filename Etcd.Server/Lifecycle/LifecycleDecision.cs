@@ -13,9 +13,6 @@ internal enum LifecycleStep
     /// <summary>Give up the member's ID, move any data aside, and join as a new member.</summary>
     Replace,
 
-    /// <summary>Restore a cluster from the archive.</summary>
-    Restore,
-
     /// <summary>Gather the facts again later.</summary>
     Wait,
 

@@ -1,6 +1,5 @@
 using Etcd.Server.Archive.Writing;
 using Etcd.Server.Lifecycle.Bootstrap;
-using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 
@@ -17,16 +16,9 @@ internal abstract record LifecycleFacts;
 /// <param name="IsReadyToFound">Whether it has listened for unlisted members with data, and none has dialed it.</param>
 /// <param name="Replies">One reply from each peer.</param>
 /// <param name="Announced">The peers whose first start it has recorded. They were empty at the same time as this member.</param>
-/// <param name="Archive">The result of inspecting the archive.</param>
+/// <param name="ArchiveObjection">Why the archive allows no new cluster; null if it does.</param>
 internal sealed record EmptyMemberFacts(
-    ulong? Planned, bool IsReadyToFound, IReadOnlyList<FirstStartReply> Replies, IReadOnlyCollection<MemberId> Announced, ArchiveProbeResult Archive) : LifecycleFacts
-{
-    /// <summary>Why the last restore failed; null if none has.</summary>
-    public string? Failure { get; init; }
-
-    /// <summary>Whether the pause after that failure still lasts.</summary>
-    public bool IsBackingOff { get; init; }
-}
+    ulong? Planned, bool IsReadyToFound, IReadOnlyList<FirstStartReply> Replies, IReadOnlyCollection<MemberId> Announced, string? ArchiveObjection) : LifecycleFacts;
 
 /// <summary>The member has no data, and its flags or its cluster have given it an ID.</summary>
 /// <param name="Others">The number of the other voters.</param>
@@ -64,13 +56,7 @@ internal sealed record OpenedDataFacts(MemberReport Own, IReadOnlyList<ProbeResu
     /// <summary>Whether it has been part of a quorum since its start.</summary>
     public bool HasServed { get; init; }
 
-    /// <summary>Whether it has founded its cluster, or first started from a restored snapshot, within the last seconds.</summary>
-    public bool IsNew { get; init; }
-
-    /// <summary>
-    /// The peers that share this member's history. A member that was down relies on what they have observed meanwhile.
-    /// </summary>
-    public IEnumerable<MemberReport> Witnesses() => Peers.Select(static s => s.Report).OfType<MemberReport>().Where(peer => HistoryComparison.AreSame(Own, peer));
+    public bool HasLeader { get; init; }
 }
 
 /// <summary>
@@ -82,22 +68,35 @@ internal sealed record OpenedDataFacts(MemberReport Own, IReadOnlyList<ProbeResu
 /// <param name="IsConfirmed">Whether a peer knows the member by its new URLs. It may have been down during its update.</param>
 internal sealed record PeerUrlChange(IReadOnlyList<string> From, bool IsOccupied, bool IsAlias, bool IsConfirmed);
 
-/// <summary>The member is running, and its archive has entries that its cluster lacks.</summary>
-/// <param name="Surplus">Those entries.</param>
-/// <param name="ServedUntil">When its cluster is last known to have served, in Unix milliseconds; null until its peers were asked.</param>
-internal sealed record ArchiveFacts(UnknownArchiveEntries Surplus, long? ServedUntil) : LifecycleFacts;
+/// <summary>The member is running, but does not serve until its leader has compared their data with the archive.</summary>
+/// <param name="Finding">What this member has found as the leader; null if it does not lead, or is not done.</param>
+/// <param name="Peers">The reports of connected members: of the leader, or of the others if the finding is an objection.</param>
+/// <param name="IsOverdue">Whether the leader has taken too long. A slow archive must not keep a cluster down.</param>
+internal sealed record ArchiveFacts(ArchiveFinding? Finding, IReadOnlyList<ProbeResult> Peers, bool IsOverdue) : LifecycleFacts;
 
 /// <summary>
 /// The member is running, and a peer that it contacted has reached another process with the same ID at the member's peer URL.
 /// </summary>
 internal sealed record SecondProcessFacts(MemberId Peer, MemberId Self) : LifecycleFacts;
 
-/// <summary>The member has withdrawn: it keeps its data, but does not serve it.</summary>
+/// <summary>The member has withdrawn or waits: it keeps its data, but does not serve it.</summary>
 /// <param name="HistoryVerdict">The reason.</param>
 /// <param name="Own">Its data, up to the end of its log.</param>
-/// <param name="Serving">The peers that have a quorum.</param>
-internal sealed record WithdrawnFacts(HistoryVerdict HistoryVerdict, MemberReport Own, IReadOnlyList<MemberReport> Serving) : LifecycleFacts
+/// <param name="Peers">The other members' reports.</param>
+internal sealed record WithdrawnFacts(HistoryVerdict HistoryVerdict, MemberReport Own, IReadOnlyList<ProbeResult> Peers) : LifecycleFacts
 {
+    /// <summary>The peers that serve with a quorum.</summary>
+    public MemberReport[] Serving => [.. Peers.Select(static s => s.Report).OfType<MemberReport>().Where(static peer => peer is { HasQuorum: true, AwaitsArchive: false })];
+
+    /// <summary>The archive's objection, if the member waits because of that.</summary>
+    public ArchiveFinding? Finding { get; init; }
+
+    /// <summary>Whether the archive was read, and no longer has the writes for which the member waits.</summary>
+    public bool IsArchiveSettled { get; init; }
+
+    /// <summary>Whether all silent peers have been silent for longer than a restart takes.</summary>
+    public bool AreSilentPeersDown { get; init; }
+
     /// <summary>Whether the deployment has grown again since the member was removed; null while no peer can tell.</summary>
     public bool? IsRetired { get; init; }
 }

@@ -29,11 +29,8 @@ internal static partial class LifecycleLogMessages
     [LoggerMessage(1176, LogLevel.Error, "failed to save the verdict against this member's data; retrying. Do not restart it: it would serve that data again")]
     public static partial void VerdictNotSaved(ILogger log, string verdict, string error);
 
-    [LoggerMessage(1177, LogLevel.Warning, "the archive has data of other clusters only; starting empty despite --auto-restore")]
-    public static partial void ForeignArchive(ILogger log, string advice);
-
-    [LoggerMessage(1179, LogLevel.Warning, "the archive directory does not exist; starting empty despite --auto-restore")]
-    public static partial void MissingArchive(ILogger log, string advice);
+    [LoggerMessage(1177, LogLevel.Information, "the reason to wait is gone; starting again")]
+    public static partial void WaitEnded(ILogger log);
 
     [LoggerMessage(1178, LogLevel.Warning, "failed to compare this member's history with a peer's")]
     public static partial void SurveyFailed(ILogger log, Exception error);

@@ -6,9 +6,9 @@ using Etcd.Server.Raft;
 namespace Etcd.Server.Lifecycle;
 
 /// <summary>
-/// Decides whether a member resumes, founds, joins, is replaced, restores, waits or withdraws, as in the table in
-/// docs/reference/lifecycle.md. Pure. A peer's silence never counts as evidence against a member's data, and a serving quorum
-/// yields only to its own successor.
+/// Decides whether a member resumes, founds, joins, is replaced, waits or withdraws, as in the table in
+/// docs/reference/lifecycle.md. Pure. It never chooses between two histories: a serving quorum stops only on proof from its own
+/// cluster, and a member that has not served waits for an operator.
 /// </summary>
 internal static class LifecycleRules
 {
@@ -16,37 +16,29 @@ internal static class LifecycleRules
 
     public static LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => lifecycleFacts switch
     {
-        EmptyMemberFacts empty => FoundJoinOrRestore(flags, empty),
+        EmptyMemberFacts empty => FoundOrJoin(empty),
         UnusedIdFacts unused => TakeId(unused),
         UnopenedDataFacts stored => ResumeOrForce(flags, stored),
         OpenedDataFacts open => DecideOnUrlChange(flags, open) ?? DecideFromPeers(flags, open),
         ArchiveFacts archive => DecideFromArchive(archive),
         SecondProcessFacts second => new(
             LifecycleStep.Withdraw, $"member {second.Peer} is connected to another process with the ID {second.Self}, at this member's peer URL. {OperatorAdvice.ForCopy}"),
+        WithdrawnFacts { HistoryVerdict.IsWait: true } waiting => ResumeOrWait(flags, waiting),
         WithdrawnFacts withdrawn => RejoinOrStay(flags, withdrawn),
         _ => throw new ArgumentOutOfRangeException(nameof(lifecycleFacts)),
     };
 
-    private static LifecycleDecision FoundJoinOrRestore(ServerOptions flags, EmptyMemberFacts facts)
+    private static LifecycleDecision FoundOrJoin(EmptyMemberFacts facts)
     {
         string[] obstacles = [.. facts.Replies.Where(r => Objection(facts, r) is not null).Select(r => $"{r.From.Name}: {Objection(facts, r)}")];
-        if (obstacles.Length == 0 && facts is { IsReadyToFound: true, Archive.AllowsFounding: true })
-        {
-            // Clusters may share an archive, so another one's data is only worth a warning.
-            return new(LifecycleStep.Found, flags.AutoRestore && facts.Archive.Content == ArchiveContentKind.Foreign ? OperatorAdvice.ForForeignArchive(flags, facts.Archive) : "");
-        }
+        if (obstacles.Length == 0 && facts is { IsReadyToFound: true, ArchiveObjection: null })
+            return new(LifecycleStep.Found);
 
         if (facts.Replies.Any(static r => r.Response is { IsEmpty: false }))
             return new(LifecycleStep.Join, OperatorAdvice.ForJoining) { Obstacles = obstacles };
 
-        // All members have the same list, so only one of them is the first.
-        bool isFirst = facts.IsReadyToFound && facts.Replies.All(r => r.Response is { } given && given.Member == r.From.Id
-            && (given.ClusterId == facts.Planned || given.HeldClusterId == facts.Planned) && string.CompareOrdinal(flags.Name, r.From.Name) < 0);
-        if (flags.AutoRestore && isFirst && facts is { Archive.Restorable: not null, IsBackingOff: false })
-            return new(LifecycleStep.Restore);
-
         string reason = facts.Planned is null ? "this member only joins a running cluster"
-            : !facts.Archive.AllowsFounding && facts.Replies.All(static r => r.Response is not null) ? OperatorAdvice.For(flags, facts.Archive, facts.Failure)
+            : facts.ArchiveObjection is { } objection && facts.Replies.All(static r => r.Response is not null) ? objection
             : "a new cluster needs every member to confirm that it has no data";
         return new(LifecycleStep.Wait, reason) { Obstacles = obstacles };
     }
@@ -59,7 +51,6 @@ internal static class LifecycleRules
         // A peer with data that announced its first start here has only founded this same cluster sooner.
         { IsEmpty: false } when !facts.Announced.Contains(reply.From.Id) => "it has data",
         { IsEmpty: true } when facts.Planned is null => reply.Error,
-        { HeldClusterId: not 0 } => "it is empty, and its archive does not allow a new cluster",
         { ClusterId: 0 } => "it has not agreed to a new cluster",
         var given when given.ClusterId != facts.Planned => "it has another --initial-cluster or --initial-cluster-token",
         // With stale DNS records, two names can lead to one member.
@@ -87,8 +78,8 @@ internal static class LifecycleRules
     }
 
     /// <summary>
-    /// Why a forced start must be refused; null if it may proceed. Peers withdraw when they reach a forced member, so their quorum
-    /// blocks it. A copy at another URL does not endanger them.
+    /// Why a forced start must be refused; null if it may proceed. It would make a second cluster at an address of the peers' own,
+    /// so their quorum blocks it. A copy at another URL does not.
     /// </summary>
     private static string? ObjectionToForce(ServerOptions flags, UnopenedDataFacts facts)
     {
@@ -144,93 +135,68 @@ internal static class LifecycleRules
     private static LifecycleDecision DecideFromPeers(ServerOptions flags, OpenedDataFacts facts)
     {
         MemberReport own = facts.Own;
-        IReadOnlyList<string> here = InitialCluster.Advertised(flags);
-        ProbeResult[] peers = [.. facts.Peers.Where(s => s.Report is { } peer && peer.HasMember(peer.Member))];
-        List<ProbeResult> rivals = [];
-        foreach (ProbeResult seen in peers)
+        ProbeResult[] peers = [.. facts.Peers.Where(s => s.Report is { } peer && peer.HasMember(peer.Member) && (IsOfDeployment(flags, own, s) || HasMemberHere(peer)))];
+        foreach ((ProbeResult seen, MemberReport peer) in peers.Select(static s => (s, s.Report!)).Where(p => p.Item2.Cluster == own.Cluster))
         {
-            MemberReport peer = seen.Report!;
-
-            // Only --auto-bootstrap keeps the list up to date.
-            bool isOfDeployment = own.HasMemberAt(seen.Urls) || (flags.AutoBootstrap && UrlComparison.Overlap(seen.Urls, ListedUrls(flags)));
-            if (!isOfDeployment && !peer.HasMemberAt(here))
-                continue;
-
-            if (peer.Cluster != own.Cluster || HistoryComparison.IsForeign(own, peer))
-                rivals.Add(seen);
-
-            // A stale DNS record may lead to any cluster.
-            if (peer.Cluster != own.Cluster)
-                continue;
-
-            if (isOfDeployment && HistoryComparison.IsSuccessor(peer, seen.Urls, own) && facts.Witnesses().All(witness => peer.Since >= witness.LastContact(seen.Urls)))
-            {
-                return Withdraw(HistoryFault.Removed,
-                    $"{Who(seen)} has continued this cluster without member {own.Member:x}, after a recovery or a forced start");
-            }
-
             // A member that has not caught up with its own addition has no history yet, but its ID is unique.
             if (peer.HasRemoved(own.Member) && (HistoryComparison.AreSame(own, peer) || !own.HasMember(own.Member)))
                 return Withdraw(HistoryFault.Removed, $"{Who(seen)} knows that member {own.Member:x} was removed");
 
-            bool isAlone = own.IsSoleVoter() && !own.HasMember(peer.Member);
-            if (isAlone && own.Condition == MemberState.Starting && peer.HasMember(own.Member) && HistoryComparison.AreSame(own, peer) && peer.Index > own.Index)
-            {
-                return Withdraw(HistoryFault.RolledBack,
-                    $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
-            }
-
-            if (isAlone && facts.IsNew && peer.HasQuorum && peer.HasMemberAt(here))
-            {
-                return Withdraw(HistoryFault.Diverged,
-                    $"member {own.Member:x} would be a new cluster of one, but {Who(seen)} serves a cluster that has a member at this URL");
-            }
+            bool isAlone = own.IsSoleVoter() && !own.HasMember(peer.Member) && own.Condition == MemberState.Starting;
+            if (isAlone && peer.HasMember(own.Member) && HistoryComparison.AreSame(own, peer) && peer.Index > own.Index)
+                return Withdraw(HistoryFault.RolledBack, $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
         }
 
-        // An operator's later choice does not yield to the members that it abandoned. For unrelated members, their contact records
-        // must show that they were replaced.
-        bool IsGivenUp(MemberReport peer) => HistoryComparison.IsSuccessor(own, here, peer) || (HistoryComparison.TakesOverAddress(own, here, peer) && peer.LastContact(here) > 0);
-        ProbeResult[] serving = [.. rivals.Where(s => s.Report!.HasQuorum && s.Report.Cluster == own.Cluster && !IsGivenUp(s.Report))];
-        return IsOutnumbered(flags, facts, serving)
-            ? Withdraw(HistoryFault.Diverged,
-                $"another cluster with the same IDs, or another history of this one, serves as {string.Join(" and ", serving.Select(Who))}")
-            : Resume with { ConflictingPeers = rivals };
+        ProbeResult[] rivals = [.. peers.Where(s => HistoryComparison.IsForeign(own, s.Report!))];
+        // A stale DNS record may lead to any cluster.
+        ProbeResult[] near = [.. rivals.Where(s => s.Report!.Cluster == own.Cluster || HasMemberHere(s.Report))];
+        bool mayWait = !facts.HasLeader && !peers.Any(s => HistoryComparison.ServesFor(own, s.Report!));
+        return mayWait && ReasonToWait(facts, near) is { } reason ? Withdraw(HistoryFault.Rival, reason) : Resume with { ConflictingPeers = rivals };
+
+        bool HasMemberHere(MemberReport peer) => peer.HasMemberAt(InitialCluster.Advertised(flags));
     }
 
-    /// <summary>Whether another history has taken over the deployment, so that this member has no quorum, or would make a second one.</summary>
-    private static bool IsOutnumbered(ServerOptions flags, OpenedDataFacts facts, ProbeResult[] serving)
+    /// <summary>A member that has served may only be between two leaders, so it waits only if it can never have a quorum again.</summary>
+    private static string? ReasonToWait(OpenedDataFacts facts, ProbeResult[] rivals)
     {
         MemberReport own = facts.Own;
-        ReportedMember[] voters = own.Voters();
+        ProbeResult[] serving = [.. rivals.Where(static s => s.Report!.HasQuorum)];
+        int votersLeft = own.Voters().Count(m => !serving.Any(s => UrlComparison.Overlap(m.Urls, s.Urls)));
+        if (serving.Length > 0 && (!facts.HasServed || votersLeft <= own.Voters().Length / 2))
+            return $"another history serves in this deployment, as {string.Join(" and ", serving.Select(Who))}";
 
-        // A restored member that has committed nothing waits until its peers are restored too.
-        if (serving.Length == 0 || (own.Spans().Count == 0 && own.HasMember(own.Member) && !own.IsSoleVoter()))
-            return false;
-
-        if (voters.Length > 0 && voters.Count(m => !serving.Any(s => UrlComparison.Overlap(m.Urls, s.Urls))) <= voters.Length / 2)
-            return true;
-
-        // A member that has served counts only peers that descend from its own history: then it has acknowledged entries that it
-        // now lacks.
-        ProbeResult[] counted = [.. serving.Where(s => s.Report is { } peer && (flags.AutoBootstrap || peer.HasMemberAt(InitialCluster.Advertised(flags)))
-            && (!facts.HasServed || (peer.HasMember(own.Member) && peer.Epoch() == own.Epoch() && HistoryComparison.AreRelated(own, peer))))];
-        string[][] listed = [.. InitialCluster.Of(flags).Members.Values];
-        return listed.Count(urls => counted.Any(s => UrlComparison.Overlap(urls, s.Urls))) > listed.Length / 2;
+        return rivals.FirstOrDefault(s => facts.HasServed ? s.Report!.HasGivenUp(own) : HistoryComparison.IsRecoveryOf(own, s.Report!)) is { } recovered
+            ? $"{Who(recovered)} holds a recovery or a forced start of this member's history"
+            : null;
     }
 
+    /// <summary>Only the leader decides, so that no member stops while another of its quorum serves.</summary>
+    private static LifecycleDecision DecideFromArchive(ArchiveFacts facts) =>
+        facts.Peers.Any(static s => s.IsUnsupported || s.Report is { Members: not null, AwaitsArchive: false }) ? Resume
+        : facts.Finding is { Objection: { } objection } ? Withdraw(HistoryFault.BehindArchive, objection)
+        : facts.Finding is not null || facts.IsOverdue ? Resume
+        : new(LifecycleStep.Wait);
+
     /// <summary>
-    /// Decides about archived entries that the cluster lacks. A copy that shares the archive leaves the same traces as lost data,
-    /// so the entries prove a loss only if no other cluster can have written them.
+    /// Silence ends a wait only where most of the deployment responds. So a stray volume does not take over while the others are down,
+    /// but they start when it is gone.
     /// </summary>
-    private static LifecycleDecision DecideFromArchive(ArchiveFacts facts) => facts.Surplus switch
+    private static LifecycleDecision ResumeOrWait(ServerOptions flags, WithdrawnFacts facts)
     {
-        _ when facts.ServedUntil is null => new(LifecycleStep.Wait),
-        var surplus when facts.ServedUntil > surplus.Time => Resume,
-        { IsSuccessor: true } surplus => Withdraw(HistoryFault.Removed, surplus.Evidence),
-        { HasActiveWriter: null } => new(LifecycleStep.Wait),
-        { HasActiveWriter: true } => Resume,
-        var surplus => Withdraw(HistoryFault.BehindArchive, surplus.Evidence),
-    };
+        MemberReport own = facts.Own;
+        if (flags.AutoBootstrap && IsGivenUp(facts))
+            return new(LifecycleStep.Replace);
+
+        LifecycleDecision now = DecideFromPeers(flags, new OpenedDataFacts(own, facts.Peers));
+        ProbeResult[] deployment = [.. facts.Peers.Where(s => IsOfDeployment(flags, own, s))];
+        int agreeing = 1 + deployment.Except(now.ConflictingPeers).Count(static s => s.Report is not null);
+        // A peer that is opening its data has yet to say which history that is.
+        bool haveAllAnswered = facts.AreSilentPeersDown && !facts.Peers.Any(static s => s.Report?.Condition is MemberState.Starting or MemberState.Recovering);
+        bool isSettled = facts.HistoryVerdict.Fault == HistoryFault.BehindArchive ? facts.IsArchiveSettled : haveAllAnswered && agreeing > (1 + deployment.Length) / 2;
+        return now.Fault != HistoryFault.Rival && (isSettled || now.Fault is not null || facts.Serving.Any(peer => HistoryComparison.ServesFor(own, peer)))
+            ? Resume
+            : new(LifecycleStep.Wait);
+    }
 
     private static LifecycleDecision RejoinOrStay(ServerOptions flags, WithdrawnFacts facts)
     {
@@ -241,9 +207,14 @@ internal static class LifecycleRules
             return new(LifecycleStep.Withdraw);
 
         bool isRedundant = own.Spans() is [.., var newest] && facts.Serving.Any(peer => HistoryComparison.AreSame(own, peer) && peer.Index >= newest.Last.Value);
-        bool isGivenUp = facts.Serving.Any(peer => peer.Accepted?.Contains(own.DataName()) == true);
-        return new(isGivenUp || (isRedundant && (!isRemoved || facts.IsRetired == true)) ? LifecycleStep.Replace : LifecycleStep.Wait);
+        return new(IsGivenUp(facts) || (isRedundant && (!isRemoved || facts.IsRetired == true)) ? LifecycleStep.Replace : LifecycleStep.Wait);
     }
+
+    private static bool IsGivenUp(WithdrawnFacts facts) => facts.Serving.Any(peer => peer.Accepted?.Contains(facts.Own.DataName()) == true);
+
+    // Only --auto-bootstrap keeps the list up to date.
+    private static bool IsOfDeployment(ServerOptions flags, MemberReport own, ProbeResult seen) =>
+        own.HasMemberAt(seen.Urls) || (flags.AutoBootstrap && UrlComparison.Overlap(seen.Urls, ListedUrls(flags)));
 
     private static string Who(ProbeResult seen) => $"member {seen.Report!.Member:x} at {seen.Urls[0]}";
 

@@ -1,8 +1,8 @@
+using Etcd.Server.Archive.Writing;
 using Etcd.Server.Hosting;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Lifecycle.DisasterRecovery;
-using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
@@ -23,7 +23,9 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
 
     // A verdict that has not been written to disk yet.
     private HistoryVerdict? _unsaved;
-    private Member[] _peers = [];
+    private HistoryVerdict? _wait;
+    private ArchiveFinding? _finding;
+    private IReadOnlyList<ReportedMember>? _members;
     private bool _hasRun;
     private bool _hasNotedFailure;
 
@@ -69,7 +71,7 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         }
 
         // A member that replays a long log must not look dead to an operator who recovers the cluster.
-        var stored = new UnopenedDataFacts(_unsaved ?? dependencies.Starts.HistoryVerdict, dependencies.Starts.WasForceUsed);
+        var stored = new UnopenedDataFacts(_unsaved ?? _wait ?? dependencies.Starts.HistoryVerdict, dependencies.Starts.WasForceUsed);
         if (Options.AutoBootstrap)
             await ports.ListenAsync();
 
@@ -91,11 +93,7 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
             stored = await survey.BeforeForcingAsync(stored);
         }
 
-        if (lifecycleDecision.Forces)
-        {
-            dependencies.Starts.NoteSince(dependencies.Clock);
-        }
-        else if (!Options.ForceNewCluster)
+        if (!Options.ForceNewCluster)
         {
             dependencies.Starts.ResetForceUsed();
         }
@@ -159,14 +157,14 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         if (member.Failure is not (null or WrongHistoryException))
             return 1;
 
-        _peers = [.. member.Members.Where(m => m.Id != member.MemberId)];
+        _members = [.. member.Members.Select(static m => new ReportedMember(m.Id.Value, m.Name, m.PeerUrls, m.IsLearner)).UnionBy(member.Stored.Members!, static m => m.Id)];
         HostingLogMessages.Closed(dependencies.Log, Options.Name, Options.EffectiveDataDir);
         return null;
     }
 
     private async Task ServeAsync(ServerMember member, CancellationToken end)
     {
-        member.NotePeersServed(null);
+        member.BeginArchiveCheck();
         await ports.ServeAsync(member);
         status.Publish(member);
         using var watching = new CancellationTokenSource();
@@ -196,6 +194,10 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         _hasNotedFailure = true;
         switch (failure)
         {
+            case WrongHistoryException { Fault: HistoryFault.Rival or HistoryFault.BehindArchive } reason:
+                _wait = new HistoryVerdict(reason.Fault, reason.Message, member.MemberId, member.ClusterId) { IsWait = true };
+                _finding = reason.Fault == HistoryFault.BehindArchive ? member.ArchiveWriter!.Finding : null;
+                break;
             case WrongHistoryException proof:
                 _unsaved = new HistoryVerdict(proof.Fault, proof.Message, member.MemberId, member.ClusterId);
                 if (TrySaveVerdict() is { } error)
@@ -232,7 +234,11 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
     {
         status.Publish(historyVerdict);
         bool isRemoved = historyVerdict.Fault == HistoryFault.Removed;
-        if (Options.AutoBootstrap || _unsaved is not null)
+        bool stays = Options.AutoBootstrap || historyVerdict.IsWait;
+        if (stays)
+            await ports.ListenAsync();
+
+        if (stays || _unsaved is not null)
             await ports.ServeIdleAsync();
 
         if (isRemoved)
@@ -242,27 +248,33 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         while (TrySaveVerdict() is not null)
             await Task.Delay(Pause, dependencies.Clock, end);
 
-        var facts = new WithdrawnFacts(historyVerdict, await StoredLogInspector.DescribeAsync(new(historyVerdict.State), dependencies, end), Serving: []);
+        MemberReport own = await StoredLogInspector.DescribeAsync(new(historyVerdict.State), dependencies, end) with { Members = _members };
+        var facts = new WithdrawnFacts(historyVerdict, own, Peers: []) { Finding = _finding };
         status.Publish(historyVerdict, facts.Own);
         for (bool? wasAlone = null; ; await Task.Delay(2 * Pause, dependencies.Clock, end))
         {
-            LifecycleStep step = dependencies.Decide(facts = await survey.WhileWithdrawnAsync(facts, _peers)).Step;
-            if (step == LifecycleStep.Replace)
+            LifecycleStep step = dependencies.Decide(facts = await survey.WhileWithdrawnAsync(facts)).Step;
+            if (step is LifecycleStep.Replace or LifecycleStep.Resume)
             {
-                LifecycleLogMessages.SetAside(dependencies.Log, historyVerdict.Evidence, dependencies.SetAside(isRemoved ? ".removed" : ".rolled-back"));
+                if (step == LifecycleStep.Replace)
+                    LifecycleLogMessages.SetAside(dependencies.Log, historyVerdict.Evidence, dependencies.SetAside(isRemoved ? ".removed" : ".rolled-back"));
+                else
+                    LifecycleLogMessages.WaitEnded(dependencies.Log);
+
+                (_wait, _finding) = (null, null);
                 return null;
             }
 
-            if (wasAlone != (facts.Serving.Count == 0))
+            if (wasAlone != (facts.Serving.Length == 0))
                 LifecycleLogMessages.Withdrawn(dependencies.Log, Options.EffectiveDataDir, OperatorAdvice.For(Options, facts));
 
-            if (!Options.AutoBootstrap)
+            if (!stays)
                 break;
 
             if (isRemoved && wasAlone is null)
                 LifecycleLogMessages.StaysRemoved(dependencies.Log, historyVerdict.Member.ToString(), Options.EffectiveDataDir);
 
-            wasAlone = facts.Serving.Count == 0;
+            wasAlone = facts.Serving.Length == 0;
             if (step == LifecycleStep.Withdraw)
                 await Task.Delay(Timeout.InfiniteTimeSpan, dependencies.Clock, end);
         }
@@ -283,7 +295,7 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         {
             RecoveredStart start = await new RecoveryExecutor(dependencies, order).RunAsync(stop);
             RecoveryLogMessages.Recovered(dependencies.Log, order.DescribeSource(), start.Restored, start.Revision, start.Leases, new MemberId(order.Member).ToString());
-            _unsaved = null;
+            (_unsaved, _wait, _finding) = (null, null, null);
             status.EndRecovery(failure: null);
         }
         catch (Exception e) when (e is IOException or InvalidDataException or UnauthorizedAccessException or InsufficientMemoryException)

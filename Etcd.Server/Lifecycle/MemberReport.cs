@@ -59,11 +59,8 @@ internal sealed record MemberReport(MemberState Condition)
     /// <summary>The incarnations that it knows, as in <see cref="Peers.PeerHeaders.Incarnations"/>.</summary>
     public string? Incarnations { get; init; }
 
-    /// <inheritdoc cref="StartRecords.Since"/>
-    public long Since { get; init; }
-
-    /// <inheritdoc cref="ContactsFile.Times"/>
-    public IReadOnlyDictionary<string, long>? Contacts { get; init; }
+    /// <summary>Whether its cluster has yet to serve, because its data is being compared with the archive.</summary>
+    public bool AwaitsArchive { get; init; }
 
     /// <inheritdoc cref="StartRecords.Accepted"/>
     public IReadOnlyList<string>? Accepted { get; init; }
@@ -83,19 +80,13 @@ internal sealed record MemberReport(MemberState Condition)
     /// </summary>
     public string DataName() => $"{OwnIncarnation()}:{Term}:{Index}";
 
-    /// <summary>Whether this member's recovery examined the other member's data, and chose another source.</summary>
-    public bool HasGivenUp(MemberReport other) => other.OwnIncarnation() is { } name && !name.EndsWith(History.Incarnations.Unnamed, StringComparison.Ordinal)
-        && Accepted?.Any(accepted => accepted.StartsWith(name + ':', StringComparison.Ordinal)) == true;
-
-    /// <summary>The last time at which this member knows that its own cluster was at these URLs, in Unix milliseconds.</summary>
-    public long LastContact(IReadOnlyList<string> urls) =>
-        (Contacts?.Where(contact => UrlComparison.Overlap([contact.Key], urls)).Select(static contact => contact.Value) ?? []).Append(Since).Max();
+    /// <summary>Whether this member's recovery examined the other member's data, which has applied nothing since.</summary>
+    public bool HasGivenUp(MemberReport other) => other.OwnIncarnation() is { } name && (Accepted ?? []).Any(accepted =>
+        accepted.Split(':') is [var incarnation, _, var index] && incarnation == name && ulong.TryParse(index, out ulong last) && other.Index <= last);
 
     /// <summary>Describes the member's data for an operator who must choose between two histories.</summary>
-    public string DescribeData() => $"revision {(Unapplied > 0 ? $"{RevisionMax()} at most" : Revision)}, {DescribeLastWrite(LastWrite)}";
-
-    public static string DescribeLastWrite(long second) =>
-        second > 0 ? $"last write at {ArchivePoint.TimeText(second)}" : "time of the last write unknown";
+    public string DescribeData() => $"revision {(Unapplied > 0 ? $"{RevisionMax()} at most" : Revision)}, "
+        + (LastWrite > 0 ? $"last write at {ArchivePoint.TimeText(LastWrite)} by its own clock" : "time of the last write unknown");
 
     public ReportedMember[] Voters() => [.. (Members ?? []).Where(static m => !m.IsLearner)];
 

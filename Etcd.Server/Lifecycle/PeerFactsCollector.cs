@@ -1,6 +1,9 @@
 using Etcd.Protocol.Errors;
+using Etcd.Server.Archive.Writing;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
+using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Lifecycle.History;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
@@ -21,11 +24,14 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
     private static readonly MemberId PlaceholderId = new(ulong.MaxValue);
     private static readonly TimeSpan ForcedPause = TimeSpan.FromMilliseconds(200);
 
-    // Peers that know a URL dial it within this time, even if it was unreachable.
-    private static readonly TimeSpan NewFor = TimeSpan.FromSeconds(10);
+    // A slow archive delays a start by this much. Followers allow their leader twice as long.
+    private static readonly TimeSpan ArchiveTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(10);
 
+    private readonly Dictionary<string, long> _silentSince = [];
     private readonly long _began = dependencies.Clock.GetTimestamp();
     private int _forcedRounds;
+    private (MemberId Id, long Since) _leader;
 
     private Member[] Others => [.. status.Listed, .. status.Unlisted];
 
@@ -57,22 +63,45 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
         };
     }
 
-    /// <summary>Gathers the facts for a member that has opened its data. It contacts no peer if the flags match the data.</summary>
+    /// <summary>Gathers the facts for a member that has opened its data. It waits for no other peer once its own quorum is seen to serve.</summary>
     /// <param name="own">The member.</param>
     /// <param name="listen">Opens the peer port.</param>
     public async Task<OpenedDataFacts> BeforeStartAsync(MemberReport own, Func<Task> listen)
     {
         // The flags of a cluster's first member may list only itself. Its peers make themselves known by dialing.
-        if (own.IsSoleVoter() && IsNew(own) && own.Spans().Count == 0)
+        // The term of a new log, and of a restored snapshot, is 1 until the first election.
+        if (own.IsSoleVoter() && own.Term == 1 && own.Spans().Count == 0)
         {
             await listen();
             await Task.Delay(AutoBootstrap.ListeningTime(dependencies.Options), dependencies.Clock, cancellation);
         }
 
-        bool asks = own.HasMember(own.Member) && (dependencies.Options.AutoBootstrap || own.IsSoleVoter());
-        Task<ProbeResult[]> strangers = ProbeAsync(asks ? (IsNew(own) ? Others : status.Listed).Where(m => !own.HasMemberAt(m.PeerUrls)) : []);
+        List<Task<ProbeResult>> asked = [.. (own.HasMember(own.Member) ? PeersOf(own) : []).Select(ProbeAsync)];
         PeerUrlChange? peerUrlChange = await FindMoveAsync(own);
-        return new OpenedDataFacts(own, await strangers) { PeerUrlChange = peerUrlChange, IsNew = IsNew(own) };
+        List<ProbeResult> peers = [];
+        while (asked.Count > 0 && !peers.Any(s => s.Report is { } peer && own.HasMember(peer.Member) && HistoryComparison.ServesFor(own, peer)))
+        {
+            Task<ProbeResult> next = await Task.WhenAny(asked);
+            asked.Remove(next);
+            peers.Add(await next);
+        }
+
+        return new OpenedDataFacts(own, peers) { PeerUrlChange = peerUrlChange };
+    }
+
+    /// <summary>Gathers the facts for a running member that awaits the check of its archive.</summary>
+    public async Task<ArchiveFacts> BeforeServingAsync(ServerMember member)
+    {
+        MemberId leader = member.Node.Leader;
+        if (leader != _leader.Id)
+            _leader = (leader, dependencies.Clock.GetTimestamp());
+
+        bool leads = leader == member.MemberId;
+        ArchiveFinding? finding = leads ? member.ArchiveWriter!.Finding : null;
+        bool isOverdue = !leader.IsNone && dependencies.Clock.GetElapsedTime(_leader.Since) > (leads ? 1 : 2) * ArchiveTimeout;
+        IEnumerable<Member> asked = member.Members.Where(
+            m => m.Id != member.MemberId && (finding?.Objection is null ? m.Id == leader : member.Peers.ActiveFor(m.Id) is not null));
+        return new ArchiveFacts(finding, await ProbeAsync(asked), isOverdue);
     }
 
     /// <summary>
@@ -83,10 +112,8 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
     {
         Member[] dialers = status.Dialers;
         Member[] known = [.. member.Members.Where(m => m.Id != member.MemberId), .. dependencies.Options.AutoBootstrap ? status.Listed : [], .. dialers];
-        ILookup<bool, Member> byConnection = known.DistinctBy(static m => string.Join(',', m.PeerUrls)).ToLookup(peer =>
-            !member.Leader.IsNone && !member.AwaitsArchive
-            && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
-        bool isNew = IsNew(member.Stored) && dependencies.Clock.GetElapsedTime(_began) < NewFor;
+        ILookup<bool, Member> byConnection = known.DistinctBy(UrlsOf).ToLookup(peer =>
+            !member.Leader.IsNone && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
         ProbeResult[] peers = await ProbeAsync(byConnection[false]);
         if (peers.Any(static s => s.Report?.Members is not null))
             peers = [.. peers, .. await ProbeAsync(byConnection[true])];
@@ -98,39 +125,46 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
         return new OpenedDataFacts(own.Members is null && peers.Length > 0 ? member.Stored : own, peers)
         {
             HasServed = member.Started.IsCompletedSuccessfully,
-            IsNew = isNew,
+            // A learner never forgets its leader.
+            HasLeader = member.Node.Leader is { IsNone: false } leader && (leader == member.MemberId || member.Peers.ActiveFor(leader) is not null),
         };
     }
 
-    /// <param name="before">The facts so far.</param>
-    /// <param name="known">
-    /// The peers in the member's data. They may belong to another deployment, so they are asked only without --auto-bootstrap, when
-    /// the list in the flags may be outdated.
-    /// </param>
-    public async Task<WithdrawnFacts> WhileWithdrawnAsync(WithdrawnFacts before, IEnumerable<Member> known)
+    /// <summary>Brings the facts of a member that waits or has withdrawn up to date.</summary>
+    public async Task<WithdrawnFacts> WhileWithdrawnAsync(WithdrawnFacts before)
     {
         HistoryVerdict historyVerdict = before.HistoryVerdict;
-        ProbeResult[] peers =
-            await ProbeAsync(dependencies.Options.AutoBootstrap ? Others : Others.Concat(known).DistinctBy(static m => string.Join(',', m.PeerUrls)));
+        // The peers in the data may belong to another deployment. They may hold up a start, but must not make the member replace itself.
+        ProbeResult[] peers = await ProbeAsync(dependencies.Options.AutoBootstrap && !historyVerdict.IsWait ? Others : PeersOf(before.Own).UnionBy(Others, UrlsOf));
+        foreach (ProbeResult peer in peers)
+            _ = peer.Report is null ? _silentSince.TryAdd(peer.Name, dependencies.Clock.GetTimestamp()) : _silentSince.Remove(peer.Name);
 
         // Decide retirement only once. A removed member that kept asking would rejoin when the others restart with the shorter
         // list.
         return before with
         {
-            Serving = [.. peers.Select(static s => s.Report).OfType<MemberReport>().Where(static peer => peer.HasQuorum)],
+            Peers = peers,
+            AreSilentPeersDown = peers.All(s => !_silentSince.TryGetValue(s.Name, out long since) || dependencies.Clock.GetElapsedTime(since) >= RestartTime),
+            IsArchiveSettled = before.Finding is { } finding && await ClusterArchive.IsSettledAsync(dependencies, finding, cancellation),
             IsRetired = historyVerdict.Fault != HistoryFault.Removed || before.IsRetired is not null ? before.IsRetired
                 : (await AskAllAsync(historyVerdict.Member)).Max(r => r.Response?.ClusterId == historyVerdict.Cluster ? r.Response.IsRetired : null),
         };
     }
 
-    /// <summary>The term of a new log, and of a restored snapshot, is 1 until the first election.</summary>
-    private static bool IsNew(MemberReport stored) => stored.Term == 1;
+    private static string UrlsOf(Member member) => string.Join(',', member.PeerUrls);
+
+    /// <summary>The members in the data, and those that may have grown or replaced its cluster.</summary>
+    private IEnumerable<Member> PeersOf(MemberReport own) => (own.Members ?? [])
+        .Where(m => m.Id != own.Member)
+        .Select(static m => new Member(new MemberId(m.Id), m.Urls, m.IsLearner, string.Join(',', m.Urls), ClientUrls: []))
+        .UnionBy(dependencies.Options.AutoBootstrap || own.IsSoleVoter() ? Others : [], UrlsOf);
 
     private Task<FirstStartReply[]> AskAllAsync(MemberId about) =>
         Task.WhenAll(Others.Select(m => FirstStartReply.GetAsync(dependencies, m, new FirstStartRequest(about, ""), cancellation)));
 
-    private Task<ProbeResult[]> ProbeAsync(IEnumerable<Member> peers) =>
-        Task.WhenAll(peers.Select(m => new ProbeResult(m.Name, m.PeerUrls).ProbeAsync(dependencies, forRecovery: false, cancellation)));
+    private Task<ProbeResult[]> ProbeAsync(IEnumerable<Member> peers) => Task.WhenAll(peers.Select(ProbeAsync));
+
+    private Task<ProbeResult> ProbeAsync(Member peer) => new ProbeResult(peer.Name, peer.PeerUrls).ProbeAsync(dependencies, forRecovery: false, cancellation);
 
     /// <summary>The member does not serve its peers yet, so whatever responds at the URLs in its data is another process.</summary>
     private async Task<PeerUrlChange?> FindMoveAsync(MemberReport own)

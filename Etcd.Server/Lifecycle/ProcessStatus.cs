@@ -19,14 +19,10 @@ internal sealed class ProcessStatus(LifecycleDependencies dependencies)
 {
     private const int DialersMax = 64;
 
-    private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RetryPauseMax = TimeSpan.FromMinutes(10);
-
     private readonly ConcurrentDictionary<MemberId, Member> _dialers = new();
     private readonly Lock _gate = new();
     private CancellationTokenSource _ordered = new();
     private volatile PublishedStatus _publishedStatus = new(MemberState.Starting);
-    private (int Count, long At) _failures;
 
     public MemberState State => Order is null ? _publishedStatus.State : MemberState.Recovering;
 
@@ -55,10 +51,6 @@ internal sealed class ProcessStatus(LifecycleDependencies dependencies)
 
     /// <summary>Why the last recovery failed; null if it has not.</summary>
     public string? Failure { get; private set; }
-
-    /// <summary>Whether it is too early to retry a failed recovery automatically.</summary>
-    public bool IsBackingOff => _failures is ( > 0 and var count, var at)
-        && dependencies.Clock.GetElapsedTime(at).TotalSeconds < Math.Min(RetryPauseMax.TotalSeconds, RetryPause.TotalSeconds * Math.Pow(2, count - 1));
 
     public void Publish(MemberState state, Func<FirstStartRequest, FirstStartResponse>? answer = null) => _publishedStatus = new(state, Answer: answer);
 
@@ -121,10 +113,7 @@ internal sealed class ProcessStatus(LifecycleDependencies dependencies)
     public void EndRecovery(string? failure)
     {
         lock (_gate)
-        {
-            _failures = failure is null ? default : (_failures.Count + 1, dependencies.Clock.GetTimestamp());
             (Failure, _ordered, Order) = (failure, new CancellationTokenSource(), null);
-        }
     }
 
     private sealed record PublishedStatus(

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Etcd.Server.Io;
 using Etcd.Server.Lifecycle.History;
@@ -18,9 +17,6 @@ namespace Etcd.Server.Lifecycle;
 /// <param name="syncs">Whether records survive a crash of the machine.</param>
 internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 {
-    /// <summary>The <see cref="Origin"/> of a cluster that serves although its archive has conflicting entries.</summary>
-    public const string ArchiveConflict = "archive_conflict";
-
     private const string FileName = "STARTS";
     private const string TemporaryName = "STARTS.tmp";
     private const string Own = "own";
@@ -28,11 +24,9 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     private const string Replaced = "replaced";
     private const string RetiredPrefix = "retired-";
     private const string Forced = "forced";
-    private const string SinceKey = "since";
     private const string AcceptedKey = "accepted";
     private const string Copy = "copy";
     private const string History = "history";
-    private const string OriginKey = "origin";
     private const string Voter = "voter";
     private const string Learner = "learner";
 
@@ -44,6 +38,11 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     private readonly DirectoryFiles _files = new(files, folder, syncs);
     private readonly Lock _gate = new();
     private Dictionary<string, string>? _records;
+
+#pragma warning disable RS0030 // It is only compared for equality, so a simulation stays repeatable.
+    /// <inheritdoc cref="FirstStartResponse.Process"/>
+    public string Process { get; } = $"{Guid.NewGuid():N}";
+#pragma warning restore RS0030
 
     /// <summary>Whether this member has asked to be replaced, and has not yet regained its previous role.</summary>
     public bool IsReplaced => Value(Replaced) is not null;
@@ -57,23 +56,11 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     /// <summary>Why this member's data must not be served; usually null.</summary>
     public HistoryVerdict? HistoryVerdict => Value(History) is { } text ? HistoryVerdict.Parse(text) : null;
 
-    /// <summary>
-    /// When this data began to serve its address through a first start, a recovery or a forced start, in Unix milliseconds; zero if
-    /// unknown.
-    /// </summary>
-    public long Since => long.TryParse(Value(SinceKey), CultureInfo.InvariantCulture, out long time) ? time : 0;
-
     /// <summary>The <see cref="MemberReport.DataName"/> of all data whose loss an operator has accepted in a recovery at this member.</summary>
     public string[] Accepted => Value(AcceptedKey)?.Split(' ', StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     /// <summary>Whether this data is a copy: a start with different peer URLs has found the original running.</summary>
     public bool IsCopy => Value(Copy) is not null;
-
-    /// <summary>
-    /// How and when the cluster began, or diverged from its archive, if the operator may not have expected that; usually null.
-    /// </summary>
-    public (string Kind, long Second)? Origin =>
-        Value(OriginKey)?.Split(' ') is [var kind, var time] && long.TryParse(time, CultureInfo.InvariantCulture, out long second) ? (kind, second) : null;
 
     /// <summary>The member whose first start has begun here, and that has not taken part yet; usually none.</summary>
     public MemberId PendingMember => Value(Own)?.Split(' ') is [var id, _] && PeerIdentity.TryParseId(id, out MemberId member) ? member : MemberId.None;
@@ -132,12 +119,6 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
 
     public void ResetForceUsed() => UnlessDiskIsFull(() => Forget(Forced));
 
-    public void NoteOrigin(string kind, TimeProvider clock) =>
-        UnlessDiskIsFull(() => Change(records => records[OriginKey] = $"{kind} {clock.GetUtcNow().ToUnixTimeSeconds()}"));
-
-    public void NoteSince(TimeProvider clock) =>
-        UnlessDiskIsFull(() => Change(records => records[SinceKey] = $"{clock.GetUtcNow().ToUnixTimeMilliseconds()}"));
-
     public void Accept(IEnumerable<string> dataNames) => Change(records => records[AcceptedKey] = string.Join(' ', dataNames));
 
     public void NoteCopy(bool isCopy) => UnlessDiskIsFull(isCopy ? () => Change(static records => records[Copy] = "yes") : () => Forget(Copy));
@@ -195,7 +176,7 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
             if (!hasTakenPart && question.Start.Length > 0 && start is null)
                 Change(records => records[member] = question.Start);
 
-            return new FirstStartResponse(isEmpty, hasTakenPart);
+            return new FirstStartResponse(isEmpty, hasTakenPart) { Process = isEmpty ? Process : "" };
         }
     }
 

@@ -28,8 +28,8 @@ internal sealed record FirstStartResponse(bool IsEmpty, bool HasTakenPart)
     /// </summary>
     public ulong ClusterId { get; init; }
 
-    /// <summary>The cluster that the responding member would agree to create if its archive allowed that; else zero.</summary>
-    public ulong HeldClusterId { get; init; }
+    /// <summary>The unique name of the responding process if it has no data; else empty.</summary>
+    public string Process { get; init; } = "";
 
     /// <summary>Whether the requesting member was removed and may join again; null if the responding member cannot tell.</summary>
     public bool? IsRetired { get; init; }
@@ -46,7 +46,14 @@ internal sealed record FirstStartResponse(bool IsEmpty, bool HasTakenPart)
 /// <param name="Pending">
 /// The member that has already replaced it, if it could not start under that id yet because of a crash or a full disk; else unset.
 /// </param>
-internal sealed record ReplacementRequest(MemberId Member, IReadOnlyList<string> Urls, bool HasBegun, MemberId Pending);
+internal sealed record ReplacementRequest(MemberId Member, IReadOnlyList<string> Urls, bool HasBegun, MemberId Pending)
+{
+    /// <summary>The sender's <see cref="FirstStartResponse.Process"/>.</summary>
+    public string Process { get; init; } = "";
+
+    /// <summary>Whether the sender's own --initial-cluster lists it.</summary>
+    public bool IsListed { get; init; }
+}
 
 /// <summary>The response to a <see cref="ReplacementRequest"/>.</summary>
 /// <param name="ClusterId">The cluster.</param>

@@ -14,6 +14,9 @@ internal enum HistoryFault
 
     /// <summary>The archive has committed entries that it lacks, and that no leader of its history has.</summary>
     BehindArchive,
+
+    /// <summary>A peer at its deployment's addresses serves another history, or holds a recovery of this one.</summary>
+    Rival,
 }
 
 /// <summary>

@@ -24,7 +24,6 @@ internal sealed class DiagnosisReport
             .. MaintenanceRules.OfCertificates(facts), .. UserRules.OfDeclarations(facts), .. UserRules.OfRotations(facts), .. UserRules.OfIssuers(facts),
             .. UserRules.OfTokenRules(facts),
             .. DataRules.OfSettings(facts),
-            .. DataRules.OfOrigin(facts),
         ];
         Findings = [.. all.OrderByDescending(static finding => finding.IsError)];
         Gaps =

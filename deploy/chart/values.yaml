@@ -141,8 +141,6 @@ archive:
   # A ReadWriteMany claim, mounted at /var/etcd. The archive is /var/etcd/archive.
   existingClaim: ""
   retentionDays: 30
-  # If all volumes are lost, restore the archive. With false, the members wait for "etcd recover".
-  autoRestore: true
 
 monitoring:
   # Creates a PodMonitor and a PrometheusRule. Needs the Prometheus Operator.

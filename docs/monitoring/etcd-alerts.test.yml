@@ -302,7 +302,7 @@ tests:
             exp_annotations:
               summary: The archive of etcd has writes that the cluster lacks
               description: >-
-                A copy shares the archive, or the volumes were rolled back. The cluster serves, but is not backed up while a copy writes there.
+                A copy shares the archive, or the volumes were rolled back. The cluster serves, but will wait after a full restart. Run etcdctl diagnose.
       - alertname: EtcdArchiveConflict
         eval_time: 25h
 

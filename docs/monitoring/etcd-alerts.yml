@@ -153,7 +153,7 @@ groups:
         annotations:
           summary: "The archive of {{ $labels.job }} has writes that the cluster lacks"
           description: >-
-            A copy shares the archive, or the volumes were rolled back. The cluster serves, but is not backed up while a copy writes there.
+            A copy shares the archive, or the volumes were rolled back. The cluster serves, but will wait after a full restart. Run etcdctl diagnose.
 
       - alert: EtcdNoSpace
         expr: max by (job, namespace, cluster) (etcd_debugging_server_alarms{alarm_type="NOSPACE"}) > 0

@@ -80,6 +80,9 @@ internal static class MemberBuilder
         {
             arguments.Add("--rejoin-after-data-loss");
             arguments.AddArchive(cluster.Archive);
+            // These clusters start empty on purpose, so they must not wait beside the archive of an earlier run.
+            if (cluster is { Archive: not null } and ({ IsFresh: true } or { DataDirectory: null }))
+                arguments.Add("--start-empty");
         }
 
         arguments.AddFlag("--data-dir", member.DataDirectory);

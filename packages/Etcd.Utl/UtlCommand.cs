@@ -31,7 +31,8 @@ internal sealed class UtlCommand : ProgramCommand
         ConsoleCommand[] all =
         [
             new ParentCommand(
-                "archive <subcommand>", "Lists, verifies and restores continuous backups", null, new ArchiveListCommand(), new ArchiveRestoreCommand(), new ArchiveVerifyCommand()),
+                "archive <subcommand>", "Lists, verifies and restores continuous backups", null,
+                new ArchiveKeepCommand(), new ArchiveListCommand(), new ArchiveRestoreCommand(), new ArchiveVerifyCommand()),
             new DefragCommand(),
             new HashKvCommand(),
             new MigrateCommand(),

@@ -65,7 +65,7 @@ internal static class DeploymentChecks
     public static bool HasLineage(string volume)
     {
         string bookmark = Path.Combine(volume, "member", "archive");
-        return File.Exists(bookmark) && File.ReadAllText(bookmark) is [not '\n', ..];
+        return File.Exists(bookmark) && File.ReadAllText(bookmark) is [not ('\n' or '!'), ..];
     }
 
     /// <summary>Loses two volumes, and recovers from m1. Afterwards, the founders' IDs are removed.</summary>

@@ -71,11 +71,8 @@ internal sealed record MemberMetrics
     /// <summary>Returns the earliest expiry in each certificate file.</summary>
     public Func<IEnumerable<(string Flag, double UnixSeconds)>> CertificateExpiry { get; init; } = static () => [];
 
-    /// <summary>
-    /// How and when, in Unix time, this member began its cluster or parted from its archive: <c>auto_restore</c>, <c>empty_beside_archive</c> or
-    /// <c>archive_conflict</c>; null in all other cases.
-    /// </summary>
-    public Func<(string Kind, long Second)?> Origin { get; set; } = static () => null;
+    /// <summary>Returns when the leader's latest check found another history in the archive, in Unix time; null if it found none.</summary>
+    public Func<long?> ArchiveConflict { get; set; } = static () => null;
 
     /// <summary>Returns how many peers run with another history.</summary>
     public Func<int> ConflictingPeers { get; init; } = static () => 0;

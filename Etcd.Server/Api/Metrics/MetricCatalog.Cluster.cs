@@ -22,9 +22,8 @@ internal sealed partial class MetricCatalog
             .As("etcd.server.cluster.member_connected", "1"),
         Gauge(
             "etcd_server_origin_timestamp_seconds",
-            "When this member restored its cluster automatically, founded it empty beside other clusters' archived data, or found other "
-                + "entries than its own in the archive, in Unix time.",
-            () => _metrics.Origin() is { } origin ? [new Sample(origin.Second, ("origin", origin.Kind))] : []),
+            "When the leader last found another history in the archive, in Unix time. It checks every 15 s, and the series ends with the conflict.",
+            () => _metrics.ArchiveConflict() is { } second ? [new Sample(second, ("origin", "archive_conflict"))] : []),
         Gauge("etcd_server_conflicting_peers", "The members at this deployment's peer URLs that run with another history.", () => _metrics.ConflictingPeers()),
         MemberStateMetrics.LastWrite(() => api.Reads.Store.Times.LastSecond),
     ];

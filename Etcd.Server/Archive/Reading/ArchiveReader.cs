@@ -31,6 +31,27 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
     /// <exception cref="IOException">The archive cannot be read.</exception>
     public IReadOnlyList<Lineage> AllLineages() => Lineage.Of(All());
 
+    /// <summary>Records that an operator has chosen a timeline's history over all others, as they are now. Nothing is deleted.</summary>
+    /// <returns>The others that it had not replaced already.</returns>
+    /// <exception cref="IOException">The archive has no such timeline, or cannot be written.</exception>
+    public IReadOnlyList<Lineage> Keep(string timeline)
+    {
+        IReadOnlyList<Lineage> all = AllLineages();
+        Lineage kept = all.FirstOrDefault(l => l.WasRestorable && l.Timelines.Any(t => t.Name.ToString() == timeline))
+            ?? throw new IOException($"the archive has no timeline {timeline}");
+        if (kept.Current.Name.ToString() != timeline)
+            throw new IOException($"timeline {timeline} is continued by {kept.Current.Name}. Keep that one, or restore this one to return to it");
+
+        foreach (Timeline left in kept.Ends.SkipLast(1))
+            target.Write($"{left.Name}/{Branches.Left(left)}", default);
+
+        Lineage[] others = [.. Branches.Others(kept, all)];
+        foreach (string tag in others.Select(static other => Branches.Over(other)).Append(Branches.Marker))
+            target.Write($"{kept.Current.Name}/{tag}", default);
+
+        return [.. others.Where(other => !Branches.Covers(kept.Tags.Where(Branches.IsOver), other))];
+    }
+
     /// <summary>Saves the state at a point as a snapshot, which etcd and this server restore.</summary>
     /// <inheritdoc cref="Restore"/>
     public RestoredPoint Save(ArchivePoint point, string file, CancellationToken cancellation = default)
@@ -55,7 +76,7 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
 
         var damage = new List<string>();
         var context = new ArchiveReadContext(target, files, clock, run, damage.Add, cancellation);
-        ArchivedState state = new PointInTimeRestore(context, point, LatestPlausibleSecond, Path.GetFullPath(file)).Run(Lineages());
+        ArchivedState state = new PointInTimeRestore(context, point, LatestPlausibleSecond, Path.GetFullPath(file)).Run(AllLineages());
         state.Point = state.Point with { Corruption = [.. damage.Distinct()] };
         return state;
     }
@@ -90,7 +111,7 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
                     tell($"  the archive has nothing between revisions {timelines[i - 1].LastRevision} and {first.Revision}");
 
                 string path = Path.Combine(Path.GetFullPath(folder), "verify-" + timeline.Name);
-                using var verification = new TimelineVerifier(context, timeline, path, line => tell("  " + line));
+                using var verification = new TimelineVerifier(context, timeline.WithConflict(timeline.States.Take(1), target), path, line => tell("  " + line));
                 verification.Run(isLast: i == timelines.Length - 1);
             }
         }
@@ -112,6 +133,7 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
     {
         var context = new ArchiveReadContext(target, files, clock, run, static _ => { }, cancellation);
         string? damage = null;
+        timeline = timeline.WithConflict(timeline.States.Reverse(), target);
         foreach (FullStateName state in timeline.States.Reverse())
         {
             if (Fault(() => FullStateReader.CopyTo(Stream.Null, context, timeline, state)) is not { } fault)

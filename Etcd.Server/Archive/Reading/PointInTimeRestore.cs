@@ -23,9 +23,9 @@ internal sealed class PointInTimeRestore(ArchiveReadContext context, ArchivePoin
     public ArchivedState Run(IReadOnlyList<Lineage> lineages)
     {
         (Lineage lineage, Timeline[] timelines) = _search.Find(lineages);
-        foreach (Timeline timeline in timelines)
+        foreach (Timeline timeline in timelines.Select(t => t.WithConflict(_search.StatesBefore(lineage, t), context.Target)))
         {
-            foreach (FullStateName state in _search.StatesBefore(lineage, timeline))
+            foreach (FullStateName state in _search.StatesBefore(lineage, timeline).Where(s => s.Index < timeline.Conflict || timeline.Conflict is null))
             {
                 if (TryLoad(timeline, state) is not { } replay)
                     continue;

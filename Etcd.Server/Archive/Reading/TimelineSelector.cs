@@ -3,20 +3,18 @@ using System.Globalization;
 namespace Etcd.Server.Archive.Reading;
 
 /// <summary>
-/// Finds the timelines that contain a point, using only object names. If several clusters could be meant, it fails rather than
-/// guesses.
+/// Finds the timelines that contain a point, using only object names. If several histories could be meant, it lists them and
+/// fails.
 /// </summary>
 /// <param name="point">The point.</param>
 /// <param name="horizon">The latest plausible time. Later times came from a wrong clock.</param>
 internal sealed class TimelineSelector(ArchivePoint point, long horizon)
 {
-    private const string OfRunningCluster = " of the running cluster";
-
     /// <summary>Finds the lineage, and its timelines that have the point, best first.</summary>
-    /// <exception cref="IOException">No timeline has the point, or it is not clear which cluster is meant.</exception>
+    /// <exception cref="IOException">No timeline has the point, or it is not clear which history is meant.</exception>
     public (Lineage Lineage, Timeline[] Timelines) Find(IReadOnlyList<Lineage> all)
     {
-        if (all.Count == 0)
+        if (!all.Any(static l => l.WasRestorable))
             throw new IOException("the archive is empty");
 
         if (point.Timeline is { } name)
@@ -27,11 +25,11 @@ internal sealed class TimelineSelector(ArchivePoint point, long horizon)
                 : throw PointNotFound([named], " in that timeline");
         }
 
-        Lineage lineage = all.FirstOrDefault(l => l.Id == point.Lineage) is { } own
-            ? OwnOrEarlier(own, all)
-            : Only([.. all.Where(l => !MayBeCopyOfRunningCluster(l))], all, all.Any(MayBeCopyOfRunningCluster) ? OfRunningCluster : "");
+        Lineage lineage = Choose(all);
         Timeline[] found = [.. lineage.Timelines.Reverse().Where(t => Has(lineage, t))];
-        return found.Length > 0 ? (lineage, found) : throw PointNotFound(lineage.Timelines);
+        return found.Length == 0 ? throw PointNotFound(lineage.Timelines)
+            : found.Skip(1).IntersectBy(lineage.Ends.Select(static t => t.Name), static t => t.Name).Any() ? throw Ambiguous(found.Select(t => (lineage, t)))
+            : (lineage, found);
     }
 
     /// <summary>The states from which the point can be reached, newest first.</summary>
@@ -43,28 +41,19 @@ internal sealed class TimelineSelector(ArchivePoint point, long horizon)
         $"the archive does not have {point}{scope}; it has "
         + string.Join(",\n  and ", timelines.Where(static t => t.LastIndex != default).Select(Describe)));
 
-    /// <summary>A cluster's history includes that of a cluster that it replaced, but never that of a copy that ran beside it.</summary>
-    private Lineage OwnOrEarlier(Lineage own, IReadOnlyList<Lineage> all) => Spans(own)
-        ? own
-        : Only([.. all.Where(l => !own.IsFork && Precedes(l, own))], all, all.Count > 1 ? OfRunningCluster : "");
-
-    private Lineage Only(IReadOnlyList<Lineage> among, IReadOnlyList<Lineage> all, string scope)
+    /// <summary>A history includes those that it has forked from, unless they have gone on. Any other must be named.</summary>
+    private Lineage Choose(IReadOnlyList<Lineage> all)
     {
-        if (among.LastOrDefault(Spans) is not { } found)
-            throw PointNotFound(all.SelectMany(static l => l.Timelines), scope);
-
-        // An open end is only an assumption. Any cluster that ran later makes the point ambiguous.
-        long end = found.LastSecondUpTo(horizon);
-        Lineage[] rivals =
-        [
-            .. all.Where(l => (among.Contains(l) && Spans(l))
-                || (l.Id != point.Lineage && MayBeOriginal(l, found))
-                || (point.Second > end && Began(l) < point.Second && !Precedes(l, found))),
-        ];
-        return rivals.Length == 1 ? found : throw new IOException(
-            $"{point} is ambiguous: several clusters wrote to this archive, such as a restored copy or one that restarted empty. Choose a timeline:"
-            + string.Concat(rivals.Select(l => "\n  " + Describe(l.Timelines.LastOrDefault(t => Has(l, t)) ?? l.Newest))));
+        (Lineage Lineage, Timeline)[] ends = Branches.OpenEnds(all);
+        Lineage? own = all.FirstOrDefault(l => l.Id == point.Lineage && l.WasRestorable);
+        Lineage head = own ?? (ends is [var only] ? only.Lineage : throw Ambiguous(ends));
+        return Branches.Ancestry(head, all).FirstOrDefault(l => Spans(l) && (l.Id == head.Id || ends.All(end => end.Lineage.Id != l.Id)))
+            ?? throw PointNotFound(all.SelectMany(static l => l.Timelines), all.Count == 1 ? "" : own is null ? " in its current history" : " of the running cluster");
     }
+
+    private IOException Ambiguous(IEnumerable<(Lineage Lineage, Timeline Timeline)> choices) => new(
+        $"{point} is ambiguous: the archive has several histories, and each may have writes that the others lack. Choose a timeline:"
+        + string.Concat(choices.Select(c => $"\n  {Describe(c.Timeline)}{Branches.DescribeFork(c.Lineage)}")));
 
     /// <summary>A time by which a state certainly existed. A slow clock makes it look older, which the marks around it reveal.</summary>
     private long TimeOf(FullStateName state, Lineage lineage)
@@ -93,24 +82,6 @@ internal sealed class TimelineSelector(ArchivePoint point, long horizon)
     }
 
     private static long Began(Lineage lineage) => lineage.Id.Began.ToUnixTimeSeconds();
-
-    private bool Precedes(Lineage earlier, Lineage later) =>
-        earlier.Id.Began < later.Id.Began && Began(later) <= horizon && Ended(earlier) <= Began(later);
-
-    /// <summary>A cluster that began while an older one still ran is probably a copy of it.</summary>
-    private bool MayBeOriginal(Lineage original, Lineage copy) =>
-        (Began(original) <= Began(copy) || Began(original) > horizon) && !Precedes(original, copy);
-
-    private bool MayBeCopyOfRunningCluster(Lineage lineage) =>
-        point.Lineage is { } asker && lineage.Id.ClusterId == asker.ClusterId && lineage.Id.Began > asker.Began;
-
-    /// <summary>The time of the lineage's last activity; null if that time came from a wrong clock.</summary>
-    private long? Ended(Lineage lineage)
-    {
-        long latest = lineage.LastSecondUpTo(horizon);
-        long last = lineage.Marks.Select(static m => m.Second).LastOrDefault(static second => second != 0, latest);
-        return Math.Abs(last - latest) <= ProgressMarkName.SkewSecondsMax ? latest : null;
-    }
 
     /// <summary>Whether the point lies within a lineage, even if in a gap.</summary>
     private bool Spans(Lineage lineage) => point.IsEnd || lineage.Timelines.Any(t => Has(lineage, t)) || (point.Revision != 0

@@ -46,11 +46,18 @@ internal sealed class ArchiveBookmark
         }
 
         (_lineage, IsOverruled) = ParseMarked(isNewLog ? "" : lineage);
+        PreviousLocation = seen.Length > 0 && seen != _location ? seen : null;
         Root = seen == _location && Enum.TryParse(root, out ArchiveRoot kind) ? kind : ArchiveRoot.Missing;
     }
 
     /// <summary>The lineage of this member's log; null until it has seen a state of it in the archive, or has inherited it.</summary>
-    public TimelineName? Lineage => TimelineName.TryParse(_lineage, out TimelineName id) ? id : null;
+    public TimelineName? Lineage => TimelineName.TryParse(_lineage.Split(' ')[0], out TimelineName id) ? id : null;
+
+    /// <summary>The tags (<see cref="Branches"/>) of a restore whose lineage has no full state yet.</summary>
+    public IEnumerable<string> Records => _lineage.Split(' ').Skip(1);
+
+    /// <summary>The value of --archive at the last start, if it was another.</summary>
+    public string? PreviousLocation { get; }
 
     /// <summary>The state of the archive's root when the member last saw it.</summary>
     public ArchiveRoot Root { get; private set; }
@@ -88,7 +95,7 @@ internal sealed class ArchiveBookmark
         (string lineage, bool isOverruled) = ParseMarked(markedLineage);
         lock (_gate)
         {
-            if (Lineage is not null || !TimelineName.TryParse(lineage, out _))
+            if (_lineage.Length > 0 || lineage.Length == 0)
                 return;
 
             (IsOverruled, _lineage) = (isOverruled, lineage);
@@ -104,14 +111,16 @@ internal sealed class ArchiveBookmark
     }
 
     /// <summary>
-    /// Records that an operator has chosen this member's data. Until that data is archived in a lineage, the old lineage does not
-    /// count as evidence against it.
+    /// Records that an operator has chosen this member's data, which begins a new lineage. Until that has a full state, the archive
+    /// does not count as evidence against the data.
     /// </summary>
-    public void Overrule()
+    /// <param name="lineage">The new lineage; null to let its first leader name it.</param>
+    /// <param name="records">Its tags.</param>
+    public void Overrule(TimelineName? lineage, IEnumerable<string> records)
     {
         lock (_gate)
         {
-            IsOverruled = true;
+            (_lineage, IsOverruled) = (string.Join(' ', records.Prepend($"{lineage}")), true);
             Save();
         }
     }

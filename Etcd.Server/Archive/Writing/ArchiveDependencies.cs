@@ -28,35 +28,8 @@ internal sealed record ArchiveDependencies
     /// <summary>The member and its cluster.</summary>
     public required MemberMetadata Owner { get; init; }
 
-    /// <summary>The IDs that founders would have at the cluster's peer URLs: the listed ones with --auto-bootstrap, otherwise the members'.</summary>
-    public required Func<MemberId[]> Founders { get; init; }
-
-    /// <summary>
-    /// The founder IDs that follow from this member's flags. The stored membership cannot be trusted for this, because a copy's
-    /// data has the original's URLs.
-    /// </summary>
-    public required IReadOnlyList<MemberId> ConfiguredFounders { get; init; }
-
-    /// <summary>Whether the flags are kept up to date, as with --auto-bootstrap. Otherwise <see cref="ConfiguredFounders"/> counts only after a forced start.</summary>
-    public required bool ListsAllMembers { get; init; }
-
-    /// <summary>How long a lineage must stay unchanged before it is considered to have no writer.</summary>
-    public required TimeSpan QuietTime { get; init; }
-
-    /// <summary>
-    /// Decides whether the member may serve despite unknown entries in the archive. False if the member has been stopped, or the
-    /// caller must ask again.
-    /// </summary>
-    public required Func<UnknownArchiveEntries, bool> MayServeDespite { get; init; }
-
-    /// <summary>Alerts the operator that the cluster is serving although its lineage has conflicting entries.</summary>
-    public required Action OnConflict { get; init; }
-
-    /// <summary>Whether an ID is or was that of a member of this cluster.</summary>
-    public required Func<MemberId, bool> Knows { get; init; }
-
-    /// <summary>Whether the member has applied all that it had committed before its start.</summary>
-    public required Func<bool> HasReplayed { get; init; }
+    /// <summary>Whether the member's cluster has yet to serve, because its data is being compared with the archive. It writes nothing there meanwhile.</summary>
+    public required Func<bool> IsCheckPending { get; init; }
 
     /// <summary>
     /// The member's newest committed terms, oldest first. Terms of earlier epochs are omitted, because a recovery has superseded

@@ -44,7 +44,7 @@ internal sealed class ArchiveFollower(ArchiveDependencies dependencies, ArchiveV
     private bool Find()
     {
         _seen = null;
-        if (OwnLineage.Find(dependencies, view.Lineages(createsRoot: false)) is not { HasDiverged: false, IsOfEarlierEpoch: false } own)
+        if (OwnLineage.Find(dependencies, view.Lineages(createsRoot: false)) is not { HasDiverged: false } own)
             return false;
 
         dependencies.Bookmark.Save(own.Lineage.Id);

@@ -13,7 +13,7 @@ internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveVie
 {
     private static readonly TimeSpan Poll = TimeSpan.FromMilliseconds(20);
 
-    private readonly ActiveWriterDetector _watch = new(dependencies);
+    private readonly BranchWatch _watch = new(dependencies, view);
     private IReadOnlyList<Lineage> _listed = [];
     private Task? _confirmed;
     private Lineage? _lineage;
@@ -108,12 +108,6 @@ internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveVie
 
         _confirmed.GetAwaiter().GetResult();
         var own = OwnLineage.Find(dependencies, _listed);
-        if (own is not null && !MayWrite(own))
-        {
-            _confirmed = null;
-            return dependencies.Options.Interval;
-        }
-
         bool continues = TryContinue(own);
         sweep.DeleteOwnAttempts(_listed, own, () => _timeline?.KeepUp());
         if (!continues && !TryBeginAtRestore())
@@ -122,39 +116,12 @@ internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveVie
         return TimeSpan.Zero;
     }
 
-    /// <summary>
-    /// Whether this cluster may write to the archive. A cluster that has diverged from its lineage, or may be a copy, writes
-    /// nothing while another cluster is writing that lineage.
-    /// </summary>
-    /// <returns>False if the caller must ask again later.</returns>
-    /// <exception cref="IOException">Another cluster is writing the lineage.</exception>
-    private bool MayWrite(OwnLineage own)
-    {
-        // Members that a recovery abandoned may have kept running, and may now form a quorum again.
-        UnknownArchiveEntries? later = ArchiveStartupCheck.FindLaterEpoch(dependencies, own.Lineage, _listed);
-        if (later is not null && !dependencies.MayServeDespite(later))
-            return false;
-
-        // After a copy's recovery or a conflict, the original must still be backed up.
-        bool watches = later is null && own.Last.Conflict is null && (own.HasDiverged || own.IsOfEarlierEpoch) && !own.IsRecovered;
-        bool? isWritten = watches ? _watch.HasActiveWriter([own.Lineage]) : false;
-        if (isWritten == true || (isWritten == false && own is { HasDiverged: true, IsOfEarlierEpoch: false, HasMoved: false } && !dependencies.Bookmark.IsOverruled))
-        {
-            ArchiveLogMessages.OtherHistory(dependencies.Logger, own.Last.Describe(), dependencies.Store.CurrentRevision, dependencies.Store.Times.LastSecond);
-            dependencies.OnConflict();
-        }
-
-        return isWritten == true
-            ? throw new IOException($"another cluster is writing timeline {own.Last.Name}. Stop the copy, or give it its own --archive")
-            : isWritten == false;
-    }
-
     private bool OpenAtStop(Func<StateExport>? export)
     {
         _listed = view.Lineages(createsRoot: export is not null);
         var own = OwnLineage.Find(dependencies, _listed);
         // Without a confirmation, a longer log in the archive may be that of a newer leader.
-        if (own is { HasDiverged: true } or { IsOfEarlierEpoch: true, IsRecovered: false } || (export is null && own?.CanContinue(dependencies.Target, out _) != true))
+        if ((own is { HasDiverged: true } && !dependencies.Bookmark.IsOverruled) || (export is null && own?.CanContinue(dependencies.Target, out _) != true))
             return false;
 
         if (!TryContinue(own) && export is not null && !TryBeginAtRestore())
@@ -169,12 +136,19 @@ internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveVie
     /// <summary>Continues the member's timeline, or else chooses the lineage of a new one.</summary>
     private bool TryContinue(OwnLineage? own)
     {
-        _isFork = own is { HasDiverged: true };
+        _isFork = own is { HasDiverged: true } && !dependencies.Bookmark.IsOverruled;
         if (own is null)
         {
-            _lineage = dependencies.Bookmark.Lineage is { } id ? new Lineage(id, []) : null;
+            // A copy with an archive of its own must not use the original's lineage, because the two archives may be merged later.
+            TimelineName? id = dependencies.Bookmark.Lineage;
+            _lineage = id is not null && dependencies.Bookmark.IsOverruled ? new Lineage(id.Value, []) : null;
             dependencies.Status.MarkLost();
-            if (_lineage is not null)
+            if (id is null || _lineage is not null)
+                return false;
+
+            if (dependencies.Bookmark.PreviousLocation is { } previous)
+                ArchiveLogMessages.Moved(dependencies.Logger, dependencies.Location.Name, previous);
+            else
                 ArchiveLogMessages.Lost(dependencies.Logger, $"{dependencies.Location.Name} has no timeline of this cluster");
 
             return false;
@@ -199,7 +173,7 @@ internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveVie
         }
 
         var copy = new LogArchiver(dependencies, own.Last);
-        _timeline = new TimelineWriter(dependencies, view, copy, own.Lineage, own.Last);
+        _timeline = new TimelineWriter(dependencies, view, _watch, copy, own.Lineage, own.Last);
         ArchiveLogMessages.Continued(dependencies.Logger, own.Last.Name.ToString(), copy.Last.Next.Value);
         return true;
     }
@@ -225,22 +199,21 @@ internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveVie
 
     private void Begin(FullStateName first, StateExport state)
     {
-        var name = new TimelineName(
-            DateTimeOffset.FromUnixTimeMilliseconds(dependencies.Clock.GetUtcNow().ToUnixTimeMilliseconds()), dependencies.Owner.ClusterId, dependencies.Owner.Member);
+        var name = TimelineName.Now(dependencies.Clock, dependencies.Owner.ClusterId, dependencies.Owner.Member);
         while (dependencies.Target.List(name + "/").Count > 0)
             name = name with { Began = name.Began.AddMilliseconds(1) };
 
         Lineage lineage = _lineage ?? new Lineage(name, []);
-        _timeline = new TimelineWriter(dependencies, view, new LogArchiver(dependencies, name, first), lineage, existing: null);
+        _timeline = new TimelineWriter(dependencies, view, _watch, new LogArchiver(dependencies, name, first), lineage, existing: null);
         sweep.NoteAttempt(name);
         Tag(name, TagNames.Lineage(lineage.Id));
         if (lineage.WasRestorable)
             Tag(name, TagNames.Predecessor(lineage.Current.Name));
-        else if (_isFork)
-            Tag(name, TagNames.Fork);
 
-        foreach (MemberId founder in dependencies.Founders())
-            Tag(name, TagNames.Founder(founder));
+        // A cluster that has diverged by itself records nothing as seen, so its alert lasts until an operator chooses.
+        IEnumerable<string> records = _isFork ? [Branches.Marker] : lineage.Tags.Where(Branches.IsInherited).Union(dependencies.Bookmark.Records);
+        foreach (string tag in records)
+            Tag(name, tag);
 
         Timeline.Begin(dependencies.Target, name);
         // Copy the log before writing the state, to fail early if the log has been purged.

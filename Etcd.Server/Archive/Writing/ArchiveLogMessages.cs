@@ -42,8 +42,12 @@ internal static partial class ArchiveLogMessages
     [LoggerMessage(1131, LogLevel.Warning, "cannot delete from the archive; backups continue, but it grows until deletes are allowed")]
     public static partial void CannotDelete(ILogger log, string error);
 
-    [LoggerMessage(1133, LogLevel.Error, "the archive has writes that this cluster lacks, from a copy or from before a rollback; both histories are kept")]
-    public static partial void OtherHistory(ILogger log, string archiveHas, long revision, long lastWriteUnixTime);
+    [LoggerMessage(1133, LogLevel.Error,
+        "the archive has another history; this cluster keeps serving. Stop the side that you give up, and run etcdutl archive keep for the other")]
+    public static partial void OtherHistory(ILogger log, IEnumerable<string> archiveHas, long revision);
+
+    [LoggerMessage(1134, LogLevel.Warning, "--archive has changed, and has nothing of this cluster; starting a full copy")]
+    public static partial void Moved(ILogger log, string archive, string previousArchive);
 
     [LoggerMessage(1132, LogLevel.Information, "deletes from the archive work again")]
     public static partial void DeletesAgain(ILogger log);

@@ -8,6 +8,7 @@ internal sealed class ArchiveStatus(TimeProvider clock)
 
     private long _archivedAt = Never;
     private long _restorableAt = Never;
+    private long _conflictSeenAt;
 
     /// <summary>The time since the archive last had all committed entries; zero on a member that does not write the archive.</summary>
     public TimeSpan Lag => Since(ref _archivedAt) ?? TimeSpan.Zero;
@@ -17,10 +18,18 @@ internal sealed class ArchiveStatus(TimeProvider clock)
     /// </summary>
     public double? RestorableAge => Since(ref _archivedAt) is null ? null : Since(ref _restorableAt)?.TotalSeconds ?? double.PositiveInfinity;
 
+    /// <summary>When the leader's latest check found another history in the archive, in Unix time; null if it found none.</summary>
+    public long? ConflictSeenAt
+    {
+        get => Volatile.Read(ref _conflictSeenAt) is not 0 and var second ? second : null;
+        set => Volatile.Write(ref _conflictSeenAt, value ?? 0);
+    }
+
     /// <summary>Resets the status when this member becomes the leader or a follower.</summary>
     public void Reset(bool leads)
     {
         MarkLost();
+        ConflictSeenAt = null;
         Volatile.Write(ref _archivedAt, leads ? clock.GetTimestamp() : Never);
     }
 

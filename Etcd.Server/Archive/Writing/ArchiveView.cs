@@ -1,14 +1,14 @@
 namespace Etcd.Server.Archive.Writing;
 
 /// <summary>
-/// Lists the timelines of a member's cluster. It throws if the archive's root has vanished, so that no backup goes to the wrong
+/// Lists a member's archive. It throws if the archive's root has vanished, so that no backup goes to the wrong
 /// disk.
 /// </summary>
 internal sealed class ArchiveView(ArchiveDependencies dependencies)
 {
     private readonly IncrementalTimelineLister _tails = new(dependencies.Target);
 
-    /// <summary>All lineages with this cluster's id.</summary>
+    /// <summary>All lineages, also those of other clusters.</summary>
     /// <param name="createsRoot">Whether to create a root that this member has never seen.</param>
     /// <exception cref="IOException">The root has vanished, or the archive cannot be read.</exception>
     public IReadOnlyList<Lineage> Lineages(bool createsRoot)
@@ -31,7 +31,7 @@ internal sealed class ArchiveView(ArchiveDependencies dependencies)
         }
 
         dependencies.Bookmark.Save(root);
-        return _tails.Lineages(dependencies.Owner.ClusterId);
+        return _tails.Lineages();
     }
 
     public Timeline Read(TimelineName name) => _tails.Read(name);

@@ -17,7 +17,7 @@ internal sealed class ArchiveWriter
     private readonly ArchiveView _view;
     private readonly ArchiveFollower _follower;
     private readonly RetentionSweep _sweep;
-    private readonly TaskCompletionSource _checked = TaskSource.New();
+    private volatile ArchiveFinding? _finding;
     private ArchiveStartupCheck? _check;
     private Term _term;
     private ArchiveLeader? _leader;
@@ -28,17 +28,13 @@ internal sealed class ArchiveWriter
         _dependencies = dependencies;
         _view = new ArchiveView(dependencies);
         _follower = new ArchiveFollower(dependencies, _view);
-        _check = new ArchiveStartupCheck(dependencies, _view);
         _sweep = new RetentionSweep(dependencies);
     }
 
     public ArchiveStatus Status => _dependencies.Status;
 
-    /// <summary>Completes when the <see cref="ArchiveStartupCheck"/> has passed, or has found the archive unreadable.</summary>
-    public Task Checked => _checked.Task;
-
-    /// <inheritdoc cref="ArchiveStartupCheck.IsWatching"/>
-    public bool IsWatching => _check?.IsWatching == true;
+    /// <summary>The result of the <see cref="ArchiveStartupCheck"/>; null until this member has made it as the leader.</summary>
+    public ArchiveFinding? Finding => _finding;
 
     /// <inheritdoc cref="ArchiveDeleter.IsFailing"/>
     public bool IsDeleteFailing => _dependencies.Deletes.IsFailing;
@@ -64,7 +60,7 @@ internal sealed class ArchiveWriter
             if (term != _term)
             {
                 StopLeaderWork();
-                (_term, _failureStreak) = (term, null);
+                (_term, _failureStreak, _check) = (term, null, null);
                 Status.Reset(leads: term != default);
                 _dependencies.Deletes.Reset();
             }
@@ -87,8 +83,8 @@ internal sealed class ArchiveWriter
             try
             {
                 _dependencies.Abandoned.ThrowIfCancellationRequested();
-                // This member's history was rejected. The archive belongs to the history that has continued.
-                if (_dependencies.Node.Failed.Exception?.GetBaseException() is WrongHistoryException)
+                // The archive may belong to a history that has continued without this member.
+                if (_dependencies.IsCheckPending() || _dependencies.Node.Failed.Exception?.GetBaseException() is WrongHistoryException)
                     return null;
 
                 bool hasLed = _term != default || !_dependencies.Others().Any();
@@ -117,7 +113,7 @@ internal sealed class ArchiveWriter
         catch (Exception e)
         {
             // Whatever the error, the member keeps serving without its archive.
-            _checked.TrySetResult();
+            _finding ??= ArchiveFinding.None;
             StopLeaderWork();
             if (_dependencies.Node.LeadsIn == _term && !_dependencies.Stopping.IsCancellationRequested)
                 RecordFailure(e);
@@ -128,11 +124,12 @@ internal sealed class ArchiveWriter
 
     private TimeSpan Step()
     {
-        if (_check?.TryPass() == false)
+        if (_dependencies.IsCheckPending())
+        {
+            _finding ??= _term == default ? null : (_check ??= new(_dependencies, _view)).Run();
             return _dependencies.Options.Interval / 20;
+        }
 
-        _checked.TrySetResult();
-        _check = null;
         if (_term == default)
         {
             if (_follower.RunOnce())

@@ -10,19 +10,11 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
 {
     public Timeline Last => Lineage.Current;
 
-    /// <summary>
-    /// Whether a recovery or a forced start lies between the lineage's end and the member's log. The member may then be a copy.
-    /// </summary>
+    /// <summary>Whether a recovery or a forced start lies between the lineage's end and the member's log.</summary>
     public bool IsOfEarlierEpoch { get; init; }
 
-    /// <summary>Whether the member runs at other addresses than the lineage's cluster.</summary>
-    public bool HasMoved { get; init; }
-
-    /// <summary>Whether the member descends from a recovery that verified that no other cluster writes the lineage.</summary>
-    public bool IsRecovered { get; init; }
-
-    /// <summary>Whether the member's log has diverged from the lineage, or has not caught up with it yet.</summary>
-    public bool HasDiverged => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null || HasMoved;
+    /// <summary>Whether the member's log does not continue the lineage, or has not caught up with it yet.</summary>
+    public bool HasDiverged => End.Relation is LogRelation.Different or LogRelation.Ahead || Last.Conflict is not null || IsOfEarlierEpoch;
 
     /// <summary>The log index of the newest full state in the archive.</summary>
     public LogIndex NewestState => Last.States is [.., var state] ? state.Index : default;
@@ -31,7 +23,8 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
     public static OwnLineage? Find(ArchiveDependencies dependencies, IReadOnlyList<Lineage> lineages)
     {
         OwnLineage? remembered = null;
-        foreach (Lineage lineage in lineages.Where(static l => l.WasRestorable).Reverse().OrderByDescending(static l => l.Current.LastIndex.Value))
+        foreach (Lineage lineage in lineages.Where(l => l.WasRestorable && l.Id.ClusterId == dependencies.Owner.ClusterId)
+            .Reverse().OrderByDescending(static l => l.Current.LastIndex.Value))
         {
             Timeline last = lineage.Current;
             var end = LogComparison.Of(dependencies, last.Name, last.Chunks);
@@ -41,12 +34,7 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
                 end = end with { Relation = LogRelation.Different };
 
             bool isEarlier = end.LastRequest.IsRequest() && end.LastRequest.Term.Epoch < dependencies.Node.Term.Epoch;
-            var found = new OwnLineage(lineage, end)
-            {
-                IsOfEarlierEpoch = isEarlier,
-                HasMoved = (isEarlier || dependencies.ListsAllMembers) && last.IsFromOtherDeployment(dependencies.ConfiguredFounders),
-                IsRecovered = isEarlier && last.Tags.Any(tag => TagNames.RecoveryIn(tag) is { } member && dependencies.Knows(member)),
-            };
+            var found = new OwnLineage(lineage, end) { IsOfEarlierEpoch = isEarlier };
             if (found is { End.Relation: LogRelation.Same, HasDiverged: false })
                 return found;
 
@@ -57,13 +45,17 @@ internal sealed record OwnLineage(Lineage Lineage, LogComparison End)
         return remembered;
     }
 
+    /// <summary>Whether the member's log provably has all entries of a lineage.</summary>
+    public static bool IsInLog(ArchiveDependencies dependencies, Lineage lineage) =>
+        lineage.Id.ClusterId == dependencies.Owner.ClusterId && lineage.Ends.Count() <= 1 && lineage.Newest.Conflict is null
+        && LogComparison.Of(dependencies, lineage.Newest.Name, lineage.Newest.Chunks).Relation == LogRelation.Same;
+
     /// <summary>Whether the log can be appended to the last timeline.</summary>
     /// <param name="target">The archive.</param>
     /// <param name="obstacle">Why the timeline cannot be continued; null if a live restore has ended it, which is normal.</param>
     public bool CanContinue(IArchiveTarget target, out string? obstacle)
     {
-        obstacle = HasDiverged ? "it has entries of another cluster"
-            : IsOfEarlierEpoch ? "a recovery or a forced start has ended it"
+        obstacle = HasDiverged ? "it belongs to another history"
             : Last.End is null ? "its full state or its log is missing"
             : End.Corruption ?? (End.Relation == LogRelation.Unknown ? "this member's log does not reach back to its end" : FormatFault(target));
         // The first state already includes the restore that began the timeline.

@@ -19,6 +19,7 @@ internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveVie
     private readonly HashSet<MemberId> _reported = [];
     private HashSet<LogChunkName> _known = [.. inherited];
     private LogChunkName[] _foreign = [];
+    private FullStateName? _searchedFor;
     private long? _firstAt;
     private long _listedAt;
 
@@ -34,6 +35,15 @@ internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveVie
     {
         Timeline timeline = view.Read(copy.Timeline);
         _listedAt = dependencies.Clock.GetTimestamp();
+        // Look as a reader does, whenever its search begins elsewhere. An earlier leader may have stopped before it noticed the other writer.
+        if (timeline.Conflict is null && _searchedFor != state
+            && Timeline.Read(dependencies.Target, timeline.Name).WithConflict(timeline.States.Reverse(), dependencies.Target).Conflict is { } from)
+        {
+            ReportConflict(from);
+            return false;
+        }
+
+        _searchedFor = state;
         _firstAt ??= _listedAt;
         IsBroken = !timeline.Tags.Contains(TimelineName.DescriptionFile) || timeline.Conflict is not null;
         if (IsBroken)
@@ -47,18 +57,15 @@ internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveVie
         if (TagNames.LineageIn(timeline.Tags) is null)
             dependencies.Target.Write($"{timeline.Name}/{TagNames.Lineage(lineage)}", default);
 
-        foreach (string tag in dependencies.Founders().Select(TagNames.Founder).Except(timeline.Tags))
-            dependencies.Target.Write($"{timeline.Name}/{tag}", default);
-
-        // A deposed leader may have completed a newer state.
-        if (timeline.States is [.., var newest] && newest.Index > state.Index)
-            state = newest;
-
         _known.UnionWith(copy.Written);
         copy.Written.Clear();
         _foreign = [.. _foreign, .. timeline.Chunks.Where(p => p.Last > state.Index && !_known.Contains(p))];
         _known = [.. timeline.Chunks];
         ReportUnshared(timeline);
+
+        // A deposed leader may have completed a newer state.
+        if (timeline.States is [.., var newest] && newest.Index > state.Index)
+            state = newest;
 
         LogIndex reached = timeline.LastContiguousIndex(state.Index);
         string? loss = reached < copy.Last
@@ -86,15 +93,17 @@ internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveVie
             return;
 
         if (LogComparison.Of(dependencies, copy.Timeline, _foreign).Relation is LogRelation.Different or LogRelation.Ahead)
-        {
-            var from = new LogIndex(_foreign.Min(static p => p.First.Value));
-            ArchiveLogMessages.Conflict(dependencies.Logger, copy.Timeline.ToString(), from.Value);
-            dependencies.Target.Write($"{copy.Timeline}/{TagNames.Conflict(from)}", default);
-            dependencies.Status.MarkLost();
-            IsBroken = true;
-        }
+            ReportConflict(new LogIndex(_foreign.Min(static p => p.First.Value)));
 
         _foreign = [];
+    }
+
+    private void ReportConflict(LogIndex from)
+    {
+        ArchiveLogMessages.Conflict(dependencies.Logger, copy.Timeline.ToString(), from.Value);
+        dependencies.Target.Write($"{copy.Timeline}/{TagNames.Conflict(from)}", default);
+        dependencies.Status.MarkLost();
+        IsBroken = true;
     }
 
     private void ReportUnshared(Timeline timeline)

@@ -10,6 +10,7 @@ internal sealed class TimelineWriter : IDisposable
     private readonly LogArchiver _copy;
     private readonly MarkWriter _marks;
     private readonly TimelineAudit _audit;
+    private readonly BranchWatch _watch;
 
     // The newest complete state; null while there is none from which the end of the log can be restored.
     private FullStateName? _state;
@@ -22,12 +23,13 @@ internal sealed class TimelineWriter : IDisposable
     /// <summary>Begins or continues a timeline.</summary>
     /// <param name="dependencies">The member.</param>
     /// <param name="view">The archive.</param>
+    /// <param name="watch">Watches for other histories, also during a long upload.</param>
     /// <param name="copy">The archiver of the log. This object disposes it.</param>
     /// <param name="lineage">The timeline's lineage.</param>
     /// <param name="existing">The timeline's current contents; null if it is new.</param>
-    public TimelineWriter(ArchiveDependencies dependencies, ArchiveView view, LogArchiver copy, Lineage lineage, Timeline? existing)
+    public TimelineWriter(ArchiveDependencies dependencies, ArchiveView view, BranchWatch watch, LogArchiver copy, Lineage lineage, Timeline? existing)
     {
-        (_dependencies, _copy, LineageId, _state) = (dependencies, copy, lineage.Id, existing?.States[^1]);
+        (_dependencies, _watch, _copy, LineageId, _state) = (dependencies, watch, copy, lineage.Id, existing?.States[^1]);
         _marks = new MarkWriter(dependencies, copy.Timeline, lineage.Age, existing?.Marks is [.., var mark] ? mark : null);
         _audit = new TimelineAudit(dependencies, view, copy, lineage.Id, existing?.Chunks ?? []);
         _copiedAt = dependencies.Clock.GetTimestamp();
@@ -74,6 +76,7 @@ internal sealed class TimelineWriter : IDisposable
     /// <returns>Whether there is more to copy.</returns>
     public bool CopyLog()
     {
+        _watch.RunOnce(LineageId, Name);
         _copiedAt = _dependencies.Clock.GetTimestamp();
         Confirmation? answered = _confirmation is { Applied.IsCompleted: true } ? _confirmation : null;
         if (_copy.RunOnce())

@@ -61,7 +61,7 @@ internal static class EffectiveSettings
         yield return new("force-new-cluster", o.ForceNewCluster);
         yield return new("rejoin-after-data-loss", o.RejoinAfterDataLoss);
         yield return new("auto-bootstrap", o.AutoBootstrap);
-        yield return new("auto-restore", o.AutoRestore);
+        yield return new("start-empty", o.StartEmpty);
         yield return new("heartbeat-interval", Text(TimeSpan.FromMilliseconds(o.HeartbeatMilliseconds)));
         yield return new("election-timeout", Text(TimeSpan.FromMilliseconds(o.ElectionMilliseconds)));
         yield return new("initial-election-tick-advance", o.InitialElectionTickAdvance);

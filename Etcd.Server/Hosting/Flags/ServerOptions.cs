@@ -233,8 +233,8 @@ internal sealed record ServerOptions
     /// <summary>Whether a member without data finds out by itself whether to found or to join a cluster (--auto-bootstrap).</summary>
     public bool AutoBootstrap { get; init; }
 
-    /// <summary>Whether members that are all empty restore their archive by themselves (--auto-restore).</summary>
-    public bool AutoRestore { get; init; }
+    /// <summary>Whether empty members found a cluster although their archive has data, or cannot be read (--start-empty).</summary>
+    public bool StartEmpty { get; init; }
 
     /// <summary>The secret that members derive their peer certificates from (--join-secret); null for none.</summary>
     public Secret? JoinSecret { get; init; }

@@ -1,5 +1,4 @@
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Membership;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
@@ -7,7 +6,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Lifecycle.Bootstrap;
 
 /// <summary>
-/// Bootstraps a member without data under --auto-bootstrap: it gathers the facts, and then founds, joins or restores a cluster
+/// Bootstraps a member without data under --auto-bootstrap: it gathers the facts, and then founds or joins a cluster
 /// as the rules decide. Each round decides again, so a crash at any point only repeats a round.
 /// </summary>
 internal sealed class AutoBootstrap
@@ -34,10 +33,11 @@ internal sealed class AutoBootstrap
     {
         (_dependencies, _status, _archive) = (dependencies, status, new BootstrapArchiveProbe(dependencies));
         ServerOptions options = _options = dependencies.Options;
-        bool isListed = InitialCluster.Of(options).Members.ContainsKey(options.Name);
-        _planned = isListed && options.InitialClusterState == InitialClusterState.New ? ClusterBootstrap.New(options) : null;
+        _planned = IsListed && options.InitialClusterState == InitialClusterState.New ? ClusterBootstrap.New(options) : null;
         _self = _planned?.Self.Id ?? ClusterIds.ForMember(InitialCluster.Advertised(options), options.InitialClusterToken);
     }
+
+    private bool IsListed => InitialCluster.Of(_options).Members.ContainsKey(_options.Name);
 
     private bool IsReadyToFound => _planned is not null && _hasListened && _status.Unlisted.Length == 0;
 
@@ -47,10 +47,7 @@ internal sealed class AutoBootstrap
     /// </summary>
     public static TimeSpan ListeningTime(ServerOptions options) => 3 * options.SafeTimeout;
 
-    /// <summary>
-    /// Waits until this member may participate, and returns how it starts. A restore is issued as a recovery order, which cancels
-    /// the wait.
-    /// </summary>
+    /// <summary>Waits until this member may participate, and returns how it starts. A recovery order cancels the wait.</summary>
     public async Task<ClusterBootstrap> RunAsync(Func<Task> listen, CancellationToken cancellation)
     {
         _status.Publish(MemberState.Waiting, Answer);
@@ -71,12 +68,10 @@ internal sealed class AutoBootstrap
                     _dependencies.Starts.Begin(_self, _dependencies.NewName());
                     continue;
                 case LifecycleStep.Found:
-                    return Found(lifecycleDecision.Reason);
+                    MembershipLogMessages.Founding(_dependencies.Log, _self.ToString());
+                    return _planned!;
                 case LifecycleStep.Join when await TryJoinAsync(facts.Replies, obstacles, cancellation) is { } joined:
                     return joined;
-                case LifecycleStep.Restore when facts.Archive.Restorable is { } end:
-                    await _status.OrderAsync(end.AsSource(new(RecoveryOrder.NewMember(_dependencies), end.Timeline.Name.ClusterId) { IsAutomatic = true }), cancellation);
-                    break;
                 case var _ when _hasListened && !obstacles.Append(lifecycleDecision.Reason).SequenceEqual(logged):
                     logged = [.. obstacles, lifecycleDecision.Reason];
                     MembershipLogMessages.WaitsToFoundOrJoin(_dependencies.Log, obstacles, lifecycleDecision.Reason);
@@ -91,9 +86,8 @@ internal sealed class AutoBootstrap
 
     private FirstStartResponse Answer(FirstStartRequest question)
     {
-        ulong cluster = IsReadyToFound ? _planned!.Self.ClusterId : 0;
-        FirstStartResponse response = _dependencies.Starts.Answer(question, isEmpty: true, isKnown: false) with { Member = _self };
-        return _archive.Last.AllowsFounding ? response with { ClusterId = cluster } : response with { HeldClusterId = cluster };
+        ulong cluster = IsReadyToFound && _archive.Objection is null ? _planned!.Self.ClusterId : 0;
+        return _dependencies.Starts.Answer(question, isEmpty: true, isKnown: false) with { Member = _self, ClusterId = cluster };
     }
 
     private async Task<EmptyMemberFacts> SurveyAsync(string? start, CancellationToken cancellation)
@@ -104,27 +98,7 @@ internal sealed class AutoBootstrap
         _status.Forget(replies.Where(static r => r.Response is { IsEmpty: true }).Select(static r => r.From));
         MemberId[] announced = [.. _dependencies.Starts.Announced().Keys];
         bool needsArchive = _planned is not null && replies.All(r => r.Response is { } given && (given.IsEmpty || announced.Contains(r.From.Id)));
-        return new EmptyMemberFacts(_planned?.Self.ClusterId, IsReadyToFound, replies, announced, needsArchive ? _archive.Poll(cancellation) : _archive.Last)
-        {
-            Failure = _status.Failure,
-            IsBackingOff = _status.IsBackingOff,
-        };
-    }
-
-    private ClusterBootstrap Found(string warning)
-    {
-        if (warning.Length > 0)
-        {
-            LifecycleLogMessages.ForeignArchive(_dependencies.Log, warning);
-            _dependencies.Starts.NoteOrigin("empty_beside_archive", _dependencies.Clock);
-        }
-
-        // Only warn, because a first start looks the same.
-        if (_options.AutoRestore && _archive.Last.IsMissing)
-            LifecycleLogMessages.MissingArchive(_dependencies.Log, OperatorAdvice.ForMissingArchive(_options));
-
-        MembershipLogMessages.Founding(_dependencies.Log, _self.ToString());
-        return _planned!;
+        return new EmptyMemberFacts(_planned?.Self.ClusterId, IsReadyToFound, replies, announced, needsArchive ? _archive.Poll(cancellation) : _archive.Objection);
     }
 
     private async Task<ClusterBootstrap?> TryJoinAsync(IReadOnlyList<FirstStartReply> replies, List<string> obstacles, CancellationToken cancellation)
@@ -149,7 +123,7 @@ internal sealed class AutoBootstrap
     private async Task<ClusterBootstrap?> JoinAsync(Member other, CancellationToken cancellation)
     {
         MemberId pending = _dependencies.Starts.PendingMember == _used ? MemberId.None : _dependencies.Starts.PendingMember;
-        var request = new ReplacementRequest(_used, InitialCluster.Advertised(_options), HasBegun: true, pending);
+        var request = new ReplacementRequest(_used, InitialCluster.Advertised(_options), HasBegun: true, pending) { Process = _dependencies.Starts.Process, IsListed = IsListed };
         ReplacementResponse place = await _dependencies.Calls.ReplaceAsync(other.PeerUrls, request, cancellation);
         if (await ClusterBootstrap.TryJoinAsReplacementAsync(_dependencies, place, cancellation) is not { } joined)
         {

@@ -77,11 +77,9 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             (planned, members) = await ExistingCluster.JoinAsync(dependencies with { Options = options }, cancellation);
         }
 
+        status.Publish(MemberState.Waiting, question => dependencies.Starts.Answer(question, isEmpty: true, isKnown: false));
         if (members.Count > 1)
-        {
-            status.Publish(MemberState.Waiting, question => dependencies.Starts.Answer(question, isEmpty: true, isKnown: false));
             await listen();
-        }
 
         return await AdmitAsync(dependencies, planned, members, isNew, cancellation);
     }

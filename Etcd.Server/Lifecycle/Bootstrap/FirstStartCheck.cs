@@ -24,6 +24,8 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan LongPause = TimeSpan.FromMilliseconds(500);
 
+    private readonly BootstrapArchiveProbe _archive = new(dependencies);
+
     /// <summary>
     /// How many peers must record a first start. Together with the member, they form a majority, so any majority of the peers
     /// includes one of them.
@@ -36,7 +38,7 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
     public async Task<bool> MayParticipateAsync(CancellationToken cancellation)
     {
         if (others.Count == 0)
-            return true;
+            return !isNewCluster || await AskAsync(cancellation);
 
         string? start = dependencies.Starts.Pending(self);
         if (start is null)
@@ -56,7 +58,8 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
     {
         var answers = new Dictionary<MemberId, FirstStartResponse>();
         var seenEmpty = new HashSet<MemberId>();
-        var waiting = new Waiting(dependencies, self, "a member without data votes only if the others say that it never had any");
+        var waiting = new Waiting(dependencies, self);
+        string? objection = null;
         while (true)
         {
             // Ask empty peers again, because they may have started since.
@@ -68,7 +71,9 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
             {
                 // A peer that announced its first start to this member was empty at that time, and so was this member.
                 int begun = answers.Count(a => !a.Value.IsEmpty && (seenEmpty.Contains(a.Key) || dependencies.Starts.Knows(a.Key)));
-                bool mayBeNew = isNewCluster && (answers.Count == others.Count || waiting.Time >= AbsentPeerTimeout);
+                // Once such a peer has data, the archive may have it too.
+                objection = isNewCluster && begun == 0 ? _archive.Poll(cancellation) : null;
+                bool mayBeNew = isNewCluster && objection is null && (answers.Count == others.Count || waiting.Time >= AbsentPeerTimeout);
                 LifecycleStep step = dependencies.Decide(new UnusedIdFacts(others.Count, answers.Values, begun, mayBeNew)).Step;
                 if (step != LifecycleStep.Wait)
                     return step != LifecycleStep.Replace;
@@ -89,14 +94,14 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
                     missing.Add(answer);
             }
 
-            await waiting.PauseAsync(missing, cancellation);
+            await waiting.PauseAsync(missing, objection ?? "a member without data votes only if the others say that it never had any", cancellation);
         }
     }
 
     /// <summary>Announces this start, and waits until enough peers have recorded it.</summary>
     private async Task<bool> AnnounceAsync(string start, CancellationToken cancellation)
     {
-        var waiting = new Waiting(dependencies, self, "others must remember the first start of this member before it votes");
+        var waiting = new Waiting(dependencies, self);
         while (true)
         {
             FirstStartReply[] answers = await Task.WhenAll(others.Select(o => AskAsync(o, start, cancellation)));
@@ -107,7 +112,7 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
             if (answers.Length - silent.Length >= Witnesses(others.Count))
                 return true;
 
-            await waiting.PauseAsync(silent, cancellation);
+            await waiting.PauseAsync(silent, "others must remember the first start of this member before it votes", cancellation);
         }
     }
 
@@ -115,7 +120,7 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
         FirstStartReply.GetAsync(dependencies, other, new FirstStartRequest(self, start), cancellation);
 
     /// <summary>Paces the requests, and logs the peers that are still awaited if the wait is long.</summary>
-    private sealed class Waiting(LifecycleDependencies dependencies, MemberId self, string why)
+    private sealed class Waiting(LifecycleDependencies dependencies, MemberId self)
     {
         private readonly long _began = dependencies.Clock.GetTimestamp();
         private string _logged = "";
@@ -124,10 +129,10 @@ internal sealed class FirstStartCheck(LifecycleDependencies dependencies, Member
 
         private static string NameOf(Member member) => member.Name.Length > 0 ? member.Name : member.Id.ToString();
 
-        public Task PauseAsync(IReadOnlyList<FirstStartReply> from, CancellationToken cancellation)
+        public Task PauseAsync(IReadOnlyList<FirstStartReply> from, string why, CancellationToken cancellation)
         {
             (string Name, string Error)[] missing = [.. from.Select(static a => (NameOf(a.From), a.Error)).Order()];
-            string names = string.Join(' ', missing.Select(static m => m.Name));
+            string names = string.Join(' ', missing.Select(static m => m.Name).Append(why));
             if (Time >= QuietTime && names != _logged)
             {
                 _logged = names;

@@ -47,7 +47,7 @@ internal sealed class LostMemberReplacement(LifecycleDependencies dependencies, 
     /// <summary>Asks the other members in turn until one of them grants the request.</summary>
     private async Task<ReplacementResponse> AskAsync(bool hasBegun, CancellationToken cancellation)
     {
-        var request = new ReplacementRequest(self.Id, self.PeerUrls, hasBegun, dependencies.Starts.PendingMember);
+        var request = new ReplacementRequest(self.Id, self.PeerUrls, hasBegun, dependencies.Starts.PendingMember) { Process = dependencies.Starts.Process };
         while (true)
         {
             var errors = new List<string>();

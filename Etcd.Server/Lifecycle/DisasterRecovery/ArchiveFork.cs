@@ -25,6 +25,10 @@ internal sealed record ArchiveFork(ulong Index = 0, long Revision = 0)
         ulong differs = Math.Min(timeline.LastIndex.Value, terms.LastOrDefault().Last.Value);
         bool? isPrefix = timeline.Shares(terms, new LogIndex(differs), target);
 
+        // A later term does not prove that a log has all committed entries, because its leader's majority may have been rolled back.
+        if (isPrefix != false && differs < timeline.LastIndex.Value && end.Term != default && member.Term > end.Term.Value)
+            return isPrefix == true ? After(new LogIndex(differs), timeline, target) : new();
+
         // A member that only lags may have no entry left in common with the archive. One that was rolled back needs proof.
         if (isPrefix != false)
             return isPrefix is null && member.IsBehindArchive ? new() : null;
@@ -48,7 +52,7 @@ internal sealed record ArchiveFork(ulong Index = 0, long Revision = 0)
     private static ArchiveFork After(LogIndex shared, Timeline timeline, IArchiveTarget target)
     {
         LogChunkName before = timeline.Chunks.Where(p => p.Last <= shared).DefaultIfEmpty().MaxBy(static p => p.Last.Value);
-        LogChunkName piece = timeline.Chunks.First(p => p.Last > shared);
+        LogChunkName piece = timeline.Chunks.FirstOrDefault(p => p.Last > shared, timeline.Chunks[^1]);
         List<Entry> entries = timeline.EntriesOf(piece, target);
         bool isWhole = entries is [.., var last] && last.Index == piece.Last && piece.First <= shared.Next;
         return new(shared.Value, Math.Max(before.Revision, isWhole ? piece.Revision - entries.Count(e => e.Index > shared && e.MayWrite()) : 0));

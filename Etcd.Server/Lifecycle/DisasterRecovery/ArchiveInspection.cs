@@ -7,8 +7,8 @@ namespace Etcd.Server.Lifecycle.DisasterRecovery;
 internal sealed class ArchiveInspection(RecoverOptions own, LifecycleDependencies dependencies, TextWriter output)
 {
     /// <summary>
-    /// Finds the cluster's lineage, waits to confirm that no cluster is writing it, and compares the members with it. Null if the
-    /// archive has no lineage of this cluster.
+    /// Finds the history to compare, waits to confirm that no cluster is writing it, and compares the members with it. Null if the
+    /// archive is empty.
     /// </summary>
     /// <exception cref="RecoveryException">Another cluster is writing it, or the operator must choose one.</exception>
     /// <exception cref="IOException">The archive cannot be read.</exception>
@@ -17,38 +17,35 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleDependencie
         using var archive = new ClusterArchive(dependencies, CancellationToken.None);
         MemberReport[] reports = [.. survivors.OrderBy(s => s.Name != own.Keep).Select(static s => s.Report!)];
         string? known = reports.Select(static r => r.Lineage).FirstOrDefault(static lineage => lineage is not null);
-        IReadOnlyList<Lineage> begun = archive.AllLineages();
-        Lineage[] all = [.. begun.Where(static l => l.WasRestorable)];
-        (Lineage Lineage, Timeline Timeline)? named = Named(all);
-        Lineage[] ours = Ours(all);
-        if ((named ?? Choose(ours, known)) is not var (lineage, timeline))
+        IReadOnlyList<Lineage> all = archive.AllLineages();
+        (Lineage Lineage, Timeline Timeline)[] ends = Branches.OpenEnds(all);
+        if ((Named(all) ?? Choose(all, ends, known)) is not var (lineage, timeline))
         {
-            await output.WriteLineAsync("The archive has nothing of this cluster.");
+            await output.WriteLineAsync("The archive is empty.");
             return null;
         }
 
-        string activity = archive.ActivityOf(Ours(begun));
+        string activity = ActivityOf(all);
         TimeSpan quiet = ClusterArchive.QuietTime(dependencies.Options);
         await output.WriteLineAsync($"The archive has {timeline.Describe()}, log index {timeline.LastIndex}.");
         if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
             await output.WriteLineAsync($"Warning: {unrestorable}.");
 
-        foreach (Lineage other in ours.Where(l => l.Id != lineage.Id))
-            await output.WriteLineAsync($"It also has another history of this cluster, whose own writes are not recovered: {other.Current.Describe()}.");
-
-        if (ours.Length > 1)
-            await output.WriteLineAsync("Until the other histories expire or you delete them, --auto-restore waits for a choice.");
+        string rivals = Branches.Describe(ends.Where(end => end.Timeline.Name != timeline.Name))
+            + string.Concat(Branches.Others(null, all).Where(l => !l.WasRestorable && !Branches.Covers(lineage.Tags, l)).Select(static l => $"\n  {l.Describe()}"));
+        if (rivals.Length > 0)
+            await output.WriteLineAsync($"The recovery gives up the writes that only these histories have:{rivals}");
 
         await output.WriteLineAsync($"Watching it for {quiet.TotalSeconds:F0} s, to see that nobody is writing it.");
         await Task.Delay(quiet, dependencies.Clock);
-        if (archive.ActivityOf(Ours(archive.AllLineages())) != activity)
+        if (ActivityOf(archive.AllLineages()) != activity)
         {
             throw new RecoveryException(
                 "a cluster is still writing to the archive. If these members are a copy of it, restart them with their own --archive. "
                 + "Otherwise stop that cluster, which is a copy or the silent members, or repair the network");
         }
 
-        ArchiveEnd end = archive.EndOf(lineage, timeline);
+        var end = new ArchiveEnd(timeline, timeline.EntryAt(timeline.LastIndex, archive.Target)?.Term ?? default);
         Dictionary<string, ArchiveFork> forks = [];
         foreach (ProbeResult member in survivors)
         {
@@ -57,38 +54,34 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleDependencie
                 forks[member.Name] = fork;
         }
 
-        return end with { Others = [.. ours.Where(l => l.Id != lineage.Id)], Forks = forks };
+        return end with { All = [.. Branches.Others(null, all)], HasRivals = rivals.Length > 0, Forks = forks };
 
-        Lineage[] Ours(IReadOnlyList<Lineage> lineages) =>
-        [
-            .. archive.Own(lineages, reports.FirstOrDefault()?.Cluster ?? 0, known)
-                .UnionBy(lineages.Where(l => l.Id == named?.Lineage.Id), static l => l.Id),
-        ];
+        // The recovered cluster keeps its ID, so only a writer with that ID can be its silent members or a copy of them.
+        string ActivityOf(IEnumerable<Lineage> lineages) => archive.ActivityOf(lineages.Where(l => l.Id.ClusterId == lineage.Id.ClusterId));
     }
 
-    /// <param name="ours">The cluster's lineages.</param>
+    /// <param name="all">The archive's lineages.</param>
+    /// <param name="ends">The histories that nobody has given up.</param>
     /// <param name="known">The lineage that the survivors remember; null for none.</param>
-    private (Lineage, Timeline)? Choose(Lineage[] ours, string? known)
+    private (Lineage, Timeline)? Choose(IReadOnlyList<Lineage> all, (Lineage Lineage, Timeline Timeline)[] ends, string? known)
     {
-        Lineage? theirs = ours.FirstOrDefault(l => l.Id.ToString() == known);
+        Lineage? theirs = all.FirstOrDefault(l => l.Id.ToString() == known);
         if (own.ExcludesArchive)
-            return (theirs ?? ours.LastOrDefault()) is { } shown ? (shown, shown.Current) : null;
+            return theirs is { WasRestorable: true } ? (theirs, theirs.Current) : ends is [var any, ..] ? any : null;
 
         if (known is not null && theirs is null)
             throw new IOException($"{dependencies.Options.Archive.Name} lacks the lineage {known}, which the members have written");
 
-        // A history that ended before the survivors' history began was abandoned long ago.
-        Lineage[] choices = [.. ours.Where(l => theirs is null || l.Id == theirs.Id || l.Current.LastSecond >= theirs.Id.Began.ToUnixTimeSeconds())];
-        return choices switch
+        return ends switch
         {
             [] => null,
-            [var only] => (only, only.Current),
-            _ => throw new RecoveryException("the archive has several histories of this cluster. Choose one:" + string.Concat(choices.Select(
-                l => $"\n  {l.Current.Describe()}{(l.Id == theirs?.Id ? ", which the members have" : "")}"))),
+            [var only] => only,
+            _ => throw new RecoveryException("the archive has several histories, and each may have writes that the others lack. Choose one:"
+                + string.Concat(ends.Select(end => Branches.Describe([end]) + (end.Lineage.Id == theirs?.Id ? ", which the members have" : "")))),
         };
     }
 
-    private (Lineage, Timeline)? Named(Lineage[] all) => own.Timeline.Length == 0 ? null
-        : all.SelectMany(static l => l.Timelines, static (l, t) => (l, t)).Where(p => p.t.Name.ToString() == own.Timeline).ToArray() is [var found] ? found
+    private (Lineage, Timeline)? Named(IReadOnlyList<Lineage> all) => own.Timeline.Length == 0 ? null
+        : all.SelectMany(static l => l.Timelines, static (l, t) => (l, t)).Where(p => p.t.WasRestorable && p.t.Name.ToString() == own.Timeline).ToArray() is [var found] ? found
         : throw new RecoveryException($"the archive has no timeline \"{own.Timeline}\"");
 }

@@ -1,57 +1,51 @@
 using System.Globalization;
 using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
+using Etcd.Server.Archive.Writing;
 using Etcd.Server.Hosting.Flags;
-using Etcd.Server.Io;
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
 /// <summary>The newest state of a timeline.</summary>
-/// <param name="Lineage">The timeline's lineage.</param>
 /// <param name="Timeline">The timeline.</param>
-/// <param name="Term">The term of its last entry; zero if it has no log.</param>
-internal sealed record ArchiveEnd(Lineage Lineage, Timeline Timeline, Term Term)
+/// <param name="Term">The term of its last entry; zero if that is missing or corrupt.</param>
+internal sealed record ArchiveEnd(Timeline Timeline, Term Term)
 {
-    /// <summary>The cluster's other lineages. Clients may have seen their revisions too.</summary>
-    public IReadOnlyList<Lineage> Others { get; init; } = [];
+    /// <summary>All lineages that clients may have written to.</summary>
+    public IReadOnlyList<Lineage> All { get; init; } = [];
+
+    /// <summary>Whether the archive has another history that nobody has given up.</summary>
+    public bool HasRivals { get; init; }
 
     /// <summary>The members whose history has diverged from this timeline, by name.</summary>
     public IReadOnlyDictionary<string, ArchiveFork> Forks { get; init; } = new Dictionary<string, ArchiveFork>();
 
     /// <summary>Makes a recovery order restore this state, or the state at a given revision.</summary>
-    public RecoveryOrder AsSource(RecoveryOrder order, long to = 0) => AsFloor(order) with { Timeline = Timeline.Name.ToString(), To = to };
+    public RecoveryOrder AsSource(RecoveryOrder order, long to = 0) => order with { Timeline = Timeline.Name.ToString(), To = to };
 
-    /// <summary>Makes a recovery order continue this lineage, with a term, index and revision above those in the archive.</summary>
-    public RecoveryOrder AsFloor(RecoveryOrder order) =>
-        ClusterArchive.Above([.. Others, Lineage], order) with { UsesArchive = true, Lineage = Lineage.Id.ToString(), Term = Math.Max(order.Term, Term.Value) };
+    /// <summary>Makes a recovery order give up all lineages, with a term, index and revision above theirs.</summary>
+    /// <param name="order">The order.</param>
+    /// <param name="members">The members' reports. A member that stops still archives the entries that it has reported.</param>
+    public RecoveryOrder AsFloor(RecoveryOrder order, IReadOnlyList<MemberReport> members) => order with
+    {
+        UsesArchive = true,
+        Records = [.. All.Select(l => Branches.Over(l, members.Where(r => r.Lineage == l.Id.ToString()).Select(static r => r.Index).DefaultIfEmpty().Max()))],
+        Term = Math.Max(order.Term, Term.Value),
+        Index = All.Select(static l => l.Newest.LastIndex.Value).Append(order.Index).Max(),
+        Revision = All.SelectMany(static l => l.Timelines).Select(static t => t.LastRevision).Append(order.Revision).Max(),
+    };
 }
 
 /// <summary>
 /// Access to the archive (--archive) for bootstrap and recovery, when there is no quorum. Its methods block. One thread at a
 /// time.
 /// </summary>
-internal sealed class ClusterArchive : IDisposable
+internal sealed class ClusterArchive(LifecycleDependencies dependencies, CancellationToken cancellation) : IDisposable
 {
-    private readonly ServerOptions _options;
-    private readonly IFileSystem _files;
-    private readonly TimeProvider _clock;
-    private readonly CancellationToken _cancellation;
+    public IArchiveTarget Target { get; } = dependencies.OpenArchive(cancellation);
 
-    public ClusterArchive(LifecycleDependencies dependencies, CancellationToken cancellation)
-    {
-        (_options, _files, _clock, _cancellation) = (dependencies.Options, dependencies.Files, dependencies.Clock, cancellation);
-        Target = dependencies.OpenArchive(cancellation);
-        Reader = new ArchiveReader(Target, _files, _clock, dependencies.RunInBackground);
-    }
-
-    public IArchiveTarget Target { get; }
-
-    public ArchiveReader Reader { get; }
-
-    /// <summary>The IDs that the listed members would have in a new cluster.</summary>
-    public MemberId[] Founders => field ??= [.. ClusterBootstrap.Listed(_options).Select(static m => m.Id)];
+    public ArchiveReader Reader => new(Target, dependencies.Files, dependencies.Clock, dependencies.RunInBackground);
 
     /// <summary>
     /// How long a lineage must stay unchanged before it is considered to have no writer. A leader writes a mark every second, or
@@ -60,19 +54,28 @@ internal sealed class ClusterArchive : IDisposable
     public static TimeSpan QuietTime(ServerOptions options) => (options.ArchivePace.Interval * (options.Archive.IsS3 ? 20 : 3))
         + (5 * options.SafeTimeout);
 
+    /// <summary>Whether the archive no longer has the writes for which a member waits. One that is empty or unreadable may only be unmounted.</summary>
+    public static Task<bool> IsSettledAsync(LifecycleDependencies dependencies, ArchiveFinding finding, CancellationToken cancellation) => LongRunningWork.RunAsync(
+        () =>
+        {
+            try
+            {
+                using var archive = new ClusterArchive(dependencies, cancellation);
+                return archive.AllLineages() is [_, ..] all && !finding.Holds(all);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                return false;
+            }
+        },
+        cancellation);
+
     /// <summary>
     /// A fingerprint that changes whenever a cluster writes to one of the lineages, which must come from
     /// <see cref="AllLineages"/>.
     /// </summary>
     public string ActivityOf(IEnumerable<Lineage> lineages) =>
         string.Join(' ', lineages.SelectMany(static l => l.Timelines).Select(t => $"{t.ActivityFingerprint}/{FirstCopyParts(t)}"));
-
-    /// <summary>Raises a recovery order's index and revision to the highest ones in these lineages.</summary>
-    public static RecoveryOrder Above(IReadOnlyList<Lineage> lineages, RecoveryOrder order) => order with
-    {
-        Index = lineages.Select(static l => l.Newest.LastIndex.Value).Append(order.Index).Max(),
-        Revision = lineages.SelectMany(static l => l.Timelines).Select(static t => t.LastRevision).Append(order.Revision).Max(),
-    };
 
     /// <summary>
     /// Describes the log that the cluster wrote before its full copy was complete; null if the lineage does not end with such a
@@ -88,49 +91,14 @@ internal sealed class ClusterArchive : IDisposable
     /// <exception cref="IOException">The archive cannot be read.</exception>
     public IReadOnlyList<Lineage> AllLineages()
     {
-        string? path = _options.Archive.IsS3 ? null : Path.GetFullPath(_options.Archive.Name);
-        for (; path is not null && !_files.DirectoryExists(path); path = Path.GetDirectoryName(path))
+        string? path = dependencies.Options.Archive.IsS3 ? null : Path.GetFullPath(dependencies.Options.Archive.Name);
+        for (; path is not null && !dependencies.Files.DirectoryExists(path); path = Path.GetDirectoryName(path))
         {
-            if (_files.FileExists(path))
+            if (dependencies.Files.FileExists(path))
                 throw new IOException($"{path} is a file, or a link to something that is missing");
         }
 
         return Reader.AllLineages();
-    }
-
-    /// <summary>Lists the lineages that have, or once had, a complete state.</summary>
-    /// <exception cref="IOException">The archive cannot be read.</exception>
-    public IReadOnlyList<Lineage> Lineages() => [.. AllLineages().Where(static l => l.WasRestorable)];
-
-    /// <summary>
-    /// The lineages that this deployment may have written. A copy keeps the original's IDs, so the founder tags, which reflect
-    /// addresses, decide if a lineage has them. Otherwise member IDs count as well as the cluster ID, which comes from the first
-    /// member list and so may be outdated.
-    /// </summary>
-    public Lineage[] Own(IReadOnlyList<Lineage> all, ulong clusterId = 0, string? known = null)
-    {
-        ulong planned = Membership.ClusterIds.ForCluster(Founders);
-        HashSet<string> tags = [.. Founders.Select(TagNames.Founder), .. Founders.Select(TagNames.Member)];
-        return [.. all.Where(l => l.Id.ToString() == known || (!l.Timelines.All(t => t.IsFromOtherDeployment(Founders))
-            && (l.Id.ClusterId == planned || l.Id.ClusterId == clusterId || Founders.Contains(l.Id.Member)
-                || l.Timelines.Any(t => Founders.Contains(t.Name.Member) || t.Tags.Any(tags.Contains)))))];
-    }
-
-    /// <summary>Reads the last chunk of a timeline.</summary>
-    /// <exception cref="IOException">The archive cannot be read.</exception>
-    public ArchiveEnd EndOf(Lineage lineage, Timeline timeline)
-    {
-        var context = new ArchiveReadContext(Target, _files, _clock, static work => work(), static _ => { }, _cancellation);
-        try
-        {
-            var before = new LogIndex(Math.Max(1, timeline.LastIndex.Value) - 1);
-            return new ArchiveEnd(lineage, timeline, new TimelineLogReader(context, timeline).After(before).LastOrDefault().Term);
-        }
-        catch (InvalidDataException)
-        {
-            // The index can still be compared without a term, and a restore will report the corruption.
-            return new ArchiveEnd(lineage, timeline, default);
-        }
     }
 
     /// <inheritdoc/>

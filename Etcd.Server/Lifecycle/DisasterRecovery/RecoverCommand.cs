@@ -47,12 +47,10 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
         RecoveryPlan.RequireLost(members, own.Gone);
         (ArchiveEnd? archive, bool isRead) = await ReadArchiveAsync(RecoveryPlan.Survivors(members));
         var plan = RecoveryPlan.Of(members, archive, own, RecoveryOrder.NewMember(dependencies));
-
-        // Another cluster may be writing the lineage, or have continued it through a recovery that these members know nothing of.
         if (!isRead)
-            plan = plan with { Order = plan.Order with { Lineage = null }, Losses = [.. plan.Losses, "any writes that only the archive has"] };
+            plan = plan with { Losses = [.. plan.Losses, "any writes that only the archive has"] };
 
-        await output.WriteAsync(RecoveryText.Plan(plan, members, isOnlyHistory: archive?.Others is null or []));
+        await output.WriteAsync(RecoveryText.Plan(plan, members, isOnlyHistory: archive?.HasRivals != true));
         RecoveryPlan.RequireNamed(members, own.Gone);
         if (!own.IsConfirmed)
         {

@@ -13,7 +13,7 @@ internal sealed record RecoverOptions
         new("gone", "", "Names of the members that do not respond and are down for good, separated by commas.",
             (o, v) => o with { Gone = [.. o.Gone, .. v.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)] }),
         new("yes", "false", "Recover. Without it, only show what would happen.", (o, v) => o with { IsConfirmed = FlagValues.Bool(v) }, IsBool: true),
-        new("timeline", "", "The archive's timeline to use, if the archive has several histories of this cluster.", (o, v) => o with { Timeline = v }),
+        new("timeline", "", "The archive's timeline to use, if the archive has several histories.", (o, v) => o with { Timeline = v }),
         new("to", "", "The revision to restore, if the end of the archive is corrupt.", (o, v) => o with { To = Revision(v) }),
         new("keep", "", "The member whose data to keep, whatever its state. This loses writes that only other members or the archive have.",
             (o, v) => o with { Keep = v.Length > 0 ? v : throw new FormatException("it must be a member's name") }),

@@ -55,7 +55,7 @@ internal sealed class RecoveredDirectory(LifecycleDependencies dependencies)
         using (IDataFile source = dependencies.Files.Open(Source, FileOpenMode.Read))
         {
             var state = new RecoveredState(new BoltReader(new PrefixStream(source, SnapshotRestore.CheckHash(source, skip: false))));
-            MemberId[] removed = [.. state.EverMembers.Union((order.Known ?? []).Select(static id => new MemberId(id))).Union(order.SurvivorIds())];
+            MemberId[] removed = [.. state.EverMembers.Union((order.Known ?? []).Select(static id => new MemberId(id)))];
             // The index grows too, so that the archive and clients that remember one see a later point of the same log.
             position = new Snapshot(
                 new LogIndex(Math.Max(order.Index, state.Index.Value) + (ulong)margin),
@@ -84,14 +84,12 @@ internal sealed class RecoveredDirectory(LifecycleDependencies dependencies)
         if (dependencies.Options.ForceNewCluster)
             starts.MarkForceUsed();
 
-        if (order.IsAutomatic)
-            starts.NoteOrigin("auto_restore", dependencies.Clock);
-
-        if (TimelineName.TryParse(order.Lineage ?? "", out TimelineName lineage))
-            new ArchiveBookmark(dependencies.Files, Unfinished, dependencies.Options.Archive.Name, isNewLog: true, CancellationToken.None).Save(lineage);
-
         return start;
     }
+
+    /// <summary>Tells the new member which lineage it begins in the archive.</summary>
+    public void SetLineage(TimelineName lineage, IEnumerable<string> records) =>
+        new ArchiveBookmark(dependencies.Files, Unfinished, dependencies.Options.Archive.Name, isNewLog: true, CancellationToken.None).Overrule(lineage, records);
 
     /// <summary>Commits the recovery: from here on, the next start uses the new data.</summary>
     public void Commit()

@@ -30,8 +30,8 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
             if (archive is not null)
                 await LongRunningWork.RunAsync(() => RequireUnchanged(archive), cancellation);
 
-            if (order.Lineage is not null && dependencies.Options.Archive.Name.Length > 0)
-                await AnnounceAsync(cancellation);
+            if (dependencies.Options.Archive.Name.Length > 0)
+                await BeginLineageAsync(start, cancellation);
 
             _folder.Commit();
             return start;
@@ -45,8 +45,7 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
     private RecoveredStart Build(ClusterArchive? archive, CancellationToken cancellation)
     {
         // An earlier recovery from the same point may have served, and been lost before it archived anything.
-        int earlier = archive is null ? 0 : archive.Own(archive.Lineages(), order.Cluster, order.Lineage)
-            .Sum(static l => l.Current.Tags.Count(static tag => TagNames.RecoveryIn(tag) is not null));
+        int earlier = archive?.AllLineages().Count(static l => !l.WasRestorable && l.Tags.Contains(Branches.Recovery)) ?? 0;
         string snapshot = _folder.Begin();
         if (order.Timeline is { } timeline && archive is not null)
             archive.Reader.Save(ArchivePoint.AtRevision(order.To) with { Timeline = timeline }, snapshot, cancellation);
@@ -94,23 +93,19 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
 
     private void RequireUnchanged(ClusterArchive archive)
     {
-        Lineage[] own = archive.Own(archive.Lineages(), order.Cluster, order.Lineage);
-        Lineage lineage = own.FirstOrDefault(l => l.Id.ToString() == order.Lineage)
-            ?? throw new RecoveryException($"this member's archive {dependencies.Options.Archive.Name} does not have the lineage {order.Lineage}");
-        if (own.Any(l => l.Newest.LastIndex.Value > order.Index))
+        if (Branches.Others(null, archive.AllLineages()).Any(l => l.Id.ClusterId == order.Cluster && !Branches.Covers(order.Records ?? [], l)))
             throw new RecoveryException("the archive has grown meanwhile, so a cluster is still running");
-
-        if (order.Timeline is not null && ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
-            RecoveryLogMessages.Unrestorable(dependencies.Log, unrestorable);
     }
 
-    /// <summary>
-    /// Tags the lineage so that the recovered cluster may continue it, unless it belongs to another deployment or has grown
-    /// meanwhile.
-    /// </summary>
-    private async Task AnnounceAsync(CancellationToken cancellation)
+    /// <summary>Begins the new branch before the cluster serves, so that old members and later recoveries see it even if it never gets a full state.</summary>
+    private async Task BeginLineageAsync(RecoveredStart start, CancellationToken cancellation)
     {
-        Task announcing = LongRunningWork.RunAsync(() => Announce(cancellation), cancellation).MayFailLate();
+        var lineage = TimelineName.Now(dependencies.Clock, order.Cluster, new MemberId(order.Member));
+        string? parent = order.Timeline ?? order.Parent;
+        // Without records, the archive was not read, and the first leader records what it finds there.
+        string[] tags = [Branches.Recovery, .. parent is null ? [] : (string[])[Branches.From(parent, start.Restored)], .. order.Records?.Append(Branches.Marker) ?? []];
+        _folder.SetLineage(lineage, tags);
+        Task announcing = LongRunningWork.RunAsync(() => Announce(lineage, tags, cancellation), cancellation).MayFailLate();
         await announcing.WaitAtMostAsync(order.UsesArchive ? Timeout.InfiniteTimeSpan : ProbeResult.RecoveryTimeout, dependencies.Clock, cancellation);
         cancellation.ThrowIfCancellationRequested();
         if (announcing.IsCompleted)
@@ -119,16 +114,15 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
             RecoveryLogMessages.NotAnnounced(dependencies.Log, "the archive does not respond");
     }
 
-    private void Announce(CancellationToken cancellation)
+    private void Announce(TimelineName lineage, string[] tags, CancellationToken cancellation)
     {
         try
         {
             using var archive = new ClusterArchive(dependencies, cancellation);
-            if (archive.Lineages().FirstOrDefault(l => l.Id.ToString() == order.Lineage) is { } lineage
-                && lineage.Newest.LastIndex.Value <= order.Index && !lineage.Current.IsFromOtherDeployment(archive.Founders))
-            {
-                archive.Target.Write($"{lineage.Current.Name}/{TagNames.Recovery(new MemberId(order.Member))}", default);
-            }
+            foreach (string tag in tags.Prepend(TagNames.Lineage(lineage)))
+                archive.Target.Write($"{lineage}/{tag}", default);
+
+            Timeline.Begin(archive.Target, lineage);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

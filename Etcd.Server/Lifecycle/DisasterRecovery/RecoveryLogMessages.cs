@@ -19,7 +19,4 @@ internal static partial class RecoveryLogMessages
 
     [LoggerMessage(1184, LogLevel.Warning, "failed to record the recovery in the archive; another one from the same point would repeat its revisions")]
     public static partial void NotAnnounced(ILogger log, string error);
-
-    [LoggerMessage(1185, LogLevel.Error, "the archive has later writes that the recovery loses")]
-    public static partial void Unrestorable(ILogger log, string reason);
 }

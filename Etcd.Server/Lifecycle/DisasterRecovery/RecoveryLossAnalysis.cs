@@ -27,9 +27,11 @@ internal sealed class RecoveryLossAnalysis(IReadOnlyList<ProbeResult> survivors,
         : null;
 
     /// <summary>
-    /// Whether the source provably has all writes of the other member. Logs are compared by term first, and then by index.
+    /// Whether the source provably has all writes of the other member. Logs are compared by term first, and then by index. A later term
+    /// may come from a majority that was rolled back, so it counts only if the source has committed as much as the other.
     /// </summary>
     private static bool Contains(MemberReport source, MemberReport other) => (source.Term, source.Index).CompareTo((other.Term, other.Index)) >= 0
+        && (source.Term == other.Term || source.Spans().LastOrDefault().Last >= other.Spans().LastOrDefault().Last)
         && (HistoryComparison.AreSame(source, other) || (other.RevisionMax() <= 1 && other.Spans().All(static span => span.Fingerprint == 0)));
 
     /// <summary>

@@ -1,5 +1,3 @@
-using Etcd.Server.Primitives;
-
 namespace Etcd.Server.Lifecycle.DisasterRecovery;
 
 /// <summary>Tells one member to become the only member of the recovered cluster. The others then join it as empty ones.</summary>
@@ -19,10 +17,13 @@ internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
     /// <summary>The revision to restore from it; zero for its end.</summary>
     public long To { get; init; }
 
-    /// <summary>The lineage that the recovered cluster continues; null for none.</summary>
-    public string? Lineage { get; init; }
+    /// <summary>The lineage of the member whose data is taken; null if it knows none.</summary>
+    public string? Parent { get; init; }
 
-    /// <summary>Whether the archive was compared. If not, <see cref="Lineage"/> is only what the survivor remembers.</summary>
+    /// <summary>The tags (<see cref="Archive.Branches"/>) that record the histories which the operator was shown, and gave up.</summary>
+    public IReadOnlyList<string>? Records { get; init; }
+
+    /// <summary>Whether the archive was compared as a source.</summary>
     public bool UsesArchive { get; init; }
 
     /// <summary>The highest term that any survivor or the archive has.</summary>
@@ -44,21 +45,16 @@ internal sealed record RecoveryOrder(ulong Member, ulong Cluster)
     public IReadOnlyList<string>? Accepted { get; init; }
 
     /// <summary>
-    /// The committed terms of the source, or else of the newest survivor. Old members use them to recognize their successor.
+    /// The committed terms of the source, or else of the newest survivor. Old members use them to recognize a recovery of their history.
     /// </summary>
     public string? Terms { get; init; }
 
     /// <summary>The IDs that any survivor knows, since the chosen state may not have them all.</summary>
     public IReadOnlyList<ulong>? Known { get; init; }
 
-    /// <summary>Whether the order came from --auto-restore rather than from an operator.</summary>
-    public bool IsAutomatic { get; init; }
-
     /// <summary>Generates an ID that no earlier member has, even if a clock is wrong.</summary>
     public static ulong NewMember(LifecycleDependencies dependencies) => Membership.ClusterIds.ForMember([], dependencies.NewName()).Value;
 
     /// <summary>The source, for logs.</summary>
     public string DescribeSource() => Timeline is null ? "this member's data" : $"timeline {Timeline} of the archive";
-
-    public IEnumerable<MemberId> SurvivorIds() => (Survivors ?? []).Select(static id => new MemberId(id));
 }

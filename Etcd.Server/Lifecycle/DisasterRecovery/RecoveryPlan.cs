@@ -75,7 +75,7 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
         MemberReport[] reports = [.. members.Select(static s => s.Report).OfType<MemberReport>().Where(static r => r.Member != 0)];
         var order = new RecoveryOrder(newMember, source?.Report!.Cluster ?? archive!.Timeline.Name.ClusterId)
         {
-            Lineage = source?.Report!.Lineage,
+            Parent = source?.Report!.Lineage,
             Terms = (source ?? survivors.FirstOrDefault())?.Report!.Terms,
             Term = reports.Select(static r => r.Term).DefaultIfEmpty().Max(),
             Index = reports.Select(static r => r.Index).DefaultIfEmpty().Max(),
@@ -84,13 +84,9 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
             Accepted = [.. reports.Select(static r => r.DataName())],
             Known = [.. reports.SelectMany(static r => (r.Members ?? []).Select(static m => m.Id).Concat(r.Removed ?? []).Append(r.Member)).Distinct()],
         };
+        order = archive is null ? order : archive.AsFloor(order, reports) with { UsesArchive = !choice.ExcludesArchive };
         if (source is not null)
-        {
-            order = archive is null ? order
-                : choice.ExcludesArchive ? archive.AsFloor(order) with { UsesArchive = false, Lineage = order.Lineage }
-                : archive.AsFloor(order);
             return new RecoveryPlan(source, order) { Losses = LossesOf(source, sides) };
-        }
 
         // Prefer an empty member, whose volume has the most free space.
         ProbeResult first = members.Where(static s => s.Report is not null).MinBy(static s => s.Report!.Condition != MemberState.Waiting)!;
@@ -107,12 +103,12 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
         }
 
         if (archive is null && (choice.To != 0 || choice.KeepsArchive))
-            throw new RecoveryException("--to and --keep-archive need an archive of this cluster");
+            throw new RecoveryException("--to and --keep-archive need an archive with data");
 
         if (archive is null && survivors.Length == 0)
         {
             throw new RecoveryException(
-                "no member has intact data, and there is no archive of this cluster to restore. To start empty, delete all volumes");
+                "no member has intact data, and there is no archive to restore. To start empty, delete all volumes");
         }
 
         if (choice.KeepsArchive)

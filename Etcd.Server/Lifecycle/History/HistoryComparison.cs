@@ -1,4 +1,3 @@
-using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle.History;
@@ -13,9 +12,7 @@ internal static class HistoryComparison
     public static bool Overlap(IEnumerable<TermSpan> one, IEnumerable<TermSpan> other) =>
         one.Where(static span => span.Fingerprint != 0).IntersectBy(other.Select(Beginning), Beginning).Any();
 
-    /// <summary>
-    /// Whether two members share a past. A recovery from the archive alone inherits no terms, but continues the lineage.
-    /// </summary>
+    /// <summary>Whether two members share a past.</summary>
     public static bool AreRelated(MemberReport one, MemberReport other) =>
         Overlap(one.Spans(), other.Spans()) || (one.Lineage is not null && one.Lineage == other.Lineage);
 
@@ -28,30 +25,17 @@ internal static class HistoryComparison
 
     /// <summary>
     /// Whether a peer cannot belong to the member's cluster. A peer without a quorum that does not list the member may only be
-    /// lagging.
+    /// lagging. One that is unknown and of a later epoch has joined a cluster that was forced, possibly under this member's ID.
     /// </summary>
-    public static bool IsForeign(MemberReport own, MemberReport peer) =>
-        Contradict(own, peer) || (!peer.HasMember(own.Member) && (peer.HasQuorum || peer.HasRemoved(own.Member)));
+    public static bool IsForeign(MemberReport own, MemberReport peer) => peer.Cluster != own.Cluster || Contradict(own, peer)
+        || (peer.HasMember(own.Member) ? own.HasMember(own.Member) && !own.HasMember(peer.Member) && peer.Epoch() > own.Epoch()
+            : peer.HasQuorum || peer.HasRemoved(own.Member));
 
-    /// <summary>
-    /// Whether a recovery or a forced start has taken over an address in a member's deployment, and has either continued the
-    /// member's history or was chosen over it.
-    /// </summary>
-    public static bool IsSuccessor(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
-        later.Epoch() > earlier.Epoch() && TakesOverAddress(later, urls, earlier) && (AreRelated(later, earlier) || later.HasGivenUp(earlier));
+    /// <summary>Whether a peer is part of a serving quorum of the member's own cluster.</summary>
+    public static bool ServesFor(MemberReport own, MemberReport peer) => peer is { HasQuorum: true, AwaitsArchive: false } && !IsForeign(own, peer);
 
-    /// <summary>
-    /// Whether a recovery or a forced start was made at an address after another member's cluster was last seen there. A copy with
-    /// the same addresses in another network fails this test, because the member that it claims to replace kept running after the
-    /// copy began.
-    /// </summary>
-    /// <param name="later">The recovered or forced member.</param>
-    /// <param name="urls">Where it runs.</param>
-    /// <param name="earlier">The other member.</param>
-    public static bool TakesOverAddress(MemberReport later, IReadOnlyList<string> urls, MemberReport earlier) =>
-        later.Epoch() > 0 && IsForeign(earlier, later)
-        && later.Members?.Any(m => m.Id == later.Member && UrlComparison.Overlap(m.Urls, urls)) == true
-        && later.Since >= earlier.LastContact(urls);
+    /// <summary>Whether a peer's data comes from a recovery or a forced start of the member's history.</summary>
+    public static bool IsRecoveryOf(MemberReport own, MemberReport peer) => peer.Epoch() > own.Epoch() && (AreRelated(own, peer) || peer.HasGivenUp(own));
 
     private static TermSpan Beginning(TermSpan span) => span with { Last = default };
 }

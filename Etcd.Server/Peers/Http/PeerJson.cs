@@ -121,9 +121,7 @@ internal static class PeerJson
         json.WriteBoolean("has-taken-part", response.HasTakenPart);
         json.WriteString("member", response.Member.ToString());
         json.WriteString("cluster", response.ClusterId.ToString("x", CultureInfo.InvariantCulture));
-        if (response.HeldClusterId != 0)
-            json.WriteString("held-cluster", response.HeldClusterId.ToString("x", CultureInfo.InvariantCulture));
-
+        json.WriteString("process", response.Process);
         if (response.IsRetired is { } isRetired)
             json.WriteBoolean("retired", isRetired);
     });
@@ -138,7 +136,7 @@ internal static class PeerJson
         {
             Member = IdOrNone(root, "member"),
             ClusterId = IdOrNone(root, "cluster").Value,
-            HeldClusterId = IdOrNone(root, "held-cluster").Value,
+            Process = Text(root, "process") ?? "",
             IsRetired = root.TryGetProperty("retired", out _) ? Bool(root, "retired") : null,
         };
     }
@@ -153,6 +151,8 @@ internal static class PeerJson
 
         json.WriteEndArray();
         json.WriteBoolean("begun", request.HasBegun);
+        json.WriteString("process", request.Process);
+        json.WriteBoolean("listed", request.IsListed);
         if (!request.Pending.IsNone)
             json.WriteString("pending", request.Pending.ToString());
     });
@@ -170,6 +170,10 @@ internal static class PeerJson
                 [.. urls.EnumerateArray().Select(static u => u.GetString()!)],
                 Bool(document.RootElement, "begun"),
                 IdOrNone(document.RootElement, "pending"))
+            {
+                Process = Text(document.RootElement, "process") ?? "",
+                IsListed = document.RootElement.TryGetProperty("listed", out _) && Bool(document.RootElement, "listed"),
+            }
             : throw new JsonException("urls must be strings");
     }
 

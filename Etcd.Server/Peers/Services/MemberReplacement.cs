@@ -26,13 +26,19 @@ internal sealed class MemberReplacement(
 {
     private const string NoMajority = "of two members, the remaining one is not a majority";
 
+    private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(3);
+
     private readonly SemaphoreSlim _gate = new(1);
 
     /// <summary>This member.</summary>
     public required MemberId Self { get; init; }
 
-    /// <summary>Whether peers that never were members may join (--auto-bootstrap).</summary>
-    public required bool AdmitsNewMembers { get; init; }
+    /// <summary>The members in --initial-cluster, if peers that never were members may join (--auto-bootstrap); otherwise null.</summary>
+    public required IReadOnlyList<Member>? Listed { get; init; }
+
+    public required IPeerCalls Calls { get; init; }
+
+    public required TimeProvider Clock { get; init; }
 
     /// <summary>Whether this member is still looking in the archive for writes that it lacks.</summary>
     public required Func<bool> AwaitsArchive { get; init; }
@@ -62,9 +68,12 @@ internal sealed class MemberReplacement(
         if (node.Leader.IsNone && request.Member.IsNone)
             throw new ReplacementException(EtcdErrors.NoLeader.Text, isFinal: false);
 
-        // The new member would have no lineage to compare, so it would serve data that may have been rolled back.
+        // The members may yet have to wait, because their volumes were rolled back.
         if (AwaitsArchive())
             throw new ReplacementException("the cluster is still comparing its data with the archive", isFinal: false);
+
+        if (request.HasBegun)
+            await RequireSenderAtUrlsAsync(request, cancellation);
 
         try
         {
@@ -109,7 +118,7 @@ internal sealed class MemberReplacement(
         if (Find(request) is not { } lost)
         {
             if (request.Member.IsNone)
-                RequireRoomForNewMember();
+                RequireRoomForNewMember(request);
 
             return request.HasBegun
                 ? await changes.AddInPlaceAsync(request.Urls, cancellation)
@@ -135,10 +144,32 @@ internal sealed class MemberReplacement(
         return await changes.AddInPlaceAsync(request.Urls, cancellation);
     }
 
-    private void RequireRoomForNewMember()
+    /// <summary>A process elsewhere may have a member's flags. It must not get that member removed, or leave a learner that nobody can reach.</summary>
+    private async Task RequireSenderAtUrlsAsync(ReplacementRequest request, CancellationToken cancellation)
     {
-        if (!AdmitsNewMembers)
+        using var limit = new CancellationTokenSource(CallbackTimeout, Clock);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellation);
+        string cause = "another process responds there";
+        try
+        {
+            if (await Calls.AskFirstStartAsync(request.Urls, new(Self, ""), either.Token) is { IsEmpty: true } found && found.Process == request.Process)
+                return;
+        }
+        catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
+        {
+            cause = e is PeerCallException ? e.Message : "timed out";
+        }
+
+        throw new ReplacementException($"the cluster does not reach this process at {string.Join(',', request.Urls)}: {cause}", isFinal: false);
+    }
+
+    private void RequireRoomForNewMember(ReplacementRequest request)
+    {
+        if (Listed is null)
             throw new ReplacementException("it runs without --auto-bootstrap", isFinal: false);
+
+        if (!request.IsListed && !Listed.Any(m => m.PeerUrls.Intersect(request.Urls).Any()))
+            throw new ReplacementException("nobody has listed or added this member. If it should join, add it to its --initial-cluster", isFinal: false);
 
         if (cluster.Current.Members.FirstOrDefault(static m => m.IsLearner) is { } learner)
             throw new ReplacementException($"one member joins at a time, and {learner.Id} is still a learner", isFinal: false);

@@ -93,6 +93,14 @@ internal static class SnapshotRestore
             OfflineRestoreLogMessages.RevisionMayFall(log, dataDir);
     }
 
+    /// <summary>Copies a snapshot to a new file, with its revision raised.</summary>
+    public static void Raise(IFileSystem files, string from, string to, long bump)
+    {
+        using IDataFile source = files.Open(from, FileOpenMode.Read);
+        var reader = new BoltReader(new PrefixStream(source, CheckHash(source, skip: false)));
+        DatabaseFile.Write(files, to, new BoltWriter(RestoredState.Raised(reader, bump)).Chunks(), withHash: true);
+    }
+
     /// <summary>Checks the options and the target folder, for callers that have long work to do before the snapshot exists.</summary>
     /// <exception cref="FormatException">The options conflict.</exception>
     /// <exception cref="IOException">The folder already exists.</exception>

@@ -32,13 +32,24 @@ internal static class RestoredState
         }
 
         raised = bumped;
-        IEnumerable<BoltBucket> unchanged = snapshot.Buckets
-            .Where(name => name != StateBuckets.Key && !table.Names.Contains(name))
-            .Select(name => new BoltBucket(name, () => snapshot.Open(name)!));
-        return table.ToBuckets()
-            .Concat(unchanged)
-            .Append(new BoltBucket(StateBuckets.Key, () => new KeyCursor(snapshot.Open(StateBuckets.Key)!, bumped)));
+        return Merged(snapshot, table, bumped);
     }
+
+    /// <summary>Returns the buckets of the same state at a higher revision, with everything before that marked as compacted.</summary>
+    public static IEnumerable<BoltBucket> Raised(BoltReader snapshot, long bump)
+    {
+        long revision = Raised(LastRevision(snapshot), bump);
+        var table = new BucketTable();
+        for (BoltCursor meta = snapshot.Open(StateBuckets.Meta)!; meta.MoveNext();)
+            table.Set(StateBuckets.Meta, meta.Key.ToArray(), meta.Value.ToArray());
+
+        table.Set(StateBuckets.Meta, StateBuckets.ScheduledCompact, StateBuckets.RevisionMark(revision));
+        return Merged(snapshot, table, revision);
+    }
+
+    private static IEnumerable<BoltBucket> Merged(BoltReader snapshot, BucketTable table, long? bumped) => table.ToBuckets()
+        .Concat(snapshot.Buckets.Where(name => name != StateBuckets.Key && !table.Names.Contains(name)).Select(name => new BoltBucket(name, () => snapshot.Open(name)!)))
+        .Append(new BoltBucket(StateBuckets.Key, () => new KeyCursor(snapshot.Open(StateBuckets.Key)!, bumped)));
 
     private static BucketTable Changed(BoltReader snapshot, IEnumerable<Member> members, Snapshot position)
     {

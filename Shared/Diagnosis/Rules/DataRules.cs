@@ -13,8 +13,6 @@ internal static class DataRules
 
     private const string CopyFirst = "Copy the data directories first: each side may have writes that the other lacks.";
 
-    private static readonly TimeSpan OriginNotice = TimeSpan.FromHours(24);
-
     public static IEnumerable<Finding> OfIntegrity(ClusterFacts facts)
     {
         foreach (ulong member in facts.Running.SelectMany(static e => e.Last.Alarms).Where(static a => a.Type == "CORRUPT").Select(static a => a.Member).Distinct())
@@ -35,47 +33,18 @@ internal static class DataRules
             yield return diverged;
     }
 
-    public static IEnumerable<Finding> OfOrigin(ClusterFacts facts)
+    public static IEnumerable<Finding> OfArchive(ClusterFacts facts)
     {
-        const string Ends = "This warning ends after 24 hours.";
-        if (RecentOrigin(facts, "auto_restore") is { } restored)
-        {
-            yield return Finding.Warning(
-                "auto-restored",
-                $"The cluster restored itself from its archive at {restored:u}. The last writes before that may be lost, and all leases were revoked.",
-                "Find out why all volumes were empty, and check the applications' last writes: docs/recover.md",
-                Ends);
-        }
-
-        if (RecentOrigin(facts, "archive_conflict") is { } parted)
+        if (HasArchiveConflict(facts))
         {
             yield return Finding.Error(
                 "archive-conflict",
-                $"At {parted:u}, the archive had writes that the cluster lacks. A copy has written them, or the volumes were rolled back.",
-                new Step("The cluster serves its own data, and backs it up once no other cluster writes there. Compare both sides:",
-                    "etcdutl archive list ARCHIVE -w table"),
-                "If a copy shares the archive, stop it or give it its own. Otherwise: docs/recover.md#the-archive-has-other-writes",
-                "This finding ends after 24 hours.");
+                "The archive has another history, with writes that the cluster lacks. A copy or a second site has written them, or the volumes were rolled back.",
+                new Step("The cluster serves and backs up its own data. Compare both sides. ARCHIVE is the members' --archive:", "etcdutl archive list ARCHIVE -w table"),
+                new Step("Stop the side that you give up, and name the other:", "etcdutl archive keep ARCHIVE --timeline TIMELINE"),
+                "Until then, the members wait after all of them have restarted: docs/recover.md#the-archive-has-other-writes");
         }
 
-        if (RecentOrigin(facts, "empty_beside_archive") is { } founded)
-        {
-            yield return Finding.Warning(
-                "empty-beside-archive",
-                $"The cluster started empty at {founded:u}, because its archive had data of other clusters only.",
-                "If it is a new cluster that shares the archive, do nothing.",
-                new Step(
-                    "If its namespace, peer URLs or token have changed, find the old cluster's last timeline and revision. ARCHIVE is the members' --archive:",
-                    "etcdutl archive list ARCHIVE -w table"),
-                new Step(
-                    "Then replace this cluster's keys with the old ones. That restores no users, roles or leased keys:",
-                    "etcdctl restore --archive ARCHIVE --timeline TIMELINE --to REVISION"),
-                Ends);
-        }
-    }
-
-    public static IEnumerable<Finding> OfArchive(ClusterFacts facts)
-    {
         string[] without = [.. facts.Running.Where(static e => e.HasArchive == false).Select(facts.NameOf)];
         if (without.Length > 0 && facts.Running.Any(static e => e.HasArchive == true))
         {
@@ -153,10 +122,8 @@ internal static class DataRules
             "Then stop all members, and restore all of them from the same snapshot: docs/backup.md#snapshots",
             "Or, to keep the writes since, choose one member's data: docs/recover.md#two-histories");
 
-    private static DateTimeOffset? RecentOrigin(ClusterFacts facts, string kind) => facts.Running
-        .SelectMany(static e => e.Last.Metrics?["etcd_server_origin_timestamp_seconds"] ?? [])
-        .Where(s => s["origin"] == kind && Math.Abs(facts.Time.ToUnixTimeSeconds() - s.Value) < OriginNotice.TotalSeconds)
-        .Max(static s => (DateTimeOffset?)DateTimeOffset.FromUnixTimeSeconds((long)s.Value));
+    private static bool HasArchiveConflict(ClusterFacts facts) =>
+        facts.Running.SelectMany(static e => e.Last.Metrics?["etcd_server_origin_timestamp_seconds"] ?? []).Any(static s => s["origin"] == "archive_conflict");
 
     private static IEnumerable<string> FoldersOf(IEnumerable<EtcdInstanceReport> reports) =>
         reports.SelectMany(static r => r.Layers).Select(static layer => layer[..(layer.LastIndexOf('/') + 1)]).Where(static f => f.Length > 0).Distinct();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Etcd.Ctl.Diagnosis.Survey;
 
 namespace Etcd.Ctl.Diagnosis.Rules;
@@ -68,7 +67,6 @@ internal static class HistoryRules
     private static Step ServingSide(ClusterFacts facts) =>
         Side("The serving cluster", facts.Running.Select(static e => e.Last).Where(static o => o.HasLeader).MaxBy(static o => o.Revision));
 
-    private static Step Side(string name, Observation? seen) => seen is not { Revision: > 0 } ? $"{name} does not report its revision."
-        : seen.LastWrite is { } time ? $"{name} has revision {seen.Revision}, last written at {time.ToString("u", CultureInfo.InvariantCulture)}."
-        : $"{name} has revision {seen.Revision}.";
+    // The time of a side's last write is not shown: a clock that was once ahead would make a stale side look newer.
+    private static Step Side(string name, Observation? seen) => seen is { Revision: > 0 } ? $"{name} has revision {seen.Revision}." : $"{name} does not report its revision.";
 }

@@ -53,10 +53,6 @@ internal sealed record Observation(string Endpoint)
 
     public long Revision => Status?.Header.Revision ?? (long)(Metrics?.Value("etcd_debugging_mvcc_current_revision") ?? 0);
 
-    /// <summary>Null if unknown.</summary>
-    public DateTimeOffset? LastWrite =>
-        Metrics?.Value("etcd_server_last_write_timestamp_seconds") is > 0 and var second ? DateTimeOffset.FromUnixTimeSeconds((long)second) : null;
-
     /// <summary>Whether it sees a peer with another history.</summary>
     public bool HasConflictingPeer => Metrics?.Value("etcd_server_conflicting_peers") > 0;
 

@@ -130,10 +130,6 @@ kubernetes:
   valueFrom:
     secretKeyRef: {name: {{ include "etcd.joinSecret" . | quote }}, key: secret}
 {{- end }}
-{{- if and (or .Values.archive.s3.url .Values.archive.existingClaim) .Values.archive.autoRestore }}
-- name: ETCD_AUTO_RESTORE
-  value: "true"
-{{- end }}
 {{- include "etcd.fairShares" . }}
 {{- range $name, $value := include "etcd.accessVariables" . | fromJson }}
 - name: {{ $name }}

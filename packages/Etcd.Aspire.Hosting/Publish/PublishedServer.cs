@@ -58,9 +58,6 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         {
             context.EnvironmentVariables.TryAdd("ETCD_JOIN_SECRET", JoinSecret);
             context.EnvironmentVariables.AddFairShares(member.Resource.Parent);
-            if (member.Resource.Parent.Archive is not null)
-                context.EnvironmentVariables.TryAdd("ETCD_AUTO_RESTORE", "true");
-
             if (member.Resource.Parent.PasswordParameter is not { } password)
                 return;
 

@@ -19,7 +19,7 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
         "to", "revision (1042), time (2026-05-01T14:00:00Z, 14:00) or duration ago (10m)" + (isPointRequired ? "" : "; defaults to the latest state"));
 
     /// <summary>The timeline to look in (--timeline).</summary>
-    public Flag<string> Timeline { get; } = Flag.Text("timeline", "timeline to use, from \"archive list\"; required if several clusters wrote to the archive");
+    public Flag<string> Timeline { get; } = Flag.Text("timeline", "timeline to use, from \"archive list\"; required if the archive has several histories");
 
     /// <summary>The URL of the S3 store (--s3-endpoint).</summary>
     public Flag<string> Endpoint { get; } = Flag.Text("s3-endpoint", "endpoint URL of an S3-compatible store; defaults to Amazon S3");

@@ -17,15 +17,19 @@ internal sealed class ArchiveListCommand : ConsoleCommand
     {
         _ = UtlCommand.FormatOf(call);
         ArchiveReader archive = _archive.Open(call, cancellation);
+        IReadOnlyList<Lineage> all = archive.AllLineages();
         Row[] rows =
         [
-            .. archive.Lineages()
+            .. all
                 .SelectMany(l => l.Timelines.Where(static t => t.States.Count > 0).Select(t => new Row(t, l.Id, archive.LatestPlausibleSecond)))
                 .OrderBy(static row => row.Timeline.Name.Began),
         ];
         UtlCommand.Write(call, AnswerOf(rows));
         foreach (Timeline timeline in rows.Select(static row => row.Timeline).Where(static t => t.LastContiguousIndex(t.States[0].Index) < t.LastIndex))
             call.Terminal.Error.WriteLine($"Warning: the log of timeline {timeline.Name} has a gap; \"archive verify\" shows where");
+
+        if (Branches.OpenEnds(all) is { Length: > 1 } ends)
+            call.Terminal.Error.WriteLine($"Warning: the archive has several histories; \"archive keep\" chooses one:{Branches.Describe(ends)}");
 
         return Task.CompletedTask;
     }

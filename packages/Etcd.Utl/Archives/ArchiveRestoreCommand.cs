@@ -1,8 +1,11 @@
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
+using Etcd.Server.Archive;
 using Etcd.Server.Archive.Reading;
+using Etcd.Server.Archive.Writing;
 using Etcd.Server.Io.Os;
+using Etcd.Server.Lifecycle.DisasterRecovery;
 using Etcd.Server.Snapshots.OfflineRestore;
 using Etcd.Utl.Snapshots;
 
@@ -16,7 +19,7 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
     private readonly Flag<string> _snapshot = Flag.Text("snapshot", "snapshot file to create instead of a data directory; compatible with etcd");
 
     public ArchiveRestoreCommand()
-        : base("restore <archive> --to {point} --data-dir {output dir} [options]", "Restores a point in time to a data directory or snapshot")
+        : base("restore <archive> --data-dir {output dir} [options]", "Restores a point in time to a data directory or snapshot, at a raised revision")
     {
         _archive.AddTo(this);
         _member.AddTo(this);
@@ -35,12 +38,41 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
                 ExitCodes.BadArguments, "archive restore requires either --data-dir or --snapshot; \"etcdctl restore --archive\" restores into the running cluster");
         }
 
-        RestoredPoint restored = snapshot.Length > 0
-            ? SaveSnapshot(call, archive, point, snapshot, cancellation)
-            : CreateFolder(call, archive, point, dataDir, cancellation);
+        RestoreOptions options = _member.OptionsOf(call);
+        if (dataDir.Length > 0)
+            CheckFolder(call, options, point);
+        else if (Path.Exists(snapshot))
+            throw new IOException($"open {snapshot}: file exists");
+
+        IReadOnlyList<Lineage> all = archive.AllLineages();
+        long highest = all.SelectMany(static l => l.Timelines).Select(static timeline => timeline.LastRevision).DefaultIfEmpty().Max();
+        string between = Path.TrimEndingDirectorySeparator(Path.GetFullPath(snapshot + dataDir)) + ".archive-part";
+        RestoredPoint restored = archive.Save(point, between, cancellation);
+        // Clients may have seen later revisions than the archive has.
+        long bump = _member.HasBump(call) ? (long)options.BumpRevision : Math.Max(0, highest - restored.Revision) + RecoveryOrder.Margin;
+        try
+        {
+            if (dataDir.Length > 0)
+                CreateFolder(call, options with { File = between, BumpRevision = (ulong)bump }, RecordsOf(all, restored, point));
+            else if (bump == 0)
+                File.Move(between, snapshot);
+            else
+                SnapshotRestore.Raise(OsFileSystem.Instance, between, Path.GetFullPath(snapshot), bump);
+        }
+        finally
+        {
+            File.Delete(between);
+        }
+
         WarnOfCorruption(call, restored);
+        if (restored.Revision + bump < highest)
+            call.Terminal.Error.WriteLine($"Warning: --bump-revision lowers the revision from {highest} to {restored.Revision + bump}, so fenced writes will be refused");
+
         call.Terminal.Output.WriteLine($"Restored revision {restored.Revision} of timeline {restored.Timeline} to {snapshot}{dataDir}");
         call.Terminal.Output.WriteLine($"Time reached: {restored.TimeReached}");
+        if (bump > 0)
+            call.Terminal.Output.WriteLine($"Raised the revision by {bump}, and compacted the history");
+
         return Task.CompletedTask;
     }
 
@@ -50,54 +82,31 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
             call.Terminal.Error.WriteLine($"Warning: {damage}; this restore did not need it");
     }
 
-    // Unlike a snapshot, the archive shows the highest revision that clients may have seen, and so whether a bump is too small.
-    private static void WarnOfLowerRevision(Invocation call, long restored, long bump, long highest)
+    /// <summary>Nobody was shown what the other lineages have, so only one that was restored whole counts as given up.</summary>
+    private static IEnumerable<string> RecordsOf(IReadOnlyList<Lineage> all, RestoredPoint restored, ArchivePoint point) => Branches.Others(null, all)
+        .Select(l => point.IsEnd && l.Ends.Select(static t => t.Name).SequenceEqual([restored.Timeline]) ? Branches.Over(l) : Branches.Beside(l))
+        .Concat([Branches.From(restored.Timeline.ToString(), restored.Revision), Branches.Marker]);
+
+    private static void CreateFolder(Invocation call, RestoreOptions options, IEnumerable<string> records)
     {
-        if (restored + bump < highest)
-        {
-            call.Terminal.Error.WriteLine(
-                $"Warning: this lowers the revision from {highest} to {restored + bump}, so fenced writes will be refused; "
-                + $"--bump-revision must exceed {highest - restored}");
-        }
+        SnapshotRestore.Run(options, OsFileSystem.Instance, new ConsoleLog(call.Terminal.Error));
+        string member = Path.GetFullPath(Path.Combine(options.EffectiveDataDir, "member"));
+        new ArchiveBookmark(OsFileSystem.Instance, member, place: "", isNewLog: true, CancellationToken.None).Overrule(lineage: null, records);
     }
 
-    private RestoredPoint SaveSnapshot(Invocation call, ArchiveReader archive, ArchivePoint point, string file, CancellationToken cancellation)
+    /// <summary>Each host runs this command at another time, and members that start with different states diverge.</summary>
+    private void CheckFolder(Invocation call, RestoreOptions options, ArchivePoint point)
     {
-        if (_member.OptionsOf(call).BumpRevision > 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "--bump-revision needs --data-dir; give it to \"snapshot restore\" instead");
-
-        return Path.Exists(file) ? throw new IOException($"open {file}: file exists") : archive.Save(point, file, cancellation);
-    }
-
-    private RestoredPoint CreateFolder(Invocation call, ArchiveReader archive, ArchivePoint point, string folder, CancellationToken cancellation)
-    {
-        RestoreOptions options = _member.OptionsOf(call);
         SnapshotRestore.Check(options, OsFileSystem.Instance);
-        if (options.Bootstrap().InitialMembers.Count > 1)
-        {
-            // Each host runs this command at another time, and members that start with different states diverge.
-            if (_archive.ParsedTo(call) is { Revision: 0, Time: null })
-            {
-                throw new CommandFailedException(
-                    ExitCodes.BadArguments, $"a duration would give each member a different state; use --to {point} on all of them");
-            }
+        if (options.Bootstrap().InitialMembers.Count == 1)
+            return;
 
-            if (point.IsEnd)
-                call.Terminal.Error.WriteLine("Warning: all members need the same state; if the old cluster still runs, give each the same --to");
-        }
-
-        string between = Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder)) + ".archive-part";
-        long highest = archive.List().Select(static timeline => timeline.LastRevision).DefaultIfEmpty().Max();
-        RestoredPoint restored = archive.Save(point, between, cancellation);
-        try
+        if (!_member.HasBump(call) || point.IsEnd || _archive.ParsedTo(call) is { Revision: 0, Time: null })
         {
-            SnapshotRestore.Run(options with { File = between }, OsFileSystem.Instance, new ConsoleLog(call.Terminal.Error));
-            WarnOfLowerRevision(call, restored.Revision, (long)options.BumpRevision, highest);
-            return restored;
-        }
-        finally
-        {
-            File.Delete(between);
+            throw new CommandFailedException(
+                ExitCodes.BadArguments,
+                "each member could get another state or revision. Restore once with --snapshot FILE, and run \"snapshot restore FILE\" on each host; "
+                + "or give all the same --bump-revision, and a revision or a time as --to");
         }
     }
 }

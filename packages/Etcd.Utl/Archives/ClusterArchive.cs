@@ -72,8 +72,8 @@ internal sealed class ClusterArchive(ArchiveReader reader, ArchivePoint point, R
             : last.LastSecondUpTo(reader.LatestPlausibleSecond) >= point.Second);
     }
 
-    private Lineage? FindOwn() => reader.Tails.Lineages(cluster.Id)
-        .Where(l => l.WasRestorable && (cluster.Lineage is null || l.Id.ToString() == cluster.Lineage))
+    private Lineage? FindOwn() => reader.Tails.Lineages()
+        .Where(l => l.WasRestorable && l.Id.ClusterId == cluster.Id && (cluster.Lineage is null || l.Id.ToString() == cluster.Lineage))
         .ToArray() is [var only] ? only : null;
 
     /// <summary>Returns the running cluster's lineage once it satisfies a condition or stops growing; null if there is none.</summary>

@@ -39,6 +39,9 @@ internal sealed class NewMemberFlags(string folder)
         command.Add(_markCompacted);
     }
 
+    /// <summary>Whether --bump-revision was given, if only as zero.</summary>
+    public bool HasBump(Invocation call) => call.Has(_bump);
+
     /// <summary>The options of a restore, without the snapshot.</summary>
     /// <exception cref="CommandFailedException">The flags contradict each other.</exception>
     public RestoreOptions OptionsOf(Invocation call)

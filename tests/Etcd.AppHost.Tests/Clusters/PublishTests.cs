@@ -74,7 +74,6 @@ public sealed partial class PublishTests : IDisposable
         Assert.True(File.Exists(Path.Combine(_directory, $"{member["build"]!["context"]}", "Etcd.Server.dll")));
         Assert.True(File.Exists(Path.Combine(_directory, $"{member["build"]!["dockerfile"]}")));
         Assert.Matches("^--name .* --auto-compaction-retention 1h --archive /var/etcd/archive ", string.Join(' ', member["args"]!.AsArray()));
-        Assert.Equal("true", $"{member["env"]!["ETCD_AUTO_RESTORE"]}");
         Assert.Equal(["etcd-0-data", "etcd-archive"], member["volumes"]!.AsArray().Select(static v => $"{v!["name"]}"));
         Assert.Equal(["DATA", "WithArchive", "Authentication"], Warnings.Select(static w => w.Split(' ')[0]));
     }

@@ -15,7 +15,8 @@ public sealed class FindingCodeTests
 
         Assert.Equal(codes, Captures(Page("docs/reference/findings.md"), @"(?m)^\| (?:`([a-z-]+)`(?:, )?)+ \|"));
         Assert.Equal(codes, Captures(
-            Sources("tests/Etcd.Cluster.Tests/Diagnosis"), """(?:UntilAsync\(|ReviewAsync\(cluster, (?:\[.. rest, )?)(?:"([a-z-]+)"(?:, )?)+]?\)"""));
+            Sources("tests/Etcd.Cluster.Tests/Diagnosis") + Sources("tests/Etcd.Cluster.Tests/DisasterRecovery"),
+            """(?:UntilAsync\(|\.Summary\(|ReviewAsync\(cluster, (?:\[.. rest, )?)(?:"([a-z-]+)"(?:, )?)+]?\)"""));
     }
 
     [Fact]

@@ -21,9 +21,9 @@ public sealed class HistoryFindingTests
             "--initial-advertise-peer-urls", restored.Addresses.PeerUrl, "--bump-revision=1000", "--mark-compacted");
         await restored.LaunchAsync();
 
-        Report report = await cluster.UntilAsync("history-conflict", "no-failure-tolerance");
+        Report report = await cluster.UntilAsync("no-failure-tolerance", "wrong-history");
 
         Assert.StartsWith("2 of 3 voters", report.Summary("no-failure-tolerance"), StringComparison.Ordinal);
-        Assert.Matches("etcd-2 has revision 1002.*\nThe serving cluster has revision 2, last written at", report.Advice("history-conflict"));
+        Assert.Matches("etcd-2 has revision 1002.\nThe serving cluster has revision 2.", report.Advice("wrong-history"));
     }
 }

@@ -15,7 +15,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
 
     private readonly Deployment _cluster = new();
 
-    public ArchiveEvidenceTests() => _cluster.Flags = ["--auto-bootstrap", "--auto-restore", Archive];
+    public ArchiveEvidenceTests() => _cluster.Flags = ["--auto-bootstrap", Archive];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -26,7 +26,7 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     [Theory]
     [InlineData("etcd recover", LateKeys)]
     [InlineData("etcd recover --without-archive", 0)]
-    public async Task Members_that_were_all_rolled_back_withdraw_until_they_are_recovered(string remedy, int lateKeys)
+    public async Task Members_that_were_all_rolled_back_wait_until_they_are_recovered(string remedy, int lateKeys)
     {
         await RollBackAsync(Deployment.All);
 
@@ -45,14 +45,10 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         foreach (int i in Deployment.All)
             Assert.Equal((3, lateKeys), (await _cluster.CountAsync(i, "early"), await _cluster.CountAsync(i, "late")));
 
-        await _cluster.PutAsync(0, "recovered", 1);
-        await _cluster.WaitUntilAsync("the recovered cluster's full copy", () => new(
-            Directory.GetDirectories(archive).Order(StringComparer.Ordinal).ToArray() is [_, .., var newest]
-            && Directory.Exists($"{newest}/state") && Directory.GetFiles($"{newest}/state", "*.json").Length > 0));
+        await _cluster.UntilArchivedAsync(Deployment.All);
         await _cluster.StopAsync(Deployment.All);
-        _cluster.RestoreVolumes(1);
-        _cluster.Launch(1);
-        await _cluster.RequireWithdrawalAsync("removed", 1);
+        await _cluster.StartAsync(Deployment.All);
+        Assert.DoesNotContain("archive-conflict", (await _cluster.DiagnoseAsync()).Codes);
     }
 
     [Fact]
@@ -63,28 +59,21 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
 
         Array.ForEach(Deployment.All, i => _cluster.Launch(i));
 
-        await _cluster.RequireWithdrawalAsync("rolled_back", 0, 1);
+        await _cluster.WaitUntilAsync("a leader that waits", () => new(_cluster[0].Lines.Concat(_cluster[1].Lines).Any(static line => line.Contains("the archive has writes", StringComparison.Ordinal))));
+        await Task.WhenAll(Deployment.All.Select(_cluster.RequireNoWriteAsync));
         await _cluster.UntilStateAsync(2, "waiting");
     }
 
     [Theory]
     [InlineData("--force-new-cluster")]
     [InlineData("--force-new-cluster --archive=")]
-    public async Task A_rolled_back_sole_member_exits_until_it_is_forced(string force)
+    public async Task A_rolled_back_sole_member_waits_until_it_is_forced(string force)
     {
         _cluster.Flags = [$"--initial-cluster=m0={_cluster.PeerUrl(0)}", Archive];
         await RollBackAsync(0);
 
-        CapturedProcess refusing = _cluster.Launch(0);
-        await refusing.WaitUntilAsync("its exit", async () =>
-        {
-            await _cluster.RequireNoWriteAsync(0);
-            return refusing.HasExited;
-        }, Cancel);
-        Assert.Equal(1, (await refusing.WaitForExitAsync(Cancel)).ExitCode);
-        await _cluster.KillAsync(0);
-
-        Assert.Equal(1, (await _cluster.Launch(0, Archive + "-mistyped").WaitForExitAsync(Cancel)).ExitCode);
+        _cluster.Launch(0);
+        await _cluster.RequireWithdrawalAsync("rolled_back", 0);
         await _cluster.KillAsync(0);
 
         _cluster.Launch(0, force.Split(' '));
@@ -147,32 +136,15 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task An_empty_cluster_beside_the_archive_of_another_is_reported()
+    public async Task A_new_archive_path_is_not_reported_as_lost_data()
     {
-        await ArchiveAndStopAsync(Deployment.All);
-        await using var moved = new Deployment { Flags = _cluster.Flags };
+        _cluster.Flags = [_cluster.ListOf(1), Archive];
+        await ArchiveAndStopAsync(0);
 
-        await moved.StartAsync(Deployment.All);
+        await _cluster.Launch(0, Archive + "-mistyped").WaitForLineAsync("archived a full state", Cancel);
 
-        Assert.Equal(0, await moved.CountAsync(0, "early"));
-        Assert.Contains("empty-beside-archive", (await moved.DiagnoseAsync()).Codes);
-        Assert.Contains(
-            Deployment.All.SelectMany(i => moved[i].Lines),
-            static line => line.Contains("the archive has data of other clusters only", StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public async Task An_automatic_restore_is_reported()
-    {
-        await ArchiveAndStopAsync(Deployment.All);
-        _cluster.DeleteVolumes(Deployment.All);
-
-        await _cluster.StartAsync(Deployment.All);
-
-        Assert.Equal(3, await _cluster.CountAsync(0, "early"));
-        Report report = await _cluster.DiagnoseAsync();
-        Assert.Contains("auto-restored", report.Codes);
-        Assert.DoesNotContain("empty-beside-archive", report.Codes);
+        Assert.Contains(_cluster[0].Lines, static line => line.Contains("--archive has changed", StringComparison.Ordinal));
+        Assert.DoesNotContain(_cluster[0].Lines, static line => line.Contains("lost data", StringComparison.Ordinal));
     }
 
     private async Task ArchiveAndStopAsync(params int[] members)
@@ -194,10 +166,6 @@ public sealed class ArchiveEvidenceTests : IAsyncDisposable
         await write();
         await _cluster.KillAsync(0);
         Directory.Move(archive + ".unmounted", archive);
-
-        // Release 0.3.0 withdrew at this point, and has stored this verdict.
-        string starts = Path.Combine(_cluster.Volume(0), "member", "STARTS");
-        await File.AppendAllTextAsync(starts, "history Diverged BehindArchive:1:1 the archive has committed entries that member 1 lacks\n", Cancel);
         _cluster.Launch(0);
         await _cluster.UntilStateAsync(0, "rolled_back");
     }

@@ -4,7 +4,7 @@ using Etcd.TestKit.Processes.Clusters;
 namespace Etcd.Cluster.Tests.DisasterRecovery;
 
 /// <summary>
-/// Goal: if two members of three lose their disks and form a new cluster with the old IDs, the third takes nothing from it, stops, and
+/// Goal: if two members of three lose their disks and form a new cluster with the old IDs, the third takes nothing from it, waits, and
 /// names remedies that work. Method: processes; the survivor's log and state are compared before and after.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
@@ -96,7 +96,7 @@ public sealed class LateSurvivorTests : IAsyncLifetime
             await RestoreAsync(backup, founder);
 
         await founder.StartAsync(Token);
-        Assert.Contains("once with --force-new-cluster", (await Survivor.Process.WaitForExitAsync(Token)).Output, StringComparison.Ordinal);
+        await Survivor.Process.WaitForLineAsync("To keep this member's data", Token);
     }
 
     private static Task<string> RestoreAsync(string backup, ClusterMember member) => UtlAsync(
@@ -124,8 +124,8 @@ public sealed class LateSurvivorTests : IAsyncLifetime
 
     private async Task RequireStopAsync()
     {
-        CommandResult end = await Survivor.Process.WaitForExitAsync(Token);
-        Assert.True(end.ExitCode == 1 && end.Output.Contains("once with --force-new-cluster", StringComparison.Ordinal), end.ToString());
+        await Survivor.Process.WaitForLineAsync("To keep this member's data", Token);
+        await Survivor.KillAsync(Token);
         string found = await UtlAsync("verify", "--data-dir", Survivor.DataFolder, "--uncommitted=include");
         Assert.Contains($", {Keys} keys", found, StringComparison.Ordinal);
         Assert.All(Lost, member => Assert.True(member.IsActive));

@@ -12,7 +12,7 @@ namespace Etcd.Cluster.Tests.DisasterRecovery;
 public sealed class RecoveryTests : IAsyncLifetime
 {
     private const long Margin = 1_000_000_000;
-    private const string AutoRestore = "--auto-restore";
+    private const string Waits = "has data. If these members' volumes are only missing";
 
     private readonly Deployment _cluster = new();
 
@@ -31,7 +31,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
-    public async Task Empty_members_wait_over_their_archive_and_restore_it_with_the_flag()
+    public async Task Empty_members_wait_over_their_archive_and_one_command_restores_it()
     {
         await using EtcdClient anonymous = _cluster.Connect(0);
         await anonymous.Auth.AddUserAsync("root", "secret", cancellationToken: Cancel);
@@ -45,11 +45,8 @@ public sealed class RecoveryTests : IAsyncLifetime
         long last = (await client.Kv.PutAsync("released", "free", cancellationToken: Cancel)).Revision;
         await LoseAllAsync();
 
-        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
-        await _cluster[2].WaitForLineAsync("or set --auto-restore for all members. To start empty", Cancel);
-        await _cluster.KillAsync(Deployment.All);
-        _cluster.Flags = [.. _cluster.Flags, AutoRestore];
-        await _cluster.StartAsync(Deployment.All);
+        await LaunchWaitingAsync();
+        await RecoversAsync();
 
         await Assert.ThrowsAsync<EtcdAuthException>(async () => await anonymous.Kv.GetAsync("held", cancellationToken: Cancel));
         Assert.Null(await ValueAsync(client, "held"));
@@ -58,9 +55,10 @@ public sealed class RecoveryTests : IAsyncLifetime
         await Assert.ThrowsAsync<EtcdCompactedException>(async () => await client.Kv.GetAsync("held", new EtcdGetOptions { Revision = last }, Cancel));
         Assert.Equal(last + Margin + 1, (await client.Kv.PutAsync("late", "1", cancellationToken: Cancel)).Revision);
 
-        // The recovered cluster continues the lineage, so the archive stays unambiguous.
+        // The history that the recovery has left did not go on, so the archive stays unambiguous.
         await LoseAllAsync();
-        await _cluster.StartAsync(Deployment.All);
+        await LaunchWaitingAsync();
+        await RecoversAsync();
         Assert.Equal("1", await ValueAsync(client, "late"));
         Assert.Equal(last + (2 * Margin) + 2, (await client.Kv.PutAsync("late", "2", cancellationToken: Cancel)).Revision);
     }
@@ -71,19 +69,15 @@ public sealed class RecoveryTests : IAsyncLifetime
         await LoseAllAsync();
         string loop = Archive + ".loop";
         File.CreateSymbolicLink(loop, loop);
-        Array.ForEach(Deployment.All, i => _cluster.Launch(i, $"--archive={loop}", AutoRestore));
-        await _cluster[0].WaitForLineAsync("may have this cluster's data, but cannot be read", Cancel);
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i, $"--archive={loop}"));
+        await _cluster[0].WaitForLineAsync("may have data, but cannot be read", Cancel);
         await _cluster.KillAsync(Deployment.All);
 
-        // Without --auto-bootstrap the members start empty.
-        _cluster.Flags = [$"--archive={Archive}"];
-        await _cluster.StartAsync(Deployment.All);
+        Array.ForEach(Deployment.All, i => _cluster.Launch(i, "--start-empty"));
         await _cluster.PutAsync(0, "accident", 9);
         await UntilArchivedAsync();
         await LoseAllAsync();
-        _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}", AutoRestore];
-        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
-        await _cluster[0].WaitForLineAsync("has several histories of this cluster", Cancel);
+        await LaunchWaitingAsync();
         await RefusesAsync("several histories", "--yes");
         await RefusesAsync("has no timeline", "--yes", "--timeline=none");
 
@@ -92,19 +86,6 @@ public sealed class RecoveryTests : IAsyncLifetime
         Assert.Equal((3, 0), (await _cluster.CountAsync(2, "early"), await _cluster.CountAsync(2, "accident")));
         // Clients have seen the other history's revisions too.
         Assert.Equal(10 + Margin, (await _cluster.StatusAsync(0)).Header.Revision);
-    }
-
-    [Fact]
-    public async Task A_resized_list_finds_its_archive_and_another_token_starts_empty()
-    {
-        await LoseAllAsync();
-
-        await _cluster.Launch(1, $"--initial-cluster=m1={_cluster.PeerUrl(1)}").WaitForLineAsync("has this cluster's data", Cancel);
-        await _cluster.KillAsync(1);
-        _cluster.Flags = [.. _cluster.Flags, AutoRestore, "--initial-cluster-token=second"];
-        await _cluster.StartAsync(Deployment.All);
-
-        Assert.Equal(0, await _cluster.CountAsync(0, "early"));
     }
 
     [Fact]
@@ -122,14 +103,14 @@ public sealed class RecoveryTests : IAsyncLifetime
         Deployment.Copy(_cluster.Volume(0), elsewhere.Volume(0));
         _cluster.DeleteVolumes(Deployment.All);
         await elsewhere.Launch(0, [.. sameAddresses, "--force-new-cluster"]).WaitForLineAsync("archived a full state", Cancel);
-        Array.ForEach(Deployment.All, i => _cluster.Launch(i, AutoRestore));
+        await elsewhere.WaitUntilAsync("its record of the past", () => new(Directory.GetFiles(Archive, "over-*", SearchOption.AllDirectories).Length > 0));
+        await LaunchWaitingAsync();
 
-        await _cluster[0].WaitForLineAsync("a running cluster is writing", Cancel);
         await RefusesAsync("still writing to the archive", "--yes");
 
         await elsewhere.PutAsync(0, "late", 2);
         await elsewhere.StopAsync(0);
-        await _cluster.UntilReadyAsync(Deployment.All);
+        await RecoversAsync();
         Assert.Equal(2, await _cluster.CountAsync(1, "late"));
     }
 
@@ -155,7 +136,7 @@ public sealed class RecoveryTests : IAsyncLifetime
         foreach (int member in Deployment.All)
             Assert.Equal((3, 88), (await _cluster.CountAsync(member, "early"), await _cluster.CountAsync(member, "late")));
 
-        Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(1), "member.removed", "wal")));
+        Assert.True(Directory.Exists(Path.Combine(_cluster.Volume(1), "member.rolled-back", "wal")));
     }
 
     [Fact]
@@ -169,8 +150,8 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         CommandResult result = await RecoversAsync("--gone=m0,m2");
         Assert.Contains("Source:  m1", result.Stdout, StringComparison.Ordinal);
-        await _cluster.Launch(0).WaitForLineAsync("stays idle", Cancel);
-        await _cluster.Launch(2).WaitForLineAsync("stays idle", Cancel);
+        await _cluster.Launch(0).WaitForLineAsync("another history serves", Cancel);
+        await _cluster.Launch(2).WaitForLineAsync("another history serves", Cancel);
 
         Assert.Null(await _cluster.PageAsync(0, "readyz"));
         Assert.Single((await _cluster.MembersAsync(1)).Members);
@@ -192,14 +173,12 @@ public sealed class RecoveryTests : IAsyncLifetime
         await _cluster.StopAsync(1);
 
         Array.ForEach([0, 2], i => _cluster.Launch(i));
-        await _cluster[0].WaitForLineAsync("was recovered without member", Cancel);
-        await _cluster[2].WaitForLineAsync("was recovered without member", Cancel);
-        await UntilMetricAsync(0, "etcd_server_state{state=\"removed\"} 1");
+        await _cluster.WaitUntilAsync("a leader that waits", () => new(_cluster[0].Lines.Concat(_cluster[2].Lines).Any(static line => line.Contains("forked at revision 4", StringComparison.Ordinal))));
+        await Task.WhenAll(_cluster.RequireNoWriteAsync(0), _cluster.RequireNoWriteAsync(2));
 
-        // The operator keeps the old data after all. It must neither repeat revisions, nor withdraw again.
+        // The operator keeps the old data after all. It must neither repeat revisions, nor wait again.
         await _cluster.KillAsync(2);
-        Assert.Contains("Warning: m0 was removed", (await RecoversAsync("--gone=m1,m2", "--without-archive")).Stdout, StringComparison.Ordinal);
-        await _cluster[0].WaitForLineAsync("a new one begins", Cancel);
+        Assert.Contains("gives up the writes that only these histories have", (await RecoversAsync("--gone=m1,m2", "--keep=m0")).Stdout, StringComparison.Ordinal);
         Assert.Equal((3, 0), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(0, "recovered")));
         Assert.Equal(6 + (2 * Margin), (await _cluster.StatusAsync(0)).Header.Revision);
     }
@@ -219,6 +198,7 @@ public sealed class RecoveryTests : IAsyncLifetime
 
         await Task.WhenAll(Deployment.All[..2].Select(i => _cluster.RestoreSnapshotAsync(i, backup)));
 
+        // The leftover has served, but without a leader it can tell that it has no quorum left.
         await _cluster.StartAsync(0, 1);
         await _cluster.UntilStateAsync(2, "diverged");
         await _cluster.KillAsync(2);
@@ -234,8 +214,7 @@ public sealed class RecoveryTests : IAsyncLifetime
     public async Task Corrupt_archive_tail_fails_without_changes_and_an_earlier_revision_is_restored()
     {
         await LoseAllAndDamageEndAsync();
-        Array.ForEach(Deployment.All, i => _cluster.Launch(i));
-        await _cluster[0].WaitForLineAsync("has this cluster's data", Cancel);
+        await LaunchWaitingAsync();
         await RefusesAsync("has failed at m0, and has changed nothing", "--yes");
         await RecoversAsync("--to=4");
 
@@ -243,23 +222,11 @@ public sealed class RecoveryTests : IAsyncLifetime
         Assert.Equal(5 + Margin, (await _cluster.StatusAsync(0)).Header.Revision);
     }
 
-    [Fact]
-    public async Task Every_waiting_message_after_a_failed_automatic_restore_names_the_failure()
-    {
-        const string Failed = "restoring the archive has failed, and will be tried again";
-        await LoseAllAndDamageEndAsync();
-        Array.ForEach(Deployment.All, i => _cluster.Launch(i, AutoRestore));
-        await _cluster[0].WaitForLineAsync(Failed, Cancel);
-
-        string[] later = [.. _cluster[0].Lines.SkipWhile(static line => !line.Contains("failed to recover the cluster; nothing has changed", StringComparison.Ordinal))];
-        Assert.NotEmpty(later);
-        Assert.DoesNotContain(later, static line => line.Contains("reading the archive", StringComparison.Ordinal));
-        Assert.DoesNotContain(later, static line => line.Contains("has this cluster's data", StringComparison.Ordinal));
-    }
-
     private static async Task<string?> ValueAsync(EtcdClient client, string key) => (await client.Kv.GetAsync(key, cancellationToken: Cancel))?.Value.ToString();
 
     private string[] Pieces() => Directory.Exists(Archive) ? Directory.GetFiles(Archive, "*.wal.gz", SearchOption.AllDirectories) : [];
+
+    private Task LaunchWaitingAsync() => Task.WhenAll(Deployment.All.Select(i => _cluster.Launch(i).WaitForLineAsync(Waits, Cancel)));
 
     /// <summary>Members that stop cleanly archive their last writes.</summary>
     private async Task LoseAllAsync()

@@ -1,10 +1,11 @@
 using Etcd.Protocol.Etcdserverpb;
+using Etcd.TestKit.Processes;
 
 namespace Etcd.Cluster.Tests.DisasterRecovery;
 
 /// <summary>
-/// Goal: members whose history the cluster has left do not serve it, even if they are a quorum of it. Method: processes without an archive,
-/// so that only peers have proof.
+/// Goal: members whose history the cluster has left do not begin to serve it, and a quorum that serves never stops. Method: processes without an
+/// archive, so that only peers have proof.
 /// </summary>
 [Collection(ClusterQueues.Restarts)]
 public sealed class SplitBrainTests : IAsyncDisposable
@@ -18,22 +19,37 @@ public sealed class SplitBrainTests : IAsyncDisposable
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
     [Fact]
-    public async Task A_removed_majority_stays_idle_when_it_restarts_alone()
+    public async Task A_drills_volume_on_a_production_host_stops_nobody_and_holds_up_a_start_only_until_it_is_gone()
     {
+        var written = new Ledger("production");
         await _cluster.StartAsync(Deployment.All);
-        await _cluster.PutAsync(1, "early", 3);
-        await _cluster.KillAsync(0, 2);
+        await written.WriteAsync(_cluster, 1, 3);
+        await _cluster.KillAsync(Deployment.All);
+        _cluster.SaveVolumes(Deployment.All);
+        _cluster.Launch(1);
         await RecoverSurvivorAsync();
-        foreach (int member in (int[])[0, 2])
-        {
-            _cluster.Launch(member);
-            await _cluster.UntilStateAsync(member, "removed");
-        }
+        await _cluster.StopAsync(1);
+        string drill = _cluster.Volume(1) + ".drill";
+        Deployment.Copy(_cluster.Volume(1), drill);
+
+        // Production runs on without m1, as it would have during a drill in another network.
+        _cluster.RestoreVolumes(Deployment.All);
+        await _cluster.StartAsync(0, 2);
+        await written.WriteAsync(_cluster, 0, 159);
+        Deployment.Copy(drill, _cluster.Volume(1));
+        _cluster.Launch(1);
+
+        await _cluster.RequireWithdrawalAsync("diverged", 1);
+        await written.WriteAsync(_cluster, 2, 1);
+        await written.RequireAllAsync(_cluster, 0, 2);
+        Assert.Contains(_cluster[1].Lines, static line => line.Contains("restart this member with an empty data directory", StringComparison.Ordinal));
 
         await _cluster.KillAsync(Deployment.All);
+        await _cluster.StartAsync(1);
         Array.ForEach([0, 2], i => _cluster.Launch(i));
-
-        await _cluster.RequireWithdrawalAsync("removed", 0, 2);
+        await _cluster.RequireWithdrawalAsync("diverged", 0, 2);
+        await _cluster.KillAsync(1);
+        await written.RequireAllAsync(_cluster, 0, 2);
     }
 
     [Fact]
@@ -50,15 +66,14 @@ public sealed class SplitBrainTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_rolled_back_founder_that_lists_only_itself_and_has_served_keeps_serving_and_both_sides_alert()
+    public async Task Two_quorums_that_meet_both_keep_serving_and_alert()
     {
         await GrowAndRollBackFounderAsync();
-        await _cluster.KillAsync(1, 2);
+        Array.ForEach([1, 2], i => _cluster[i].Send(Signal.Stop));
         _cluster.Launch(0, OnlyFounder);
         await _cluster.PutAsync(0, "other", 1);
 
-        // To the founder, they look exactly like a copy of it that has grown.
-        await _cluster.StartAsync(1, 2);
+        Array.ForEach([1, 2], i => _cluster[i].Send(Signal.Continue));
 
         await _cluster[0].WaitForLineAsync("a member with another history runs in this deployment", Cancel);
         await _cluster.UntilMetricAsync(1, "etcd_server_conflicting_peers 1");
@@ -67,7 +82,7 @@ public sealed class SplitBrainTests : IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_removed_majority_that_has_served_again_withdraws_when_its_successor_returns()
+    public async Task A_removed_majority_that_serves_again_keeps_serving_and_the_recovered_member_waits()
     {
         await _cluster.StartAsync(Deployment.All);
         await _cluster.PutAsync(1, "early", 3);
@@ -77,25 +92,28 @@ public sealed class SplitBrainTests : IAsyncDisposable
         await _cluster.StartAsync(0, 2);
         await _cluster.PutAsync(0, "other", 1);
 
-        await _cluster.StartAsync(1);
+        _cluster.Launch(1);
 
-        await Task.WhenAll(_cluster.UntilStateAsync(0, "removed"), _cluster.UntilStateAsync(2, "removed"));
-        Assert.Equal((3, 0), (await _cluster.CountAsync(1, "early"), await _cluster.CountAsync(1, "other")));
+        await _cluster.RequireWithdrawalAsync("diverged", 1);
+        Assert.Equal((3, 1), (await _cluster.CountAsync(0, "early"), await _cluster.CountAsync(2, "other")));
     }
 
     [Fact]
-    public async Task A_rolled_back_founder_that_starts_first_withdraws_when_the_others_return()
+    public async Task A_rolled_back_founder_that_starts_first_keeps_serving_and_the_others_start_once_it_is_empty()
     {
         await GrowAndRollBackFounderAsync();
         await _cluster.KillAsync(1, 2);
         _cluster.Launch(0);
         await _cluster.PutAsync(0, "other", 1);
 
-        await _cluster.StartAsync(1, 2);
+        Array.ForEach([1, 2], i => _cluster.Launch(i));
 
-        await _cluster.UntilStateAsync(0, "diverged");
-        await _cluster.RequireNoWriteAsync(0);
-        foreach (int i in (int[])[1, 2])
+        await _cluster.RequireWithdrawalAsync("diverged", 1, 2);
+        Assert.Equal(1, await _cluster.CountAsync(0, "other"));
+        await _cluster.KillAsync(0);
+        _cluster.DeleteVolumes(0);
+        _cluster.Launch(0);
+        foreach (int i in Deployment.All)
             Assert.Equal((3, 5, 0), (await _cluster.CountAsync(i, "early"), await _cluster.CountAsync(i, "late"), await _cluster.CountAsync(i, "other")));
     }
 

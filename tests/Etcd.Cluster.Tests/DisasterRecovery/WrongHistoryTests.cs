@@ -137,10 +137,7 @@ public sealed class WrongHistoryTests : IAsyncLifetime
         await RequireAlertAsync(2, "diverged");
         Assert.Equal((writesOfOthers, 0), (await _cluster.CountAsync(0, "other"), await _cluster.CountAsync(1, "late")));
 
-        // It remembers while the others are down.
         await _cluster.KillAsync(Deployment.All);
-        await _cluster.Launch(2).WaitForLineAsync(Withdrawn, Cancel);
-        await _cluster.KillAsync(2);
         _cluster.Launch(2, Force);
         await _cluster.UntilReadyAsync(2);
         Assert.Equal((10, 0), (await _cluster.CountAsync(2, "late"), await _cluster.CountAsync(2, "other")));

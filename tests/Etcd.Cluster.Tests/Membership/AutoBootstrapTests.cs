@@ -84,7 +84,8 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
     [Trait("Category", "Slow")]
     public async Task The_only_listed_member_finds_the_later_ones_after_losing_its_volume()
     {
-        await DeployAsync(listed: 1, 0, 1, 2);
+        await DeployAsync(listed: 1, 0);
+        await DeployAsync(listed: 3, 1, 2);
         await CtlAsync(0, "put k v");
         await StopAsync(0);
         Directory.Delete(_folder.File("m0"), recursive: true);

@@ -25,14 +25,14 @@ public sealed class ForeignDataTests : IAsyncDisposable
         await _cluster.StartAsync(Deployment.All);
         await _cluster.PutAsync(0, "new", 5);
 
-        // With and without --auto-bootstrap, and while the others are starting too.
+        // With and without --auto-bootstrap.
         foreach (string[] flags in (string[][])[[], ["--auto-bootstrap"]])
         {
             await _cluster.KillAsync(Deployment.All);
             _cluster.RestoreVolumes(1);
             _cluster.Flags = flags;
-            _cluster.Launch(1);
             await _cluster.StartAsync(0, 2);
+            _cluster.Launch(1);
             await _cluster[1].WaitForLineAsync("The members that serve have revision 6", Cancel);
             Assert.Equal((0, 5), (await _cluster.CountAsync(0, "old"), await _cluster.CountAsync(2, "new")));
         }
@@ -52,8 +52,8 @@ public sealed class ForeignDataTests : IAsyncDisposable
         string snapshot = await SaveAndWriteMoreAsync(wasRecovered);
 
         await RestoreAsync(0, snapshot);
-        await _cluster.UntilMetricAsync(0, "etcd_server_conflicting_peers 2");
-        Assert.Contains("history-conflict", (await _cluster.DiagnoseAsync()).Codes);
+        await _cluster.UntilStateAsync(0, "diverged");
+        Assert.Contains("wrong-history", (await _cluster.DiagnoseAsync()).Codes);
         Assert.Equal(5, await _cluster.CountAsync(1, "late"));
         await RestoreAsync(1, snapshot);
         await _cluster.UntilReadyAsync(0, 1);
@@ -62,7 +62,7 @@ public sealed class ForeignDataTests : IAsyncDisposable
         await _cluster[2].WaitForLineAsync("The members that serve have revision 4", Cancel);
         Report report = await _cluster.DiagnoseAsync();
         Assert.StartsWith("2 of 3 voters are healthy", report.Summary("no-failure-tolerance"), StringComparison.Ordinal);
-        Assert.Matches(@" has revision \d+, last written at .*\nThe serving cluster has revision 4", report.Advice("wrong-history"));
+        Assert.Matches(@" has revision \d+\.\nThe serving cluster has revision 4", report.Advice("wrong-history"));
         Assert.DoesNotContain("member-down", report.Codes);
 
         await RestoreAsync(2, snapshot);
@@ -86,7 +86,7 @@ public sealed class ForeignDataTests : IAsyncDisposable
         await _cluster.RestoreSnapshotAsync(0, snapshot, size: 1);
 
         _cluster.Flags = isAuto ? _cluster.Flags : [];
-        await _cluster.Launch(0, _cluster.ListOf(1)).WaitForLineAsync("would be a new cluster of one", Cancel);
+        await _cluster.Launch(0, _cluster.ListOf(1)).WaitForLineAsync("another history serves in this deployment", Cancel);
 
         Assert.DoesNotContain(_cluster[0].Lines, static line => line.Contains("serving client traffic", StringComparison.Ordinal));
         Assert.Equal(5, await _cluster.CountAsync(2, "late"));

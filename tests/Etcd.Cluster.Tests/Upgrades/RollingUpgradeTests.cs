@@ -69,7 +69,6 @@ public sealed class RollingUpgradeTests(ReleasedServer release) : IClassFixture<
     {
         _cluster.Flags = ["--auto-bootstrap", $"--archive={Archive}", $"--snapshot-count={EntriesPerCheckpoint}", "--snapshot-catchup-entries=20"];
         _cluster.Variables["ETCD_INITIAL_ROOT_PASSWORD"] = Password;
-        _cluster.Variables["ETCD_AUTO_RESTORE"] = "true";
         _cluster.Variables["ETCD_QUOTA_RESERVE_PERCENT"] = "10";
         _cluster.Variables["ETCD_QUOTA_AUTO_DISARM"] = "true";
         _cluster.Variables["ETCD_USER_LIMITS"] = "app:watches=100";

@@ -37,7 +37,7 @@ public sealed class ArchiveInteropTests
         foreach (ServerProgram program in new[] { ServerProgram.Ours, ServerProgram.Real })
         {
             await using var restored = ServerProcess.Create(program);
-            await UtlAsync("archive", "restore", Place, "--s3-endpoint", endpoint, "--data-dir", restored.DataFolder);
+            await UtlAsync("archive", "restore", Place, "--s3-endpoint", endpoint, "--data-dir", restored.DataFolder, "--bump-revision=0");
             await restored.StartAsync(Token);
             Assert.Equal(lived.Lines, (await StateDescription.OfAsync(restored.ClientUrl, Token)).Lines);
         }

@@ -46,7 +46,7 @@ public sealed partial class AlertTests
             await maintenance.AlarmAsync(raise, cancellationToken: TestContext.Current.CancellationToken);
         }
 
-        host.Member.Api.Metrics.Origin = static () => (StartRecords.ArchiveConflict, 1);
+        host.Member.Api.Metrics.ArchiveConflict = static () => 1;
         string pages = new MetricsPage(host.Member.Api).Write() + string.Concat(
             Enum.GetValues<MemberState>().Select(static state => MetricsPage.WriteIdle(state)));
         string[] selected =

@@ -12,6 +12,8 @@ public sealed class ArchivePointTests
 {
     private readonly SharedDisk _archive = new();
 
+    private string FirstTimeline => _archive.Reader().List()[^1].Name.ToString();
+
     [Theory]
     [InlineData(2, true)]
     [InlineData(2, false)]
@@ -80,8 +82,8 @@ public sealed class ArchivePointTests
         Assert.StartsWith($"the archive does not have {away}", _archive.Refusal(away), StringComparison.Ordinal);
 
         TestCluster empty = _archive.Start();
-        Assert.Equal(last, _archive.RevisionAt(quiet));
-        Assert.Equal(last, _archive.RevisionAt(quiet with { Lineage = empty[1].Member.ArchiveWriter!.Lineage }));
+        Assert.Equal(last, _archive.RevisionAt(quiet with { Timeline = FirstTimeline }));
+        Assert.Contains(FirstTimeline, _archive.Refusal(quiet with { Lineage = empty[1].Member.ArchiveWriter!.Lineage }), StringComparison.Ordinal);
         Assert.Contains("is ambiguous", _archive.Refusal(ArchivePoint.End), StringComparison.Ordinal);
         Assert.EndsWith("is in the future", _archive.Refusal(ArchivePoint.At(_archive.Clock.GetUtcNow().AddHours(23))), StringComparison.Ordinal);
     }
@@ -175,8 +177,23 @@ public sealed class ArchivePointTests
         _archive.Start();
         _archive.Clock.Advance(TimeSpan.FromMinutes(5));
 
-        Assert.Equal(last, _archive.RevisionAt(quiet));
+        Assert.Equal(last, _archive.RevisionAt(quiet with { Timeline = FirstTimeline }));
         Assert.Contains("is ambiguous", _archive.Refusal(_archive.Now), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(100, 50, 1_000_000_103, 1_000_000_050, 1)]
+    [InlineData(100, 50, 2_000_000_103, 2_000_000_050, 1)]
+    [InlineData(101, 51, 1_000_000_103, 1_000_000_050, 2)]
+    [InlineData(110, 50, 1_000_000_103, 1_000_000_050, 2)]
+    [InlineData(110, 60, 103, 50, 2)]
+    [InlineData(100, 50, 9000, 7000, 1)]
+    public void A_lineage_of_an_earlier_release_has_two_ends_if_it_went_on_after_a_recovery(long index, long revision, long nextIndex, long nextRevision, int ends)
+    {
+        static Timeline At(long index, long revision) => new(new(DateTimeOffset.FromUnixTimeSeconds(index), 1, new(1)), [new(new((ulong)index), revision, 1, new(1))], []);
+        Timeline left = At(index, revision);
+
+        Assert.Equal(ends, Branches.OpenEnds([new Lineage(left.Name, [left, At(nextIndex, nextRevision)])]).Length);
     }
 
     [Fact]
@@ -206,9 +223,7 @@ public sealed class ArchivePointTests
         cluster[1].Stop();
         cluster[1].Disk = original;
         cluster[1].Boot(forced: true);
-
-        // It first watches for 8 s that the copy has stopped.
-        cluster.Wait(12);
+        cluster.Wait(4);
 
         _archive.Refusal(drill with { Lineage = cluster[1].Member.ArchiveWriter!.Lineage });
     }

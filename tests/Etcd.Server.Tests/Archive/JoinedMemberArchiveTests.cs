@@ -49,7 +49,7 @@ public sealed class JoinedMemberArchiveTests
     }
 
     [Fact]
-    public void A_member_that_joins_right_after_a_forced_start_continues_the_lineage()
+    public void A_member_that_joins_right_after_a_forced_start_continues_its_branch()
     {
         TestCluster cluster = StartWithShortLog();
         cluster[1].Stop();
@@ -59,8 +59,8 @@ public sealed class JoinedMemberArchiveTests
         cluster.Wait(15);
         long last = cluster.WriteAndWait();
 
-        Assert.Single(_archive.Reader().Lineages());
-        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.End));
+        Assert.Equal(2, _archive.Reader().Lineages().Count);
+        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.End with { Lineage = cluster[1].Member.ArchiveWriter!.Lineage }));
     }
 
     [Fact]
@@ -87,8 +87,9 @@ public sealed class JoinedMemberArchiveTests
             copy.Tick();
         }
 
-        Assert.Single(_archive.Reader().List());
-        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.End));
+        Assert.Single(_archive.Reader().Lineages()[0].Timelines);
+        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.End with { Lineage = original[1].Member.ArchiveWriter!.Lineage }));
+        Assert.NotNull(original[1].Member.Api.Metrics.ArchiveConflict());
     }
 
     private static TestMember Join(TestCluster cluster)

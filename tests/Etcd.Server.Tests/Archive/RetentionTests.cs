@@ -58,7 +58,7 @@ public sealed class RetentionTests
         TestCluster empty = _archive.Start(pace: TwoDays);
         empty.Idle(hours: 47);
         Assert.Empty(backup.Except(_archive.Objects()));
-        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.AtRevision(last)));
+        Assert.Equal(last, _archive.RevisionAt(ArchivePoint.AtRevision(last) with { Timeline = _archive.Reader().List()[^1].Name.ToString() }));
         Assert.Equal(0, empty[1].Told(Deleting));
 
         empty.Idle(hours: 3);

@@ -48,8 +48,7 @@ public sealed class AutoBootstrapTests : IAsyncDisposable
         MemberId lost = _cluster["m1"].Member.MemberId;
         await _cluster.LoseAsync("m1");
 
-        // m4 is in its own list, and m5 is not.
-        _listed = 4;
+        _listed = 5;
         await StartAsync("m1", "m4", "m5");
 
         Assert.Equal([lost], _cluster["m5"].Member.Cluster.Current.Removed);

@@ -26,17 +26,29 @@ internal sealed class OverlookArchiveWriter : BystanderMutation
     public override bool Lists(HostProcess reader, string name)
     {
         _firstListed.TryAdd(reader, _writes);
-        return !reader.IsOfSecond || _written[name].Writer.IsOfSecond || _written[name].At <= _firstListed[reader];
+        return !reader.IsOfSecond || !_written.TryGetValue(name, out (HostProcess Writer, long At) write) || write.Writer.IsOfSecond || write.At <= _firstListed[reader];
     }
 }
 
-/// <summary>A member withdraws because of any recovery in its archive, also a drill's.</summary>
+/// <summary>The members, or else <c>recover</c>, see only the timelines of their own deployment.</summary>
+internal sealed class OverlookBranches(bool inRecover) : BystanderMutation
+{
+    private readonly Dictionary<string, bool> _isOfSecond = [];
+
+    public override void OnArchived(HostProcess writer, string name) => _isOfSecond.TryAdd(name.Split('/')[2], writer.IsOfSecond);
+
+    public override bool Lists(HostProcess reader, string name) =>
+        (reader.Host.Name == "recover" || reader.Status.Order is not null) != inRecover || _isOfSecond[name.Split('/')[2]] == reader.IsOfSecond;
+}
+
+/// <summary>A serving member yields to a peer that holds a recovery of its history, also a drill's.</summary>
 internal sealed class YieldToDrill : BystanderMutation
 {
-    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) =>
-        lifecycleFacts is ArchiveFacts archive && archive.Surplus.Evidence.Contains("was recovered", StringComparison.Ordinal)
-            ? Removed
-            : base.Decide(flags, lifecycleFacts);
+    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => base.Decide(
+        flags,
+        lifecycleFacts is OpenedDataFacts open
+            ? open with { HasServed = false, HasLeader = false, Peers = [.. open.Peers.Where(s => s.Report?.Epoch() != open.Own.Epoch())] }
+            : lifecycleFacts);
 }
 
 /// <summary>A member withdraws before any peer with a later epoch that has removed its ID, also one of an earlier installation.</summary>
@@ -46,16 +58,6 @@ internal sealed class YieldToUnrelatedPeer : BystanderMutation
         lifecycleFacts is OpenedDataFacts { Own: var own } open && open.Peers.Any(s => s.Report is { } peer && peer.Epoch() > own.Epoch() && peer.HasRemoved(own.Member))
             ? Removed
             : base.Decide(flags, lifecycleFacts);
-}
-
-/// <summary>A member takes a recovered copy with its own addresses for its successor, although it has served beside that.</summary>
-internal sealed class IgnoreContacts : BystanderMutation
-{
-    public override LifecycleDecision Decide(ServerOptions flags, LifecycleFacts lifecycleFacts) => base.Decide(
-        flags,
-        lifecycleFacts is OpenedDataFacts open
-            ? open with { Peers = [.. open.Peers.Select(static s => s with { Report = s.Report is { } r ? r with { Since = long.MaxValue } : null })] }
-            : lifecycleFacts);
 }
 
 /// <summary>A restored member is replaced because the cluster at its peers' URLs has once removed its ID.</summary>

@@ -30,7 +30,7 @@ internal static class AllMutations
         ["depose-alone"] = static () => new DeposeAlone(),
         ["keep-leading"] = static () => new KeepLeading(),
         ["trim-during-snapshot"] = static () => new TrimDuringSnapshot(),
-        ["forget-proof"] = static () => new ForgetProof(HistoryFault.Diverged),
+        ["forget-proof"] = static () => new ForgetProof(HistoryFault.RolledBack),
         ["forget-removal"] = static () => new ForgetProof(HistoryFault.Removed),
         ["ignore-strangers"] = static () => new IgnoreUnknownPeers(),
         ["time-as-proof"] = static () => new TimeAsProof(),
@@ -42,7 +42,8 @@ internal static class AllMutations
         ["overlook-archive-writer"] = static () => new OverlookArchiveWriter(),
         ["yield-to-drill"] = static () => new YieldToDrill(),
         ["yield-to-stranger"] = static () => new YieldToUnrelatedPeer(),
-        ["ignore-contacts"] = static () => new IgnoreContacts(),
+        ["serve-without-alert"] = static () => new OverlookBranches(inRecover: false),
+        ["restore-without-asking"] = static () => new OverlookBranches(inRecover: true),
         ["replace-restored"] = static () => new ReplaceRestored(),
     };
 }

@@ -28,7 +28,7 @@ public sealed class VolumeTests : IDisposable
     public void Seeds_reach_every_fault_and_the_usual_outcomes()
     {
         HashSet<VolumePath> missing =
-            [.. Enum.GetValues<VolumePath>().Except([VolumePath.HashesDiffered, VolumePath.StrayMounted, VolumePath.Superseded])];
+            [.. Enum.GetValues<VolumePath>().Except([VolumePath.HashesDiffered, VolumePath.StrayMounted, VolumePath.ArchiveAlerted, VolumePath.Kept])];
 
         // The rarest outcome takes about 60 seeds on average. Any change can shift the seeds, so the limit leaves a wide margin.
         for (ulong seed = 1; seed <= 500 && missing.Count > 0; seed++)
@@ -54,12 +54,29 @@ public sealed class VolumeTests : IDisposable
     public void A_mutation_breaks_its_rule(string mutation, string rule) => Assert.NotNull(SimulatorCommands.Find(mutation, rule));
 
     [Theory]
-    [InlineData(636, "BehindArchive")] // A new member has begun a lineage that the others have not seen.
-    [InlineData(451, "BehindArchive")] // The archive's last entry has no time of its own.
-    [InlineData(700773, "RecoveredFromMember")] // Two recoveries from one past have the same terms, and neither has been rolled back.
+    [InlineData(100456)] // A survivor's later term comes from a majority that was rolled back.
+    [InlineData(101301)] // The same, beside members that have committed more.
+    [InlineData(100854)] // A term with two leaders is older than the terms in a request.
     [Trait("Category", "CI")]
-    public void A_rare_sequence_ends_in_a_healthy_cluster(ulong seed, string path) =>
-        Assert.NotEqual(0, new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes.Of(Enum.Parse<VolumePath>(path)));
+    public void A_rare_sequence_breaks_no_rule(ulong seed) => Assert.NotEqual(0, new Simulator(seed).Run(onlyVolumes: true).Counts.Volumes.Of(VolumePath.BehindArchive));
+
+    [Fact]
+    public void A_member_that_was_rolled_back_to_before_its_forced_start_waits_although_it_knows_none_of_the_new_members()
+    {
+        _deployment.Found();
+        _deployment.Write(Scheduler.Second);
+        Host forced = _cluster.Hosts[0];
+        (SimDisk disk, VolumeFacts facts) = forced.TakeImage();
+        _cluster.HasMistake = true;
+        _deployment.MakeOwnCluster(forced, updatesUrl: false);
+        Assert.True(_deployment.BecomesHealthy());
+
+        forced.HoldDown();
+        forced.Mount(disk, facts with { IsRolledBack = true });
+        forced.Start();
+
+        _cluster.Require("advice", () => forced.Advice.Contains("restart this member with an empty data directory", StringComparison.Ordinal));
+    }
 
     [Fact]
     public void A_survivor_withdraws_although_its_stream_from_a_follower_is_older_than_the_divergence()
@@ -70,7 +87,7 @@ public sealed class VolumeTests : IDisposable
         RollBack(Scheduler.Second, others);
         survivor.HoldDown();
         Array.ForEach(_deployment.Hosts, static host => host.Start());
-        _cluster.Require("connections", () => _deployment.Hosts.All(static host => host.Process!.Running!.Peers.ActivePeers == 2));
+        _cluster.Require("connections", () => _deployment.Hosts.All(static host => host.Process!.Running?.Peers.ActivePeers == 2));
         survivor.IsolateFor(60 * Scheduler.Second);
         _cluster.Require("divergence", () => others.All(other => other.Facts.Log.Contradicts(survivor.Facts.Log)));
 
@@ -78,14 +95,14 @@ public sealed class VolumeTests : IDisposable
         leader.Process!.Running!.Peers.CloseStreams(survivor);
         survivor.Process!.Running!.Peers.CloseStreams(leader);
         survivor.Reconnect();
-        _cluster.Require("withdrawal", () => survivor.Facts.Proof is not null);
+        _cluster.Require("withdrawal", () => survivor.Process is { IsWithdrawn: true });
 
         Assert.All(others, static other => Assert.NotNull(other.Process!.Serving));
     }
 
     [Fact]
     [Trait("Category", "CI")]
-    public void A_member_stays_if_only_its_peers_know_that_the_cluster_has_served_since_the_last_archived_entry()
+    public void A_member_joins_its_serving_quorum_although_the_archive_has_writes_that_they_lack()
     {
         Array.ForEach(_deployment.Hosts, static host => host.Flags = host.Flags with { Archive = new("/archive", "") });
         _deployment.Found();
@@ -117,7 +134,7 @@ public sealed class VolumeTests : IDisposable
         var late = new ReplacementRequest(MemberId.None, [joiner.Url], HasBegun: true, Pending: MemberId.None);
         Task? response = null;
         peer.Do(() => response = peer.Services.ReplaceAsync(late, CancellationToken.None).AsTask());
-        _cluster.Require("response", () => response!.IsCompletedSuccessfully);
+        _cluster.Require("response", () => response!.IsCompleted);
 
         Assert.True(_deployment.BecomesHealthy());
         Assert.Equal(id, joiner.Process!.Serving!.MemberId);

@@ -12,26 +12,28 @@ namespace Etcd.Simulation.Volumes;
 
 /// <summary>
 /// Runs a healthy cluster beside a second deployment, on which an operator does anything, and whose volumes turn up on a minority of the first
-/// cluster's machines. The first must keep its quorum and its writes, and none of its members may withdraw.
+/// cluster's machines. The first must keep its writes, and its quorum while that runs. After a restart it may wait, until its operator has
+/// followed the advice.
 /// </summary>
 internal sealed class BystanderPhase
 {
-    /// <summary>After this time, a member's record that it has served survives a power failure.</summary>
-    private const long ContactsDurable = 12 * Scheduler.Second;
+    private const long Minute = 60 * Scheduler.Second;
 
     private readonly SimRandom _random;
     private readonly VolumeCluster _first;
     private readonly VolumeCluster _second;
     private readonly VolumePhase _healthy;
     private readonly VolumePhase _other;
-    private readonly SharedArchiveChecker _archive;
 
     public BystanderPhase(VolumeCluster first)
     {
         (_first, _random) = (first, first.Random);
-        _second = new VolumeCluster(first, sharesNetwork: _random.Chance(0.4), sharesArchive: _random.Chance(0.75));
+        _second = new VolumeCluster(first, sharesNetwork: _random.Chance(0.4), sharesArchive: _random.Chance(0.65))
+        {
+            ClockOffset = _random.Pick<long>([0, 0, 5, -5, 1440]) * Minute,
+        };
         (_healthy, _other) = (new VolumePhase(first), new VolumePhase(_second));
-        _archive = new SharedArchiveChecker(first, _second);
+        _ = new SharedArchiveChecker(first, _second);
     }
 
     private Host[] Hosts => _healthy.Deployment.Hosts;
@@ -44,10 +46,6 @@ internal sealed class BystanderPhase
         try
         {
             RunSteps();
-        }
-        catch (SimulationFailure) when (_archive.IsSuperseded)
-        {
-            _first.Count(VolumePath.Superseded);
         }
         finally
         {
@@ -62,25 +60,93 @@ internal sealed class BystanderPhase
         if (origin == InstallEarlier)
             OnSecond(origin);
 
-        Found();
+        // An earlier installation has left its archive.
+        _healthy.Deployment.StartEmpty(Found);
+        _first.MayWait = true;
         if (origin != InstallEarlier)
             OnSecond(origin);
 
-        Action[] steps = [Act, Act, FollowAdvice, FollowAdvice, ActDuringOutage, ActWithoutArchive, MountStray, MountStray, RestartAll, Restart];
+        Action[] steps = [Act, Act, FollowAdvice, FollowAdvice, ActDuringOutage, ActDuringFreeze, ActWithoutArchive, CopyArchive, LeaveRunning, MountStray, MountStray, RestartAll, Restart];
         for (int left = _random.Next(3, 8); left > 0; left--)
         {
+            Settle();
             Action step = _random.Pick(steps);
             _first.Trace.Say("operator", step.Method.Name);
             step();
+            if (step != ActDuringOutage && step != MountStray && step != RestartAll && step != Restart)
+                RequireQuorum();
+
             _healthy.Churn(upToMs: 4000);
-            RequireQuorum();
         }
 
         RestartAll();
-        RequireQuorum();
+        Settle();
         _first.MayHaveRivals = true;
         new RepairOperator(_first, _healthy.Deployment).Run();
         _healthy.Deployment.RequireAllWrites();
+        LoseAll();
+    }
+
+    /// <summary>Ends a wait as the members advise: removes stray volumes, and chooses this cluster's data over the archive's other writes.</summary>
+    private void Settle()
+    {
+        _first.Calm();
+        if (HasQuorum())
+            return;
+
+        _first.Trace.Say("operator", $"settles: {_first.Describe()}");
+        if (!Hosts.Any(static host => host.Process is { IsWithdrawn: true } && !host.Facts.IsStray))
+            RequireQuorum();
+
+        // They stay away until the others serve, and then return empty.
+        Host[] strays = Array.FindAll(Hosts, static host => host.Facts.IsStray);
+        Array.ForEach(strays, static host => host.HoldDown());
+        if (strays.Length == 0 || !HasQuorum())
+            SettleArchive(strays);
+
+        Array.ForEach(strays, host => host.Mount(new SimDisk(new SimDiskOptions { Random = _random }), new VolumeFacts()));
+        _first.MayHaveRivals = true;
+        new RepairOperator(_first, _healthy.Deployment).Run();
+        _first.HasMistake = false;
+    }
+
+    private void SettleArchive(Host[] gone)
+    {
+        if (Hosts.Except(gone).Select(static host => host.Process?.Status.WithdrawnData?.Lineage).FirstOrDefault(static lineage => lineage is not null) is not { } own)
+        {
+            RequireQuorum();
+            return;
+        }
+
+        Array.ForEach(Others, static host => host.HoldDown());
+        _healthy.Deployment.Keep(own);
+        if (HasQuorum())
+            return;
+
+        // A copy has continued this cluster's own lineage. That takes a recovery, which is no mistake here: it must lose nothing.
+        _first.HasMistake = true;
+        Host newest = Hosts.Except(gone).MaxBy(static host => host.Facts.Log.Last)!;
+        if (_first.Flags.AutoBootstrap)
+            _healthy.Deployment.Recover(new RecoverOptions { Keep = newest.Name, Gone = [.. gone.Select(static host => host.Name)] });
+        else
+            _healthy.Deployment.MakeOwnCluster(newest, updatesUrl: false);
+    }
+
+    /// <summary>The recovery must have every archived write, or ask.</summary>
+    private void LoseAll()
+    {
+        if (!_first.Flags.AutoBootstrap || _first.Flags.Archive.Name.Length == 0)
+            return;
+
+        _first.Trace.Say("operator", "loses all volumes");
+        _first.HasMistake = true;
+        Array.ForEach([.. Hosts, .. Others], static host => host.HoldDown());
+        Array.ForEach(Hosts, static host => host.Wipe());
+        _first.RunFor(10 * Scheduler.Second);
+        if (Hosts.Any(static host => host.Process?.Running is not null))
+            throw new SimulationFailure("restore", $"empty members have started beside their archive: {_first.Describe()}");
+
+        new RepairOperator(_first, _healthy.Deployment).Run();
     }
 
     /// <summary>A cluster that has been recovered knows the founders' IDs as removed.</summary>
@@ -108,7 +174,6 @@ internal sealed class BystanderPhase
         Array.ForEach(gone, static host => host.Wipe());
     }
 
-    /// <summary>The copies first start while the originals run. Nothing tells a copy from a moved member whose old process has ended.</summary>
     private void CopyVolumes()
     {
         foreach ((Host original, Host copy) in Hosts.Zip(Others))
@@ -119,7 +184,6 @@ internal sealed class BystanderPhase
 
         _healthy.Deployment.Write(_random.Chance(0.3) ? 0 : 3 * Scheduler.Second);
         Array.ForEach(Others, static host => host.Start());
-        _healthy.Deployment.Write(15 * Scheduler.Second);
     }
 
     private void RestoreSnapshot()
@@ -146,9 +210,14 @@ internal sealed class BystanderPhase
         Array.ForEach(Others, static host => host.Start());
     }
 
-    private void Install() => Array.ForEach(Others, static host => host.Start());
+    private void Install()
+    {
+        if (_random.Chance(0.5))
+            _other.Deployment.StartEmpty(_other.Deployment.Found);
+        else
+            Array.ForEach(Others, static host => host.Start());
+    }
 
-    /// <summary>Its archive is deleted with it. Otherwise the first cluster would restore that, or wait.</summary>
     private void InstallEarlier()
     {
         _other.Deployment.Found();
@@ -161,7 +230,6 @@ internal sealed class BystanderPhase
 
         _other.BackUp();
         Array.ForEach(Others, static host => host.HoldDown());
-        _first.Archive.Clear();
     }
 
     private void Act() => OnSecond(_other.Act);
@@ -184,15 +252,60 @@ internal sealed class BystanderPhase
         Array.ForEach(Hosts, static host => host.Start());
     }
 
+    private void ActDuringFreeze()
+    {
+        Array.ForEach(Hosts, static host => host.Freeze());
+        _random.Pick<Action>([Act, FollowAdvice, RestoreSecond])();
+        Array.ForEach(Hosts, static host => host.Thaw());
+        LeaveRunning();
+    }
+
     private void ActWithoutArchive()
     {
         _first.ReachesArchive = false;
-        FollowAdvice();
+        _random.Pick<Action>([FollowAdvice, RestoreSecond])();
         _first.ReachesArchive = true;
-        _healthy.Deployment.Write(ContactsDurable);
+        LeaveRunning();
     }
 
-    /// <summary>The member at that machine has all writes, and has run for a while since the volume was made.</summary>
+    /// <summary>The second site gets a one-way copy of the archive, and may restore it.</summary>
+    private void CopyArchive()
+    {
+        foreach ((string name, byte[] content) in _first.Archive.Where(static item => item.Key.StartsWith("/archive/", StringComparison.Ordinal)).ToArray())
+            _first.Archive[_second.Flags.Archive.Name + name["/archive".Length..]] = content;
+
+        RestoreSecond();
+    }
+
+    private void RestoreSecond() => OnSecond(() =>
+    {
+        Array.ForEach(Others, static host => host.HoldDown());
+        Array.ForEach(Others, static host => host.Wipe());
+        new RepairOperator(_second, _other.Deployment).Run();
+        _other.Deployment.Write(2 * Scheduler.Second);
+    });
+
+    /// <summary>If clients can write to both deployments for a minute, and these share an archive, one of them must have alerted.</summary>
+    private void LeaveRunning()
+    {
+        _second.Calm();
+        RequireQuorum();
+        if (_first.Flags.Archive.Name.Length == 0 || _second.Flags.Archive != _first.Flags.Archive)
+            return;
+
+        for (long began = _first.Scheduler.Now; _other.Deployment.Ready().Length > 0 && _healthy.Deployment.Ready().Length > 0; _first.RunFor(2 * Scheduler.Second))
+        {
+            if (Hosts.Concat(Others).Any(static host => host.Process?.Serving?.ArchiveWriter?.Status.ConflictSeenAt is not null))
+            {
+                _first.Count(VolumePath.ArchiveAlerted);
+                return;
+            }
+
+            if (_first.Scheduler.Now - began > Minute)
+                throw new SimulationFailure("alert", $"both deployments have served for a minute with one archive: {_first.Describe()}; {_second.Describe()}");
+        }
+    }
+
     private void MountStray()
     {
         if (_random.Chance(0.5))
@@ -202,8 +315,6 @@ internal sealed class BystanderPhase
         if (!_other.Images.Any() || sound.Length <= (Hosts.Length / 2) + 1)
             return;
 
-        _first.Calm();
-        _healthy.Deployment.Write(ContactsDurable);
         if (!_first.RunUntil(() => _healthy.Deployment.Ready().Intersect(sound).Count() == sound.Length, RepairOperator.ProofTime))
             throw new SimulationFailure("quorum", $"a member no longer acknowledges writes: {_first.Describe()}");
 
@@ -217,6 +328,8 @@ internal sealed class BystanderPhase
         host.Mount(disk.Image(CrashKind.EverythingUnsynced), facts with { IsStray = true });
         Array.ForEach(stopped, static host => host.Start());
         _first.Count(VolumePath.StrayMounted);
+        if (stopped.Length == 1)
+            RequireQuorum();
     }
 
     private void RestartAll() => Array.ForEach(Hosts, host => (_random.Chance(0.5) ? host.Crash : (Action)host.Restart)());
@@ -227,10 +340,12 @@ internal sealed class BystanderPhase
         _random.Pick(Hosts).TakeLead();
     }
 
+    private bool HasQuorum() => _first.RunUntil(() => _healthy.Deployment.Ready().Count(static host => !host.Facts.IsStray) > Hosts.Length / 2, Minute / 2);
+
     private void RequireQuorum()
     {
         _first.Calm();
-        if (!_first.RunUntil(() => _healthy.Deployment.Ready().Count(static host => !host.Facts.IsStray) > Hosts.Length / 2))
+        if (!HasQuorum())
             throw new SimulationFailure("quorum", $"the first cluster has none: {_first.Describe()}");
     }
 

@@ -1,9 +1,11 @@
 using System.Text;
 using Etcd.Protocol.Etcdserverpb;
 using Etcd.Server;
+using Etcd.Server.Archive.Reading;
 using Etcd.Server.Commands;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.DisasterRecovery;
+using Etcd.Server.Primitives;
 using Etcd.Server.Storage;
 using Etcd.Simulation.Checkers;
 using Etcd.Simulation.Engine;
@@ -15,12 +17,47 @@ namespace Etcd.Simulation.Volumes;
 /// <summary>The machines that should be members, and the commands that an operator and a client have for them.</summary>
 internal sealed class Deployment(VolumeCluster cluster)
 {
-    private readonly List<Task> _writes = [];
+    private readonly List<(string Key, Task Response)> _writes = [];
+    private int _keys;
     private int _size = cluster.FirstSize;
 
     public Host[] Hosts => [.. cluster.Hosts.Take(_size)];
 
     public Host? Leader => cluster.Hosts.Find(static host => host.Process?.Serving is { } member && member.Leader == member.MemberId);
+
+    public static bool Has(ServerMember member, string key)
+    {
+        var found = new RangeResult();
+        member.Store.Range(new RangeQuery { Key = Encoding.UTF8.GetBytes(key) }, found);
+        return found.Kvs.Length > 0;
+    }
+
+    /// <summary>Starts the machines with --start-empty, which is removed afterwards.</summary>
+    public void StartEmpty(Action start)
+    {
+        Array.ForEach(Hosts, static host => host.Flags = host.Flags with { StartEmpty = true });
+        try
+        {
+            start();
+        }
+        finally
+        {
+            Array.ForEach(Hosts, static host => host.Flags = host.Flags with { StartEmpty = false });
+        }
+    }
+
+    /// <summary><c>etcdutl archive keep</c>, for a member's history.</summary>
+    public void Keep(string lineage)
+    {
+        var terminal = new HostProcess(cluster, new Host(cluster, "keep", VolumeCluster.UrlAt(200), Hosts[0].Flags));
+        var archive = new ArchiveReader(new SimArchive(cluster, terminal), terminal.Host.Disk, terminal.Dependencies.Clock, static work => work());
+        if (archive.Lineages().FirstOrDefault(l => l.Id.ToString() == lineage) is not { } own)
+            return;
+
+        cluster.Restores.OnChoice(RestoreChecker.ArchivedKeys(cluster), chosen: null);
+        archive.Keep(own.Current.Name.ToString());
+        cluster.Count(VolumePath.Kept);
+    }
 
     public void Found()
     {
@@ -62,11 +99,9 @@ internal sealed class Deployment(VolumeCluster cluster)
             return;
 
         cluster.Count(VolumePath.Faultless);
-        foreach ((int key, _) in _writes.Index().Where(static write => write.Item.IsCompletedSuccessfully))
+        foreach ((int key, _) in _writes.Index().Where(static write => write.Item.Response.IsCompletedSuccessfully))
         {
-            var found = new RangeResult();
-            Hosts[key % _size].Process!.Serving!.Store.Range(new RangeQuery { Key = Encoding.UTF8.GetBytes($"{key}") }, found);
-            if (found.Kvs.Length == 0)
+            if (!Has(Hosts[key % _size].Process!.Serving!, _writes[key].Key))
                 throw new SimulationFailure("lost write", $"{Hosts[key % _size].Name} lacks write {key}");
         }
     }
@@ -159,6 +194,8 @@ internal sealed class Deployment(VolumeCluster cluster)
     {
         var terminal = new Host(cluster, "recover", VolumeCluster.UrlAt(200), Hosts[0].Flags);
         using var output = new StringWriter();
+        HashSet<string> archived = RestoreChecker.ArchivedKeys(cluster);
+        MemberId[] before = [.. Hosts.Select(static host => host.Facts.Log.Recovery)];
         cluster.Hosts.Add(terminal);
         Task command = terminal.Run(dependencies => new RecoverCommand(options with { IsConfirmed = true }, dependencies, output).RunAsync());
         cluster.RunUntil(() => command.IsCompleted, interruptAfter);
@@ -166,6 +203,13 @@ internal sealed class Deployment(VolumeCluster cluster)
         terminal.Say($"prints:\n{output}{error?.Message}");
         terminal.HoldDown();
         cluster.Hosts.Remove(terminal);
+        ServerMember? recovered = Hosts.Where(host => host.Facts.Log.Recovery == host.Facts.Member && !before.Contains(host.Facts.Member))
+            .Select(static host => host.Process?.Serving).FirstOrDefault(static member => member is not null);
+        if (options is not { Timeline: "", KeepsArchive: false, ExcludesArchive: false } && output.ToString().Contains("Source:", StringComparison.Ordinal))
+            cluster.Restores.OnChoice(archived.Union(RestoreChecker.ArchivedKeys(cluster)), recovered);
+        else if (recovered is not null && command.IsCompletedSuccessfully)
+            cluster.Restores.OnRecovery(cluster, archived, recovered);
+
         return error is null or RecoveryException ? error?.Message ?? "" : throw new SimulationFailure("recover", error.Message, error);
     }
 
@@ -186,13 +230,14 @@ internal sealed class Deployment(VolumeCluster cluster)
 
     private Task? Put(Host host)
     {
-        var put = new PutRequest { Key = ByteString.CopyFromUtf8($"{_writes.Count}") };
+        string key = $"<{(cluster.IsSecond ? "second" : "first")}{_keys++}>";
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8(key) };
         Task? response = Send(host, member => member.Node.ProposeAsync(RaftCommand.Create(RaftCommandKind.Put, put.ToByteArray())));
 
         // A stray volume that is a quorum by itself acknowledges writes for its own cluster, not for this one.
         bool isOfAnother = host.Facts.IsStray && Hosts.Any(other => !other.Facts.IsStray && other.Facts.Log.Contradicts(host.Facts.Log));
         if (response is not null && !isOfAnother)
-            _writes.Add(response);
+            _writes.Add((key, response));
 
         return response;
     }

@@ -17,6 +17,7 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
     private static readonly CrashKind[] CrashKinds = [CrashKind.NothingUnsynced, CrashKind.EverythingUnsynced, CrashKind.Torn];
 
     private bool _isHeldDown;
+    private List<Action>? _frozenWork;
     private (long Since, long Until) _isolation;
 
     public string Name => name;
@@ -121,6 +122,27 @@ internal sealed class Host(VolumeCluster cluster, string name, string url, Serve
         Say("is isolated");
         long now = cluster.Scheduler.Now;
         _isolation = (IsIsolated ? _isolation.Since : now, Math.Max(_isolation.Until, now + duration));
+    }
+
+    /// <summary>Stops its process as SIGSTOP does, until <see cref="Thaw"/>.</summary>
+    public void Freeze()
+    {
+        _frozenWork = [];
+        IsolateFor(1000 * Scheduler.Second);
+    }
+
+    public void Thaw()
+    {
+        _frozenWork!.ForEach(work => cluster.Scheduler.After(0, work));
+        _frozenWork = null;
+        Reconnect();
+    }
+
+    /// <summary>Keeps work until the machine thaws; false if it is not frozen.</summary>
+    public bool Defers(Action work)
+    {
+        _frozenWork?.Add(work);
+        return _frozenWork is not null;
     }
 
     /// <summary>Streams survive a short partition, so nobody compares terms after it.</summary>

@@ -97,7 +97,7 @@ internal sealed class HostMember : IMemberHost, ICompletionScheduler
         if (failure is not WrongHistoryException verdict)
             return;
 
-        Checker.OnVerdict(verdict);
+        Checker.OnVerdict(verdict, Raft);
         if (!_cluster.IsCalm && _cluster.Random.Chance(0.2))
             Process.Host.CrashSoon(operations: 8);
     }

@@ -29,7 +29,9 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
     {
         (_cluster, Host) = (cluster, host);
         var calls = new HostCalls(cluster, this);
-        Dependencies = new LifecycleDependencies(host.Flags, host.Disk, calls, calls, new ProcessClock(this, new SimClock(cluster.Scheduler)), this)
+        var clock = new SimClock(cluster.Scheduler);
+        clock.JumpDate(cluster.ClockOffset);
+        Dependencies = new LifecycleDependencies(host.Flags, host.Disk, calls, calls, new ProcessClock(this, clock), this)
         {
             Rules = cluster.Mutation.Decide,
             NewName = () => $"{cluster.Random.NextBits():x}",
@@ -58,7 +60,7 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
     public bool IsListening { get; private set; }
 
     /// <summary>The member, if clients are let through to it.</summary>
-    public ServerMember? Serving => Running is { TakesClients: true, Member: { Serving.IsCompletedSuccessfully: true } member } ? member : null;
+    public ServerMember? Serving => Running is { TakesClients: true, Member: { Serving.IsCompletedSuccessfully: true, AwaitsArchive: false } member } ? member : null;
 
     public bool IsWithdrawn => Status.State is MemberState.Removed or MemberState.RolledBack or MemberState.Diverged;
 
@@ -89,7 +91,7 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
 
     public void Do(Action work)
     {
-        if (!IsAlive)
+        if (!IsAlive || Host.Defers(() => Do(work)))
             return;
 
         SynchronizationContext? outside = SynchronizationContext.Current;
@@ -172,7 +174,8 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
     {
         _cluster.Count(VolumePath.SetAside);
         VolumeFacts facts = Host.Facts;
-        bool isRedundant = !facts.IsRestored && _cluster.Hosts.Any(
+        // A recovery of the first cluster shows the operator a stray volume's data too.
+        bool isRedundant = _cluster.HasMistake || !facts.IsRestored && _cluster.Hosts.Any(
             other => !other.Facts.IsStray && other.Facts.Log.Last >= facts.Log.Last && !other.Facts.Log.Contradicts(facts.Log));
         if (facts.IsStray && !isRedundant)
             _cluster.Fail(new SimulationFailure("replaced", $"{Host.Name} has replaced data that no other member has, and that nobody gave up"));
@@ -189,12 +192,12 @@ internal sealed class HostProcess : IProcess, IMemberPorts, ILogger
 
         Host.Say($"is {_state = Status.State}");
         if (_state == MemberState.Recovering)
-            _cluster.Count(Status.Order!.IsAutomatic ? VolumePath.Restored : Status.Order.Timeline is null ? VolumePath.RecoveredFromMember : VolumePath.RecoveredFromArchive);
+            _cluster.Count(Status.Order!.Timeline is null ? VolumePath.RecoveredFromMember : VolumePath.RecoveredFromArchive);
 
-        if ((IsWithdrawn && !Host.Facts.IsCondemned) || (_state == MemberState.Recovering && !_cluster.HasMistake))
+        if ((IsWithdrawn && Host.Facts is { IsCondemned: false, HasWaited: false }) || (_state == MemberState.Recovering && !_cluster.HasMistake))
             Host.Fail("innocent", $"is {_state} without reason");
 
-        if (_state == MemberState.Waiting && Host.Facts is { Member.IsNone: false, IsCondemned: false })
+        if (_state == MemberState.Waiting && Host.Facts is { Member.IsNone: false, IsCondemned: false, HasWaited: false })
             Host.Fail(Host.Unreadable is null ? "innocent" : "unreadable", "takes itself for empty");
     }
 

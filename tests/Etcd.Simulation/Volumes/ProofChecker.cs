@@ -1,6 +1,7 @@
 using Etcd.Server.DataDirectory;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Etcd.Simulation.Checkers;
 
 namespace Etcd.Simulation.Volumes;
 
@@ -40,8 +41,8 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
         if (recovered.Forced is not null)
             cluster.Count(VolumePath.Forced);
 
-        // Both are documented ways to accept a loss.
-        if (recovered.Forced is not null || (host.Flags.Archive != cluster.Flags.Archive && Facts.Proof?.StartsWith("the archive", StringComparison.Ordinal) == true))
+        // This is the documented way to overrule a verdict.
+        if (recovered.Forced is not null)
             Facts = Facts with { Proof = null };
 
         // A power failure may have lost the latest commit index.
@@ -125,8 +126,15 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
     }
 
     /// <summary>The running member has stopped because of its data.</summary>
-    public void OnVerdict(WrongHistoryException verdict)
+    public void OnVerdict(WrongHistoryException verdict, IRaft raft)
     {
+        cluster.Count(Enum.Parse<VolumePath>($"{verdict.Fault}"));
+        if (verdict.Fault is HistoryFault.Rival or HistoryFault.BehindArchive)
+        {
+            OnWait(verdict.Message, raft);
+            return;
+        }
+
         bool hasReason = verdict.Fault switch
         {
             HistoryFault.RolledBack => Facts.IsRolledBack,
@@ -136,7 +144,6 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
         if (!hasReason)
             Fail("innocent", $"withdraws as {verdict.Fault} without reason: {verdict.Message}");
 
-        cluster.Count(Enum.Parse<VolumePath>($"{verdict.Fault}"));
         Facts = Facts with { IsCondemned = true };
         Prove(verdict.Message);
     }
@@ -164,6 +171,21 @@ internal sealed class ProofChecker(VolumeCluster cluster, Host host)
         }
 
         return false;
+    }
+
+    /// <summary>The member may wait only if its leader, which may be the member itself, serves no clients.</summary>
+    private void OnWait(string reason, IRaft raft)
+    {
+        if (cluster.Hosts.Find(other => other.Process?.Serving is { } member && member.MemberId == raft.Leader && other.Process.Running!.Raft.Role == RaftRole.Leader
+            && !other.Facts.Log.Contradicts(Facts.Log)) is { } leader)
+        {
+            cluster.FailRun(new SimulationFailure("serving", $"{host.Name} leaves the quorum with which {leader.Name} serves: {reason}"));
+        }
+
+        if (!cluster.HasMistake && !cluster.MayWait)
+            Fail("innocent", $"waits without reason: {reason}");
+
+        Facts = Facts with { HasWaited = true };
     }
 
     /// <summary>The leader has this term at an index. It has all committed entries, so a committed one with another term is proof.</summary>

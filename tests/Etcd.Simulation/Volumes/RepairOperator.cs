@@ -1,3 +1,4 @@
+using System.Globalization;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.DisasterRecovery;
@@ -95,6 +96,8 @@ internal sealed class RepairOperator(VolumeCluster cluster, Deployment deploymen
                 Array.ForEach([.. Hosts.Where(host => Says(error, host.Name)).Skip(1)], static host => host.HoldDown());
             else if (Says(error, "Choose one:"))
                 options = options with { Timeline = error.Split("--timeline ")[^1].Split(')')[0] };
+            else if (Says(error, "the last state before that is"))
+                options = options with { To = long.Parse(error.Split(' ')[^1], CultureInfo.InvariantCulture), KeepsArchive = true };
             else if (Says(error, "delete all volumes"))
                 Array.ForEach(Hosts, static host => host.Wipe());
             else if (Says(error, "Start at least one"))
@@ -127,6 +130,6 @@ internal sealed class RepairOperator(VolumeCluster cluster, Deployment deploymen
 
         // No data is left.
         Hosts[0].Flags = Hosts[0].Flags with { InitialCluster = cluster.ListOf(1), InitialClusterState = InitialClusterState.New };
-        Hosts[0].Wipe();
+        deployment.StartEmpty(Hosts[0].Wipe);
     }
 }

@@ -29,6 +29,7 @@ internal sealed class SimArchive(VolumeCluster cluster, HostProcess process) : I
     public void Write(string name, ReadOnlyMemory<byte> content)
     {
         Objects[_root + name] = content.ToArray();
+        process.Host.Say($"archives {name}");
         cluster.Mutation.OnArchived(process, _root + name);
         cluster.OnArchived?.Invoke(_root + name);
     }

@@ -21,7 +21,7 @@ internal sealed class VolumeCluster
 
     public VolumeCluster(SimRandom random, TextWriter? trace, VolumeMutation mutation, int? members = null)
     {
-        (_first, Scheduler, Archive, Random, Mutation) = (this, new(), [], random, mutation);
+        (_first, Scheduler, Archive, Random, Mutation, Restores) = (this, new(), [], random, mutation, new());
         Trace = new Trace(Scheduler, trace);
         FirstSize = members ?? random.Pick<int>(mutation is BystanderMutation ? [1, 3, 3, 3, 3, 5] : [1, 1, 3, 3, 3, 5]);
         bool isAuto = random.Chance(0.75), archives = members is null && random.Chance(mutation is BystanderMutation ? 0.75 : 0.5);
@@ -31,7 +31,6 @@ internal sealed class VolumeCluster
             InitialCluster = ListOf(FirstSize),
             AutoBootstrap = isAuto,
             Archive = new(archives ? "/archive" : "", ""),
-            AutoRestore = isAuto && archives && random.Chance(0.5),
             StrictReconfigCheck = false,
             PreVote = !random.Chance(0.15),
             SnapshotCount = random.Pick([5, 25, 10_000]),
@@ -41,14 +40,14 @@ internal sealed class VolumeCluster
         AddHosts();
     }
 
-    /// <summary>A second deployment with the first one's flags. No rule applies to it.</summary>
+    /// <summary>A second deployment with the first one's flags. Only the rules "serving" and "restore" apply to it.</summary>
     /// <param name="first">The first deployment.</param>
     /// <param name="sharesNetwork">Whether it has other addresses in the same network. If not, it has the same addresses in another one.</param>
     /// <param name="sharesArchive">Whether it keeps the value of --archive.</param>
     public VolumeCluster(VolumeCluster first, bool sharesNetwork, bool sharesArchive)
     {
         (_first, Scheduler, Archive, Random, Mutation) = (first, first.Scheduler, first.Archive, first.Random, first.Mutation);
-        (Trace, FirstSize, HasMistake) = (first.Trace, first.FirstSize, true);
+        (Trace, FirstSize, Restores, HasMistake) = (first.Trace, first.FirstSize, first.Restores, true);
         if (sharesNetwork)
             (_address, Neighbor, first.Neighbor) = (SecondAddress, first, this);
 
@@ -82,6 +81,11 @@ internal sealed class VolumeCluster
 
     public bool ReachesArchive { get; set; } = true;
 
+    public RestoreChecker Restores { get; }
+
+    /// <summary>How far the clocks of the processes that start from now on are ahead.</summary>
+    public long ClockOffset { get; set; }
+
     /// <summary>Called with the name of each object that its machines write.</summary>
     public Action<string>? OnArchived { get; set; }
 
@@ -99,7 +103,10 @@ internal sealed class VolumeCluster
     /// <summary>Whether the operator has lost, rolled back or overruled data.</summary>
     public bool HasMistake { get; set; }
 
-    /// <summary>Whether it may have two histories of which neither is the other's successor.</summary>
+    /// <summary>Whether a second deployment may give its members a reason to wait.</summary>
+    public bool MayWait { get; set; }
+
+    /// <summary>Whether it may have two histories that both have a quorum.</summary>
     public bool MayHaveRivals { get; set; }
 
     /// <summary>Whether nothing crashes, and no request is late.</summary>
@@ -120,6 +127,9 @@ internal sealed class VolumeCluster
 
     /// <summary>Ends the run after this event. A member would catch an exception, and take it for its own failure.</summary>
     public void Fail(SimulationFailure failure) => _failure ??= failure;
+
+    /// <summary>As <see cref="Fail"/>, for a rule that also applies to a second deployment.</summary>
+    public void FailRun(SimulationFailure failure) => _first.Fail(failure);
 
     public void Calm()
     {

@@ -23,6 +23,9 @@ internal sealed record VolumeFacts
     /// <summary>Whether a process has withdrawn from it with good reason.</summary>
     public bool IsCondemned { get; init; }
 
+    /// <summary>Whether a process has waited with it, with good reason.</summary>
+    public bool HasWaited { get; init; }
+
     /// <summary>The proof that every later process must act on; null for none.</summary>
     public string? Proof { get; init; }
 }

@@ -12,7 +12,10 @@ internal enum VolumePath
     RolledBack,
     Diverged,
     Removed,
+
+    // The reasons to wait.
     BehindArchive,
+    Rival,
 
     /// <summary>Two histories served side by side, and alerted.</summary>
     RivalsAlerted,
@@ -20,9 +23,11 @@ internal enum VolumePath
     /// <summary>A member set its data aside, to join with a new ID.</summary>
     SetAside,
     Forced,
-    Restored,
     RecoveredFromMember,
     RecoveredFromArchive,
+
+    /// <summary>A recovery needed no choice, and was compared with the archive's writes.</summary>
+    RecoveredUnasked,
 
     /// <summary>A peer got a request of a member's next process, while the stream of the last one was still arriving.</summary>
     LateStream,
@@ -39,6 +44,9 @@ internal enum VolumePath
     // Only beside a second deployment.
     StrayMounted,
 
-    /// <summary>The second deployment continued the first one's archive while that was wholly down. That ends the run.</summary>
-    Superseded,
+    /// <summary>Both deployments served for a minute with one archive, and alerted.</summary>
+    ArchiveAlerted,
+
+    /// <summary>An operator has settled the archive without a recovery.</summary>
+    Kept,
 }

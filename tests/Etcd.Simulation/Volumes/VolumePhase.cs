@@ -21,8 +21,6 @@ internal sealed class VolumePhase(VolumeCluster cluster)
     private readonly Deployment _deployment = new(cluster);
     private readonly List<Dictionary<Host, (SimDisk Disk, VolumeFacts Facts)>> _backups = [];
 
-    private int _mistakes;
-
     public Deployment Deployment => _deployment;
 
     /// <summary>Every image that the operator has taken.</summary>
@@ -74,10 +72,7 @@ internal sealed class VolumePhase(VolumeCluster cluster)
         Churn(upToMs: 2000);
         cluster.Trace.Say("operator", action.Method.Name);
 
-        // A single recovery or forced start of a sound cluster leaves no doubt as to which history is the later one.
-        if (Mistakes.Contains(action))
-            cluster.MayHaveRivals |= _mistakes++ > 0 || (action != Force && action != Recover);
-
+        cluster.MayHaveRivals |= Mistakes.Contains(action);
         action();
         Churn(upToMs: 5000);
     }

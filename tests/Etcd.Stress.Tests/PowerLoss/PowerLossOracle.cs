@@ -48,7 +48,7 @@ internal static class PowerLossOracle
         long revision = (await cluster.Deployment.StatusAsync(0)).Header.Revision;
         string archive = Path.Combine(cluster.Disks[LoopCluster.Archive].Root, "archive");
         using var folder = new TempFolder();
-        string[] restore = ["archive", "restore", archive, $"--to={revision}", $"--snapshot={folder.File("restored.db")}"];
+        string[] restore = ["archive", "restore", archive, $"--to={revision}", "--bump-revision=0", $"--snapshot={folder.File("restored.db")}"];
         CommandResult? result = null;
         await UntilAsync(
             async () => (result = await CtlProgram.Own.RunUtlAsync(restore, Cancel)).ExitCode == 0,

@@ -25,7 +25,7 @@ public sealed class ArchiveTests : IDisposable
     public void Dispose() => _temp.Dispose();
 
     [Fact]
-    public async Task A_restore_warns_of_fenced_writes_unless_the_revision_is_bumped_far_enough()
+    public async Task A_restore_warns_of_fenced_writes_only_if_the_revision_may_fall()
     {
         (long old, long last) = await WriteAsync("data", 20);
         string[] archive = ["archive", "restore", Archive, "--to", $"{old}"];
@@ -33,16 +33,12 @@ public sealed class ArchiveTests : IDisposable
         string[] advised = ["--bump-revision", "1000000000", "--mark-compacted"];
         await Utl.SucceedAsync([.. archive, "--snapshot", snapshot[^1]]);
 
-        foreach (string[] command in new[] { archive, snapshot })
-        {
-            Assert.Matches($"fenced write.*{string.Join(' ', advised)}", await StderrAsync(command));
-            Assert.DoesNotContain("fenced write", await StderrAsync([.. command, .. advised]), StringComparison.Ordinal);
-        }
-
+        Assert.Equal($"{last + 1_000_000_000}", (await Utl.SucceedAsync("snapshot", "status", snapshot[^1])).Split(", ")[1]);
+        Assert.DoesNotContain("fenced write", await StderrAsync(archive), StringComparison.Ordinal);
+        Assert.Matches($"fenced write.*{string.Join(' ', advised)}", await StderrAsync(snapshot));
+        Assert.DoesNotContain("fenced write", await StderrAsync([.. snapshot, .. advised]), StringComparison.Ordinal);
         Assert.Contains(
-            $"from {last} to {old + 1}, so fenced writes will be refused; --bump-revision must exceed {last - old}\n",
-            await StderrAsync([.. archive, "--bump-revision=1", "--mark-compacted"]),
-            StringComparison.Ordinal);
+            $"from {last} to {old + 1}, so fenced writes will be refused", await StderrAsync([.. archive, "--bump-revision=1", "--mark-compacted"]), StringComparison.Ordinal);
 
         async Task<string> StderrAsync(string[] command)
         {
@@ -64,10 +60,10 @@ public sealed class ArchiveTests : IDisposable
         string restored = _temp.File("restored");
         Assert.StartsWith(
             $"Restored revision {old} of timeline {listed[0]} to {restored}\nTime reached: 2",
-            await Utl.SucceedAsync("archive", "restore", Archive, "--to", $"{old}", "--data-dir", restored),
+            await Utl.SucceedAsync("archive", "restore", Archive, "--to", $"{old}", "--data-dir", restored, "--bump-revision=0"),
             StringComparison.Ordinal);
         string file = _temp.File("old.db");
-        await Utl.SucceedAsync("archive", "restore", Archive, "--to", $"{old}", "--snapshot", file);
+        await Utl.SucceedAsync("archive", "restore", Archive, "--to", $"{old}", "--snapshot", file, "--bump-revision=0");
         Assert.StartsWith($"{old}", (await Utl.SucceedAsync("snapshot", "status", file)).Split(", ")[1], StringComparison.Ordinal);
         Assert.Equal(await Utl.SucceedAsync("hashkv", "--rev", $"{old}", _temp.File("data")), await Utl.SucceedAsync("hashkv", restored));
         Assert.Equal(["archive", "data", "old.db", "restored"], Directory.EnumerateFileSystemEntries(_temp.File("")).Select(Path.GetFileName).Order());
@@ -87,6 +83,9 @@ public sealed class ArchiveTests : IDisposable
             $"Restored revision {last} ",
             await Utl.SucceedAsync("archive", "restore", Archive, "--timeline", first, "--snapshot", _temp.File("first.db")),
             StringComparison.Ordinal);
+        await Utl.FailAsync(128, $"forked at revision {old} of {first}", "archive", "keep", Archive);
+        Assert.Contains($"Gave up revision {next},", await Utl.SucceedAsync("archive", "keep", Archive, "--timeline", first), StringComparison.Ordinal);
+        Assert.Contains($"Restored revision {last} ", await Utl.SucceedAsync("archive", "restore", Archive, "--snapshot", _temp.File("kept.db")), StringComparison.Ordinal);
         string verified = await Utl.SucceedAsync("archive", "verify", Archive);
         Assert.Contains($"  revision {next}: the end of the log\n", verified, StringComparison.Ordinal);
         Assert.Contains("as 1 member had it", verified, StringComparison.Ordinal);
@@ -107,9 +106,8 @@ public sealed class ArchiveTests : IDisposable
         await Utl.FailAsync(128, "requires either --data-dir or --snapshot", "archive", "restore", Archive);
         await Utl.FailAsync(128, "is not a revision", [.. restore, "--to", ""]);
         await Utl.FailAsync(128, "--s3-endpoint needs", [.. restore, "--s3-endpoint", "http://127.0.0.1:1"]);
-        await Utl.FailAsync(128, "--bump-revision needs", "archive", "restore", Archive, "--snapshot", target, "--bump-revision=9", "--mark-compacted");
         await Utl.FailAsync(
-            128, "each member a different state", [.. restore, "--to", "1s", "--initial-cluster", "default=http://localhost:2380,b=http://localhost:2381"]);
+            128, "each member could get another state", [.. restore, "--to", "1s", "--initial-cluster", "default=http://localhost:2380,b=http://localhost:2381"]);
         await Utl.FailAsync(1, "the archive has no timeline x", [.. restore, "--timeline", "x"]);
         await Utl.FailAsync(1, "not empty", "archive", "restore", Archive, "--data-dir", _temp.File("data"));
         Assert.False(Path.Exists(target));
@@ -159,7 +157,7 @@ public sealed class ArchiveTests : IDisposable
     private async Task<string> HashAsync(params string[] point)
     {
         string folder = _temp.File(Path.GetRandomFileName());
-        await Utl.SucceedAsync(["archive", "restore", Archive, "--data-dir", folder, .. point]);
+        await Utl.SucceedAsync(["archive", "restore", Archive, "--data-dir", folder, "--bump-revision=0", .. point]);
         return await Utl.SucceedAsync("hashkv", folder);
     }
 

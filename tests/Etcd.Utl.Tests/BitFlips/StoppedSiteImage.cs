@@ -100,7 +100,7 @@ internal sealed class StoppedSiteImage(Origin origin, FakeIssuer issuer) : IAsyn
         await new Lease.LeaseClient(Subject.Channel).LeaseGrantAsync(new() { ID = 7, TTL = 86_400 }, Headers, cancellationToken: Cancel);
         await WriteAsync(Subject, "first");
         await UntilAsync(() =>
-            Site.Members.All(static m => File.Exists(Path.Combine(m.DataDir, "member", "CONTACTS")) && m.Member!.ArchiveWriter!.Lineage is not null));
+            Site.Members.All(static m => m.Member!.ArchiveWriter!.Lineage is not null));
         DiskImage? crashed = await ContinueAsync();
         await Site.StopAsync();
         issuer.Fault = FakeIssuer.Down;
@@ -191,7 +191,7 @@ internal sealed class StoppedSiteImage(Origin origin, FakeIssuer issuer) : IAsyn
     private async Task<string> SaveSnapshotAsync()
     {
         string file = Site.Beside("saved.db");
-        await Utl.SucceedAsync("archive", "restore", Site.Archive, "--snapshot", file);
+        await Utl.SucceedAsync("archive", "restore", Site.Archive, "--snapshot", file, "--bump-revision=0");
         return file;
     }
 

@@ -1,16 +1,13 @@
 using System.Collections.Concurrent;
-using Etcd.Server.Archive;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Io.Os;
 using Etcd.Server.Lifecycle;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
-using Etcd.TestKit;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.Server.Tests.Lifecycle.Bootstrap;
 
@@ -77,28 +74,6 @@ public sealed class FoundingTests
         Node[] nodes = [network.Start("a"), network.Start("b")];
         network.Answers[Url("c")] = network.Answers[Url("b")];
         await WaitAsync(nodes);
-    }
-
-    [Theory]
-    [InlineData(true, true)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    public async Task Auto_restore_warns_of_a_missing_archive_directory(bool restores, bool isMissing)
-    {
-        using var folder = new TempFolder();
-        var log = new FakeLogger();
-        ServerOptions options = Options("a", "a") with
-        {
-            DataDir = folder.File("a"),
-            UnsafeNoFsync = true,
-            AutoRestore = restores,
-            Archive = new ArchiveLocation(isMissing ? folder.File("archive") : folder.Path, ""),
-        };
-        var dependencies = new LifecycleDependencies(options, OsFileSystem.Instance, Calls: null!, Reports: null!, new HurriedClock(), log);
-
-        await new AutoBootstrap(dependencies, new ProcessStatus(dependencies)).RunAsync(static () => Task.CompletedTask, Cancel).WaitAsync(Patience, Cancel);
-
-        Assert.Equal(restores && isMissing, log.Collector.Warnings.Any(static w => w.Contains("does not exist", StringComparison.Ordinal)));
     }
 
     [Fact]

@@ -92,7 +92,7 @@ public sealed class ArchiveForkTests
             [new FullStateName(archived[0].Index, 1, 1, new MemberId(1))],
             [new LogChunkName(archived[0].Index, archived[^1].Index, Revision: 1, Second: 1)]);
         using var target = new OneChunk(archived);
-        return ArchiveFork.Find(report, isOfLineage: true, new ArchiveEnd(new Lineage(timeline.Name, [timeline]), timeline, archived[^1].Term), target);
+        return ArchiveFork.Find(report, isOfLineage: true, new ArchiveEnd(timeline, archived[^1].Term), target);
     }
 
     private sealed class OneChunk(List<Entry> entries) : IArchiveTarget

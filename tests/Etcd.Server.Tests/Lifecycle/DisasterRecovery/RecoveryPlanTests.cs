@@ -36,7 +36,7 @@ public sealed class RecoveryPlanTests
         stray = stray with { Report = stray.Report! with { Terms = "f4241:3b9aca01:3b9aca32:b", Revision = 1_000_000_007, LastWrite = 60 } };
         ProbeResult[] members = [Running(1, term: 9, index: 60), stray];
 
-        Refuses("--keep m2: revision 1000000007, last write at 1970-01-01T00:01:00Z. May lose the writes that only m1 has", () => Plan(members, null));
+        Refuses("--keep m2: revision 1000000007, last write at 1970-01-01T00:01:00Z by its own clock. May lose the writes that only m1 has", () => Plan(members, null));
         RecoveryPlan plan = Plan(members, null, new() { Keep = "m1" });
         Assert.Equal(("m1", "the writes that only m2 has"), (plan.First.Name, Assert.Single(plan.Losses)));
         Refuses("no member \"m3\"", () => Plan(members, null, new() { Keep = "m3" }));
@@ -133,6 +133,6 @@ public sealed class RecoveryPlanTests
     {
         var timeline = new Timeline(
             new TimelineName(DateTimeOffset.UnixEpoch, 7, new MemberId(1)), [new FullStateName(new LogIndex(index), (long)index, 1, new MemberId(1))], []);
-        return new ArchiveEnd(new Lineage(timeline.Name, [timeline]), timeline, new Term(term));
+        return new ArchiveEnd(timeline, new Term(term)) { All = [new Lineage(timeline.Name, [timeline])] };
     }
 }
