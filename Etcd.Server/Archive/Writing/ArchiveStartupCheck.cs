@@ -45,7 +45,9 @@ internal sealed class ArchiveStartupCheck(ArchiveDependencies dependencies, Arch
             return Objection([own.Lineage], later => later.Any(l => l.Id == own.Lineage.Id));
 
         TimelineName? id = own?.Lineage.Id ?? bookmark.Lineage;
-        Lineage[] others = [.. OthersIn(_listed).Where(other => !OwnLineage.IsInLog(dependencies, other))];
+        // A recovery proceeds beside a writer with another cluster ID, so that must not hold up its result.
+        bool isRecovery = records?.Contains(Branches.Recovery) == true;
+        Lineage[] others = [.. OthersIn(_listed).Where(l => (!isRecovery || l.Id.ClusterId == dependencies.Owner.ClusterId) && !OwnLineage.IsInLog(dependencies, l))];
         return others.Length == 0 ? ArchiveFinding.None
             : Objection(others, later => OthersIn(later).Any(l => others.Any(other => other.Id == l.Id))) with { OwnTimeline = own?.Last.Name };
 

@@ -26,7 +26,7 @@ internal sealed record ArchiveFork(ulong Index = 0, long Revision = 0)
         bool? isPrefix = timeline.Shares(terms, new LogIndex(differs), target);
 
         // A later term does not prove that a log has all committed entries, because its leader's majority may have been rolled back.
-        if (isPrefix != false && differs < timeline.LastIndex.Value && end.Term != default && member.Term > end.Term.Value)
+        if (isPrefix != false && differs < timeline.LastIndex.Value && member.Term > end.Term.Value)
             return isPrefix == true ? After(new LogIndex(differs), timeline, target) : new();
 
         // A member that only lags may have no entry left in common with the archive. One that was rolled back needs proof.

@@ -118,9 +118,11 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
             {
                 case null:
                     continue;
-                case { HasQuorum: true } report when report.Member == plan.Order.Member:
+                case { HasQuorum: true, AwaitsArchive: false } report when report.Member == plan.Order.Member:
                     return report;
-                case { HasQuorum: true }:
+                case { Condition: MemberState.RolledBack or MemberState.Diverged } report when report.Member == plan.Order.Member:
+                    throw new RecoveryException($"{plan.First.Name} has recovered, but waits, because another history has gone on meanwhile. See its log");
+                case { HasQuorum: true } report when report.Member != plan.Order.Member:
                     throw new RecoveryException($"{plan.First.Name} has a quorum again, through another recovery or because members have returned. This command has changed nothing");
                 case { Failure: { } failure }:
                     throw new RecoveryException($"the recovery has failed at {plan.First.Name}, and has changed nothing: {failure}");
