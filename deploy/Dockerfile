@@ -1,8 +1,8 @@
 # etcd, etcdctl and etcdutl as native programs (docs/deploy.md). Build from the repository's root:
 #   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t etcd-dotnet:0.4.0 .
-ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:10.0-noble-aot
+ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:11.0-resolute-aot
 # Needs OpenSSL, CA certificates, and a glibc at least as new as the SDK image's.
-ARG BASE_IMAGE=mcr.microsoft.com/dotnet/runtime-deps:10.0-noble-chiseled
+ARG BASE_IMAGE=mcr.microsoft.com/dotnet/runtime-deps:11.0-resolute-chiseled
 
 FROM ${SDK_IMAGE} AS build
 ARG COMMIT=unknown

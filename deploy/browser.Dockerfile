@@ -1,8 +1,8 @@
 # The key browser (docs/deploy.md). Build from the repository's root:
 #   docker build -f deploy/browser.Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t etcd-dotnet-browser:0.4.0 .
-ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:10.0-noble
+ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:11.0-resolute
 # "extra" has the time zones that schedules name.
-ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled-extra
+ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:11.0-resolute-chiseled-extra
 
 FROM ${SDK_IMAGE} AS build
 ARG COMMIT=unknown

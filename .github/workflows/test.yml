@@ -33,7 +33,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-dotnet@v5
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test --logger trx --results-directory TestResults
       # Signals, file locks and ports differ between the systems. Tests that need a missing program are skipped.
       - run: dotnet test tests/Etcd.Executable.Tests --filter "Category!=Slow&FullyQualifiedName~.Member." --logger trx --results-directory TestResults

@@ -1,8 +1,6 @@
 namespace Etcd.Server.Primitives;
 
-/// <summary>
-/// Decodes base64 whose unused last bits may be set. Go and .NET 10 ignore them, and .NET 11 rejects them. Members must agree on every runtime.
-/// </summary>
+/// <summary>Decodes base64 whose unused last bits may be set. Go ignores them, and .NET rejects them.</summary>
 internal static class GoBase64
 {
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";

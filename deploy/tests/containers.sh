@@ -95,7 +95,7 @@ restart_in_namespaces() {
     tar -xzf "$("$repository/tools/archive" "$work")" --strip-components=1 -C "$ETCD_PROGRAMS"
   elif [[ $ETCD_PROGRAMS == debug ]]; then
     ETCD_PROGRAMS=$work/programs
-    gather_programs "$ETCD_PROGRAMS" "$repository"/{packages/Etcd.Utl,packages/Etcd.Ctl,Etcd.Server}/bin/Debug/net10.0
+    gather_programs "$ETCD_PROGRAMS" "$repository"/{packages/Etcd.Utl,packages/Etcd.Ctl,Etcd.Server}/bin/Debug/net11.0
   fi
   # An empty environment keeps the caller's kubeconfig, Docker context, proxies and cloud credentials out of the test.
   env -i PATH="$PATH" HOME="$work" ETCD_TEST_WORK="$work" ETCD_PROGRAMS="$(realpath "$ETCD_PROGRAMS")" \

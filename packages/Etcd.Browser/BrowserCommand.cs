@@ -35,7 +35,7 @@ internal sealed class BrowserCommand : RootCommand
     private readonly Option<Uri> _listen = new("--listen")
     {
         Description = "URL to listen on; use http://0.0.0.0:8379 to allow remote access",
-        DefaultValueFactory = _ => new Uri(BrowserOptions.DefaultListen),
+        DefaultValueFactory = _ => new Uri(EtcdBrowserOptions.DefaultListen),
         CustomParser = ReadListen,
     };
 
@@ -76,7 +76,7 @@ internal sealed class BrowserCommand : RootCommand
     }
 
     /// <summary>Reads the options, or says what is wrong with them.</summary>
-    internal BrowserOptions? Read(ParseResult values, out string? problem)
+    internal EtcdBrowserOptions? Read(ParseResult values, out string? problem)
     {
         // An option takes the words after it, including options that do not exist.
         string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).Concat(values.UnmatchedTokens)
@@ -113,7 +113,7 @@ internal sealed class BrowserCommand : RootCommand
             return null;
         }
 
-        return new BrowserOptions
+        return new EtcdBrowserOptions
         {
             Store = store,
             PublicUrl = publicUrl,
@@ -134,7 +134,7 @@ internal sealed class BrowserCommand : RootCommand
         if (Uri.TryCreate(text, UriKind.Absolute, out Uri? uri) && uri is { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "" })
             return uri;
 
-        given.AddError($"--listen takes an address such as {BrowserOptions.DefaultListen}, not '{Redaction.OfValue(text)}'.");
+        given.AddError($"--listen takes an address such as {EtcdBrowserOptions.DefaultListen}, not '{Redaction.OfValue(text)}'.");
         return null;
     }
 
@@ -168,7 +168,7 @@ internal sealed class BrowserCommand : RootCommand
     {
         if (Read(values, out string? problem) is not { } options)
         {
-            await Console.Error.WriteLineAsync($"etcd-browser: {problem}");
+            await Console.Error.WriteLineAsync($"etcd-browser: {problem}", CancellationToken.None);
             return 2;
         }
 
@@ -180,7 +180,7 @@ internal sealed class BrowserCommand : RootCommand
         catch (Exception e) when (e is IOException or InvalidOperationException)
         {
             // The port is taken, the address is not this machine's, or https has no certificate.
-            await Console.Error.WriteLineAsync($"etcd-browser: {e.Message} Choose another address with --listen.");
+            await Console.Error.WriteLineAsync($"etcd-browser: {e.Message} Choose another address with --listen.", CancellationToken.None);
             return 1;
         }
 

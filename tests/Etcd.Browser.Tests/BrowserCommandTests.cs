@@ -9,7 +9,7 @@ public sealed class BrowserCommandTests
     [Fact]
     public void Defaults_are_the_local_member_and_a_loopback_listener()
     {
-        BrowserOptions options = Read()!;
+        EtcdBrowserOptions options = Read()!;
         Assert.Equal(["http://127.0.0.1:2379"], options.Store.Endpoints);
         Assert.True(options.Listen.IsLoopback);
         Assert.False(options.IsDeployed);
@@ -18,7 +18,7 @@ public sealed class BrowserCommandTests
     [Fact]
     public void Flags_are_those_of_etcdctl()
     {
-        BrowserOptions options = Read("--endpoints", "http://127.0.0.1:1001,http://127.0.0.1:1002", "--user", "ann:a:b", "--listen", "http://0.0.0.0:80", "--host-name", "a.example,b.example")!;
+        EtcdBrowserOptions options = Read("--endpoints", "http://127.0.0.1:1001,http://127.0.0.1:1002", "--user", "ann:a:b", "--listen", "http://0.0.0.0:80", "--host-name", "a.example,b.example")!;
         Assert.Equal(["http://127.0.0.1:1001", "http://127.0.0.1:1002"], options.Store.Endpoints);
         Assert.Equal(("ann", "a:b", "0.0.0.0"), (options.Store.Username, options.Store.Password, options.Listen.Host));
         Assert.Equal(["a.example", "b.example"], options.HostNames);
@@ -71,10 +71,10 @@ public sealed class BrowserCommandTests
         Assert.Contains(expected, problem, StringComparison.Ordinal);
     }
 
-    private static BrowserOptions? Read(params string[] arguments)
+    private static EtcdBrowserOptions? Read(params string[] arguments)
     {
         var command = new BrowserCommand();
-        BrowserOptions? options = command.Read(command.Parse(arguments), out string? problem);
+        EtcdBrowserOptions? options = command.Read(command.Parse(arguments), out string? problem);
         Assert.Null(problem);
         return options;
     }

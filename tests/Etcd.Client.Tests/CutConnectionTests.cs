@@ -50,7 +50,7 @@ public sealed class CutConnectionTests : ClientSuite
     [Trait("Category", "CI")]
     public async Task Only_an_invalid_value_causes_a_JsonException_and_never_a_response_cut_at_any_byte()
     {
-        var type = (JsonTypeInfo<string>)JsonSerializerOptions.Default.GetTypeInfo(typeof(string));
+        JsonTypeInfo<string> type = JsonSerializerOptions.Default.GetTypeInfo<string>();
         InProcessMember member = Keep(await InProcessMember.StartAsync());
         FaultProxy proxy = Keep(FaultProxy.Start(member.Url));
         IEtcdKv direct = NewClient(member.Url).Kv;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Etcd.Client.Tests.Suites;
 using Etcd.TestKit.Members;
 using Etcd.TestKit.Network;
@@ -262,12 +261,12 @@ public abstract class FailureTests : ClientSuite
             new EtcdAlarm(7, EtcdAlarmType.NoSpace), new EtcdServiceEndpoint("a:1"), TimeSpan.FromSeconds(5), 1L, 7UL, (ushort)3, 5, true,
             EtcdPointInTime.Ago(TimeSpan.FromSeconds(5)),
             parameter.Name == "endpoint" ? endpoint : "name", new Memory<byte>(new byte[100]), new byte[100], new MemoryStream(new byte[100]),
-            JsonSerializerOptions.Default.GetTypeInfo(typeof(string)),
+            JsonSerializerOptions.Default.GetTypeInfo<string>(),
             (Func<EtcdStm, ValueTask<string>>)(async stm => (await stm.GetAsync("k")).ToString()!),
             (Func<EtcdStm, ValueTask>)(async stm => await stm.GetAsync("k")),
             (Func<EtcdStm, ValueTask<bool>>)(async stm => await stm.GetRevisionAsync("k") == 0),
             new[] { "http://127.0.0.1:1" }, new Dictionary<EtcdKey, EtcdServiceEndpoint?> { ["a"] = null },
-            (IEtcdSerializer<string>)EtcdSerializer.Json((JsonTypeInfo<string>)JsonSerializerOptions.Default.GetTypeInfo(typeof(string))),
+            (IEtcdSerializer<string>)EtcdSerializer.Json(JsonSerializerOptions.Default.GetTypeInfo<string>()),
         ];
         if (known.FirstOrDefault(each => type.IsInstanceOfType(each)) is { } found)
             return found;

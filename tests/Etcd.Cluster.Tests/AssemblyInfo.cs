@@ -2,7 +2,7 @@ using Etcd.Cluster.Tests;
 using Etcd.TestKit;
 
 // One for each queue of clusters.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
+[assembly: Xunit.v3.Parallelization(MaxThreads = 3)]
 [assembly: TestCollectionOrderer(typeof(ClustersFirst))]
 
 namespace Etcd.Cluster.Tests;

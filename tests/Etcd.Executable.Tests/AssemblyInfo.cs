@@ -1,2 +1,2 @@
 // These tests mostly wait for processes.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
+[assembly: Xunit.v3.Parallelization(MaxThreads = 3)]

@@ -2,7 +2,7 @@ using Etcd.Interop.Tests;
 using Etcd.TestKit;
 
 // These tests mostly wait for processes.
-[assembly: CollectionBehavior(MaxParallelThreads = 3)]
+[assembly: Xunit.v3.Parallelization(MaxThreads = 3)]
 [assembly: TestCollectionOrderer(typeof(ClustersFirst))]
 
 namespace Etcd.Interop.Tests;

@@ -2,7 +2,7 @@ using Etcd.Server.Tests;
 using Etcd.TestKit;
 
 // More than there are processors: many tests wait for a timeout or an election.
-[assembly: CollectionBehavior(MaxParallelThreads = 4)]
+[assembly: Xunit.v3.Parallelization(MaxThreads = 4)]
 [assembly: TestCollectionOrderer(typeof(ClustersFirst))]
 
 namespace Etcd.Server.Tests;

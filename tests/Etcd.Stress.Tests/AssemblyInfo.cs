@@ -1,2 +1,2 @@
 // The tests outside SerialCollection mostly wait for a member.
-[assembly: CollectionBehavior(MaxParallelThreads = 4)]
+[assembly: Xunit.v3.Parallelization(MaxThreads = 4)]

@@ -10,7 +10,7 @@ internal static class Repository
     /// <param name="project">The project's folder, such as <c>packages/Etcd.Ctl</c>.</param>
     public static string OutputOf(string project)
     {
-        // tests/PROJECT/bin/Debug/net10.0
+        // tests/PROJECT/bin/Debug/net11.0
         string[] own = Path.GetRelativePath(Root, AppContext.BaseDirectory).Split(Path.DirectorySeparatorChar);
         return Path.Combine([Root, project, .. own[2..]]);
     }

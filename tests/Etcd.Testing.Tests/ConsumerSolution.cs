@@ -6,7 +6,7 @@ using Etcd.TestKit.Processes;
 
 namespace Etcd.Testing.Tests;
 
-/// <summary>Writes the solution in Consumer/Solution to a folder, and fills in its placeholders, such as <c>{version:xunit.v3}</c>.</summary>
+/// <summary>Writes the solution in Consumer/Solution to a folder, and fills in its placeholders, such as <c>{version:xunit.v3.mtp-off}</c>.</summary>
 internal sealed partial class ConsumerSolution
 {
     private static readonly XDocument Versions = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"));

@@ -59,7 +59,7 @@ public sealed class NoticesTests : IDisposable
         string feed = Directory.CreateDirectory(Path.Combine(_consumer.Folder, "feed")).FullName;
         using (ZipArchive package = ZipFile.Open(Path.Combine(feed, "Stranger.1.2.3.nupkg"), ZipArchiveMode.Create))
         {
-            package.CreateEntryFromFile(Library, "lib/net10.0/" + Path.GetFileName(Library));
+            package.CreateEntryFromFile(Library, "lib/net11.0/" + Path.GetFileName(Library));
             Add(package, "NOTICE", "Includes work by John Doe.");
             Add(package, "Stranger.nuspec", $"""
                 <package><metadata>

@@ -91,28 +91,23 @@ public sealed class PackageTests
         await Consumer.RunAsync(program, "nuget", "add", "source", packages, "--name", "etcd", "--configfile", settings);
 
         await Consumer.RequireItRunsAsync(program);
-        await RequireLowestVersionsWorkAsync(consumer, cache);
+        await RequireLibrariesWorkAsync(consumer, cache);
     }
 
-    // The server runs in this process, since it needs newer versions. Data Protection is separate, since it raises Microsoft.Extensions.
-    private static async Task RequireLowestVersionsWorkAsync(Consumer consumer, string cache)
+    // The server runs in this process, so that its dependencies cannot make up for one that a library lacks.
+    private static async Task RequireLibrariesWorkAsync(Consumer consumer, string cache)
     {
         CancellationToken token = TestContext.Current.CancellationToken;
         await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: token);
-        ILookup<bool, string> pins = XDocument.Load(Path.Combine(Repository.Root, "Libraries.props")).Descendants("PackageVersion")
-            .Select(package => Pin(package.Attribute("Version")!.Value, (package.Attribute("Update") ?? package.Attribute("Include"))!.Value.Split(';')))
-            .ToLookup(pin => pin.Contains("DataProtection", StringComparison.Ordinal));
         string libraries = Pin(Version, "Etcd.Client.Hosting", "Etcd.Client.Configuration", "Etcd.Configuration.Hosting", "Etcd.DistributedLock");
 
-        await RunAsync("Lowest.cs.txt", libraries + Pin("10.0.0", "Microsoft.Extensions.Hosting") + string.Concat(pins[false]), "blue red True Healthy");
-        string container = Pin("10.0.0", "Microsoft.Extensions.DependencyInjection");
-        await RunAsync("Protection.cs.txt", Pin(Version, "Etcd.DataProtection") + container + pins[true].Single(), "secret");
+        await RunAsync("Libraries.cs.txt", libraries, "blue red True Healthy");
+        await RunAsync("Protection.cs.txt", Pin(Version, "Etcd.DataProtection") + Pin("11.0.0", "Microsoft.Extensions.DependencyInjection"), "secret");
 
         async Task RunAsync(string source, string references, string expected)
         {
             string program = consumer.WriteProgram(cache, references, source);
             Assert.Equal(expected, await Consumer.RunAsync(program, "run", "-v", "q", "--", etcd.ConnectionString));
-            Assert.DoesNotMatch(@"""(System|Microsoft)\.[\w.]+/1[1-9]\.", await File.ReadAllTextAsync(Path.Combine(program, "obj/project.assets.json"), token));
         }
     }
 
@@ -128,7 +123,7 @@ public sealed class PackageTests
         {
             using ZipArchive package = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.nupkg"));
             HashSet<string> entries = [.. package.Entries.Select(entry => entry.FullName)];
-            string assembly = Tools.TryGetValue(id, out string? command) ? $"tools/net10.0/any/{command}" : $"lib/net10.0/{(id == "Etcd.Client.Configuration" ? "Etcd.Configuration" : id)}";
+            string assembly = Tools.TryGetValue(id, out string? command) ? $"tools/net11.0/any/{command}" : $"lib/net11.0/{(id == "Etcd.Client.Configuration" ? "Etcd.Configuration" : id)}";
             Assert.Superset(new HashSet<string> { "README.md", "LICENSE", "NOTICE", "icon.png", assembly + ".dll" }, entries);
             Assert.True(command is not null || entries.Contains(assembly + ".xml"), id);
             using ZipArchive symbols = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.snupkg"));
@@ -157,7 +152,7 @@ public sealed class PackageTests
     {
         using ZipArchive package = ZipFile.OpenRead(Path.Combine(packages, $"{id}.{Version}.nupkg"));
         string[] programs = id == "Etcd.Aspire.Hosting" ? ["tools/server/Etcd.Server", "tools/browser/Etcd.Browser"]
-            : Tools.TryGetValue(id, out string? command) ? [$"tools/net10.0/any/{command}"]
+            : Tools.TryGetValue(id, out string? command) ? [$"tools/net11.0/any/{command}"]
             : [];
         Assert.All(package.Entries.Where(entry => entry.Name.EndsWith(".dll", StringComparison.Ordinal)), library => Assert.True(
             library.Name.StartsWith("Etcd.", StringComparison.Ordinal)

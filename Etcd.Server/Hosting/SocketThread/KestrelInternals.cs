@@ -10,12 +10,12 @@ namespace Etcd.Server.Hosting.SocketThread;
 
 /// <summary>
 /// Accesses the private settings ("switches") of Kestrel and .NET that decide which thread continues a call. They have no public API,
-/// or only a process-wide one. Each method throws if its switch is not where it was in .NET 10.0.12 (<see cref="IsMissing"/>).
+/// or only a process-wide one. Each method throws if its switch is not where it was in .NET 11.0.0 (<see cref="IsMissing"/>).
 /// </summary>
 internal static class KestrelInternals
 {
     /// <summary>The major version of .NET that the switches are tested with. In another, the same names may behave differently.</summary>
-    public const int TestedMajorVersion = 10;
+    public const int TestedMajorVersion = 11;
 
     private const string Core = "Microsoft.AspNetCore.Server.Kestrel.Core.";
     private const string InCore = ", Microsoft.AspNetCore.Server.Kestrel.Core";

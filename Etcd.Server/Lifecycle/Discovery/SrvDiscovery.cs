@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using DnsClient.Protocol;
 using Etcd.Server.Diagnostics.ConnectionErrors;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Lifecycle.Bootstrap;
 using Etcd.Server.Primitives;
 using Microsoft.Extensions.Logging;
+using SrvRecord = DnsClient.Protocol.SrvRecord;
 
 namespace Etcd.Server.Lifecycle.Discovery;
 

@@ -12,7 +12,7 @@ internal sealed record PublishedBrowser(ContainerResource Container, string Publ
 
     // As deploy/browser.Dockerfile.
     private const string Dockerfile = """
-        ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled-extra
+        ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:11.0-resolute-chiseled-extra
         FROM $BASE_IMAGE
         COPY --chown=65532:65532 . /app
         ENV DOTNET_EnableDiagnostics=0 ASPNETCORE_HTTP_PORTS=

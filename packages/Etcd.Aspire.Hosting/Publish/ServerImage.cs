@@ -18,7 +18,7 @@ internal static class ServerImage
     private static string Commit => Release is [_, var commit] ? commit : "unknown";
 
     private static string Dockerfile => $"""
-        ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
+        ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:11.0-resolute-chiseled
         FROM $BASE_IMAGE AS base
 
         FROM base

@@ -19,7 +19,7 @@ internal static class BrowserServer
     // A value of etcd's largest request in hexadecimal, three characters per byte. An input event carries the text twice.
     private const int MessageBytesMax = 12 * 1024 * 1024;
 
-    public static WebApplication Create(BrowserOptions options)
+    public static WebApplication Create(EtcdBrowserOptions options)
     {
         // The static files are next to the executable, regardless of the working directory.
         WebApplicationBuilder builder = WebApplication.CreateBuilder(new WebApplicationOptions
@@ -61,7 +61,6 @@ internal static class BrowserServer
         app.UseAntiforgery();
         app.Use(SignInRedirect.ReplaceExpiredFormAsync);
         app.MapStaticAssets();
-        app.MapBlazorScript();
         app.MapGet("/health", static () => Results.Text("healthy"));
         app.MapGet("/ready", Readiness.CheckAsync);
         if (options.Oidc is not null)
@@ -71,7 +70,7 @@ internal static class BrowserServer
         return app;
     }
 
-    private static void AddCookies(IServiceCollection services, BrowserOptions options)
+    private static void AddCookies(IServiceCollection services, EtcdBrowserOptions options)
     {
         // Browsers send cookies to all ports of a host, so each port has its own.
         string name = $"etcd-browser-{options.Listen.Port}";

@@ -9,7 +9,7 @@ internal static class Readiness
 {
     private static readonly EtcdCallOptions Brief = new() { Timeout = TimeSpan.FromSeconds(5) };
 
-    public static async Task<IResult> CheckAsync(BrowserOptions options, CancellationToken cancellationToken)
+    public static async Task<IResult> CheckAsync(EtcdBrowserOptions options, CancellationToken cancellationToken)
     {
         using IDisposable untraced = Untraced.Begin();
         await using var client = new EtcdClient(options.Store);

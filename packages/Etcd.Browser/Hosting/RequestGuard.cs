@@ -8,7 +8,7 @@ namespace Etcd.Browser.Hosting;
 /// origin, so only known host names are served. A site could also open the WebSocket from its own pages, so requests must come from
 /// this origin. A proxy may terminate TLS, so only host and port are compared.
 /// </summary>
-internal sealed class RequestGuard(RequestDelegate next, BrowserOptions options)
+internal sealed class RequestGuard(RequestDelegate next, EtcdBrowserOptions options)
 {
     // Blazor and the components set style attributes. They run no scripts, and nothing that is stored is ever markup.
     private const string Policy =

@@ -12,7 +12,7 @@ namespace Etcd.Browser.Overview;
 internal sealed record ActivitySample(double? Writes, double? Latency, double? LeaderChanges);
 
 /// <summary>Reads /metrics from the endpoints while the program runs, so that the overview opens with the last minutes. That needs no user.</summary>
-internal sealed class RecentMetrics(BrowserOptions options, TimeProvider clock) : BackgroundService
+internal sealed class RecentMetrics(EtcdBrowserOptions options, TimeProvider clock) : BackgroundService
 {
     public const int SamplesMax = 60;
 

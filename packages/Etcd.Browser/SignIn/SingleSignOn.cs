@@ -15,7 +15,7 @@ namespace Etcd.Browser.SignIn;
 /// Turns a sign-in at the provider into a session, if the cluster accepts the token. Every failure leads back to the sign-in page, where
 /// passwords still work. Each request has its own instance.
 /// </summary>
-internal sealed partial class SingleSignOn(BrowserOptions options, Sessions sessions, TimeProvider clock, ILogger<SingleSignOn> logger)
+internal sealed partial class SingleSignOn(EtcdBrowserOptions options, Sessions sessions, TimeProvider clock, ILogger<SingleSignOn> logger)
     : OpenIdConnectEvents
 {
     public const string StartPath = "/sign-in/oidc";

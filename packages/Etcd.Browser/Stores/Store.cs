@@ -10,7 +10,7 @@ using Microsoft.AspNetCore.Components.Authorization;
 namespace Etcd.Browser.Stores;
 
 /// <summary>The current visitor's connection to the cluster, with their identity and permissions. Each open page has its own.</summary>
-internal sealed class Store(BrowserOptions options, Sessions sessions, AuthenticationStateProvider people, ILoggerFactory log) : IAsyncDisposable
+internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, AuthenticationStateProvider people, ILoggerFactory log) : IAsyncDisposable
 {
     /// <summary>The name by which the holder of an external token asks for its own roles.</summary>
     public const string UserOfToken = "";

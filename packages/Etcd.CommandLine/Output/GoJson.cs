@@ -189,7 +189,7 @@ public sealed class GoJson(ByteOutput output)
                 '\r' => text.Append(@"\r"),
                 '\t' => text.Append(@"\t"),
                 < ' ' or '<' or '>' or '&' or 0x2028 or 0x2029 => text.Append(@"\u").Append(rune.Value.ToString("x4", null)),
-                _ => text.Append(rune.ToString()),
+                _ => text.Append(rune),
             };
         }
 

@@ -72,7 +72,7 @@ public static class GoText
         if (escape is not null)
             text.Append(escape);
         else if (IsPrintable(rune))
-            text.Append(rune.ToString());
+            text.Append(rune);
         else if (rune.Value is < ' ' or 0x7f)
             AppendHex(text, @"\x", rune.Value, 2);
         else if (rune.IsBmp)

@@ -27,7 +27,7 @@ public sealed class PortClaimTests
     [Fact]
     public void A_claim_in_the_scope_of_all_users_is_respected()
     {
-        // On .NET 11, the prefix alone does not select that scope.
+        // The prefix alone does not select that scope.
         using var other = new Mutex($@"Global\aspire-etcd-port-{_port}", new() { CurrentUserOnly = false, CurrentSessionOnly = false });
 
         Assert.Null(PortClaim.TryTake(_port));

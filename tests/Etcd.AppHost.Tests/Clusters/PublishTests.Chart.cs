@@ -174,9 +174,7 @@ public sealed partial class PublishTests
         Assert.Contains("users: {}", files["values.yaml"], StringComparison.Ordinal);
 
         string values = Write("etcd/values.yaml", "replicas: 5");
-        Exception? failure = await Record.ExceptionAsync(() => PublishChartAsync(static etcd => AddShop(etcd)));
-        // .NET 10's host only logs the failure of a background service, such as Aspire's pipeline.
-        Assert.Equal(Environment.Version.Major > 10 ? typeof(DistributedApplicationException) : null, failure?.GetType());
+        await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishChartAsync(static etcd => AddShop(etcd)));
         Assert.Contains(_log.Messages, static message => message.Contains("was not written by publishing", StringComparison.Ordinal));
         Assert.Equal("replicas: 5", await File.ReadAllTextAsync(values, TestContext.Current.CancellationToken));
         Assert.False(File.Exists(Path.Combine(ChartDirectory, "services/shop.yaml")));

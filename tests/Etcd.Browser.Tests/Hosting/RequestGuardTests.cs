@@ -21,7 +21,7 @@ public sealed class RequestGuardTests
     [InlineData("localhost:8379", "null", 403)]
     public async Task A_request_is_served_if_it_comes_from_the_page(string host, string? origin, int status)
     {
-        var guard = new RequestGuard(static _ => Task.CompletedTask, new BrowserOptions { Store = new EtcdClientOptions(), HostNames = ["store.example"] });
+        var guard = new RequestGuard(static _ => Task.CompletedTask, new EtcdBrowserOptions { Store = new EtcdClientOptions(), HostNames = ["store.example"] });
         var http = new DefaultHttpContext();
         http.Request.Scheme = "http";
         http.Request.Host = new HostString(host);
@@ -51,7 +51,7 @@ public sealed class RequestGuardTests
                 served = $"{next.Request.Scheme}://{next.Request.Host}";
                 return Task.CompletedTask;
             },
-            new BrowserOptions { Store = new EtcdClientOptions(), PublicUrl = new Uri("https://store.example") });
+            new EtcdBrowserOptions { Store = new EtcdClientOptions(), PublicUrl = new Uri("https://store.example") });
 
         await guard.InvokeAsync(new DefaultHttpContext { Request = { Scheme = "http", Host = new(host), Path = path, Headers = { Origin = origin } } });
 

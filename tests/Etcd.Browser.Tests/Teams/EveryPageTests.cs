@@ -51,7 +51,7 @@ public sealed class EveryPageTests : IAsyncLifetime
     private readonly SortedSet<string> _flaws = [];
 
     private static IEnumerable<string> Routes =>
-        from page in typeof(BrowserOptions).Assembly.GetTypes()
+        from page in typeof(EtcdBrowserOptions).Assembly.GetTypes()
         where !page.IsDefined(typeof(ExcludeFromInteractiveRoutingAttribute))
         from route in page.GetCustomAttributes<Microsoft.AspNetCore.Components.RouteAttribute>()
             // Revoking a lease comes last, because it removes what other pages show.

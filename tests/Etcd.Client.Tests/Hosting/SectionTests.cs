@@ -155,7 +155,7 @@ public sealed class SectionTests
         builder.Services.Remove(builder.Services.Single(static service => service.ServiceType == typeof(IValidateOptions<EtcdClientOptions>)));
         builder.Services.AddScoped<IEtcdClient>(static _ => throw new NotSupportedException());
         using IHost host = builder.Build();
-        host.Services.GetRequiredService<IStartupValidator>().Validate();
+        host.Services.GetRequiredService<IAsyncStartupValidator>().ValidateAsync(TestContext.Current.CancellationToken).GetAwaiter().GetResult();
         return host.Services.GetRequiredService<IOptions<EtcdClientOptions>>().Value;
     }
 

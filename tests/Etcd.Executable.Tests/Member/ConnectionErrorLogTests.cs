@@ -111,7 +111,7 @@ public sealed partial class ConnectionErrorLogTests : IDisposable
     private static List<string> Errors(ServerProcess server, string message) =>
     [
         .. server.Process.Lines.Where(l => l.StartsWith('{') && l.Contains(message, StringComparison.Ordinal))
-            .Select(l => JsonDocument.Parse(l).RootElement.GetProperty("error").GetString()!)
+            .Select(l => JsonElement.Parse(l).GetProperty("error").GetString()!)
             .Select(e => From().Replace(Time().Replace(e, "T"), "")),
     ];
 

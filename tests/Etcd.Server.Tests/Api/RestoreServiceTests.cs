@@ -130,6 +130,6 @@ public sealed class RestoreServiceTests : IAsyncLifetime
         using HttpResponseMessage answer = await http.PostAsync(new Uri($"{_member.Url}/v3/restore/{what}"), new StringContent(body), Cancel);
         string text = await answer.Content.ReadAsStringAsync(Cancel);
         Assert.True(answer.StatusCode == HttpStatusCode.OK, text);
-        return JsonDocument.Parse(text).RootElement;
+        return JsonElement.Parse(text);
     }
 }

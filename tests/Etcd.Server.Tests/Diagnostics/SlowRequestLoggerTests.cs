@@ -139,5 +139,5 @@ public sealed class SlowRequestLoggerTests : IDisposable
 
     // The last line may be unfinished: a reader can see a part of a single write.
     private List<JsonElement> Lines() =>
-        [.. LiveFile.ReadAllText(File).Split('\n').SkipLast(1).Select(l => JsonDocument.Parse(l).RootElement)];
+        [.. LiveFile.ReadAllText(File).Split('\n').SkipLast(1).Select(l => JsonElement.Parse(l))];
 }

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Etcd.Server.Primitives;
 
-[assembly: CollectionBehavior(DisableTestParallelization = true)]
+[assembly: Xunit.v3.Parallelization(Mode = Xunit.Sdk.ParallelMode.None)]
 
 namespace Etcd.VirtualTime.Tests.Engine;
 

@@ -49,7 +49,7 @@ internal sealed class PackageRun(Checkout checkout, int members) : IAppHostRun
             <Project {XElement.Load(Path.Combine(checkout.Root, "AppHost", "AppHost.csproj")).Attribute("Sdk")}>
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <RestoreAdditionalProjectSources>../feed</RestoreAdditionalProjectSources>
                 <RestorePackagesPath>../cache</RestorePackagesPath>

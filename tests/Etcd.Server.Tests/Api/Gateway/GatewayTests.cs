@@ -183,7 +183,7 @@ public sealed class GatewayTests : IAsyncLifetime
     {
         (HttpStatusCode status, string text) = await PostAsync("/v3/kv/range", body);
         Assert.Equal(HttpStatusCode.BadRequest, status);
-        Assert.Equal(3, JsonDocument.Parse(text).RootElement.GetProperty("code").GetInt32());
+        Assert.Equal(3, JsonElement.Parse(text).GetProperty("code").GetInt32());
         // It is still there.
         Assert.Equal(HttpStatusCode.OK, (await PostAsync("/v3/kv/range", $$$"""{"key":"{{{K}}}"}""")).Status);
     }

@@ -4,7 +4,7 @@ using Etcd.Client;
 namespace Etcd.Browser;
 
 /// <summary>The key browser's startup options.</summary>
-internal sealed record BrowserOptions
+internal sealed record EtcdBrowserOptions
 {
     public const string DefaultListen = "http://127.0.0.1:8379";
 
