@@ -34,8 +34,9 @@ internal sealed class SnapshotUpload(Stream snapshot, DateTime deadline) : CallS
         while (_pieceBytes > 0)
         {
             request.Blob = UnsafeByteOperations.UnsafeWrap(_piece.AsMemory(0, _pieceBytes));
-            // If the member does not accept the chunk, its response explains why.
-            if (!await call.RequestStream.TryWriteAsync(request, options.CancellationToken).ConfigureAwait(false))
+            // If the member does not accept the chunk, its response explains why. A write that races with that response may never complete.
+            Task<bool> write = call.RequestStream.TryWriteAsync(request, options.CancellationToken);
+            if (await Task.WhenAny(write, call.ResponseAsync).ConfigureAwait(false) != write || !await write.ConfigureAwait(false))
                 return await call.ResponseAsync.ConfigureAwait(false);
             if (!await TryReadAsync(ReadAsync, options.CancellationToken).ConfigureAwait(false))
                 return null;
