@@ -121,7 +121,8 @@ public sealed class S3RoleTests : IAsyncLifetime
     /// <summary>Starts the server without usable credentials; after the fix, all three programs must work.</summary>
     private async Task CheckProgramsAsync(Func<Task> fix)
     {
-        await using var server = ServerProcess.Create(ServerProgram.Ours, "--archive", _store.Location.Name, "--archive-s3-endpoint", _store.Url);
+        await using var server = ServerProcess.Create(
+            ServerProgram.Ours, "--archive", _store.Location.Name, "--archive-s3-endpoint", _store.Url, "--start-empty");
         server.Environment = _environment;
         await server.StartAsync(Token);
         await CtlProgram.Own.RunAsync(["--endpoints", server.Endpoint, "put", "k", "v"], "", Token);
