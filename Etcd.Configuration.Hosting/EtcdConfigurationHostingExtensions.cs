@@ -1,18 +1,21 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Etcd.Client.Hosting;
 using Etcd.Configuration;
+using Etcd.Configuration.Composition;
 using Etcd.Configuration.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace Microsoft.Extensions.Hosting;
 
-/// <summary>Adds settings from etcd to an application, with a health check and telemetry.</summary>
+/// <summary>Adds settings from etcd to an application, with validation, a health check and telemetry.</summary>
 public static class EtcdConfigurationHostingExtensions
 {
     /// <summary>
     /// Adds settings from etcd, configured by <see cref="EtcdConfigurationSettings"/> in the application's other configuration. Loads them and blocks
-    /// until they are there, then follows changes. They override settings added before.
+    /// until they are there, then follows changes. They override settings added before. A revision that fails the binding or the
+    /// validators of the application's options is rejected.
     /// </summary>
     /// <param name="builder">The application.</param>
     /// <param name="connectionName">The name of the connection string and of the section below <c>Aspire:Etcd:Configuration</c>.</param>
@@ -33,12 +36,66 @@ public static class EtcdConfigurationHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connectionName);
-        EtcdConfigurationSettings settings = Read(builder.Configuration, connectionName);
-        IEnumerable<string> keys = typeof(EtcdConfigurationSettings).GetProperties().Select(static property => property.Name);
-        UnknownKeys.Check(builder, EtcdConfigurationSettings.SectionName, connectionName, keys, EtcdConfigurationTelemetry.LogCategory);
+        (EtcdConfigurationSettings settings, EtcdConfigurationSource source) =
+            Describe(builder.Configuration, builder.Environment, connectionName, configureSettings, configureSource);
+        CheckKeys(builder.Services, builder.Configuration, connectionName);
+
+        // Another kind of builder, such as MAUI's, builds no host that could validate the settings.
+        if (!builder.Services.Any(static service => service.ServiceType == typeof(HostBuilderContext)))
+            source.Registration = null;
+        builder.Configuration.Add(source);
+        AddServices(builder.Services, settings, source);
+    }
+
+    /// <summary>The same for the classic host builder. It builds the sources that were added before, to read the connection string.</summary>
+    /// <param name="builder">The application.</param>
+    /// <param name="connectionName">The name of the connection string and of the section below <c>Aspire:Etcd:Configuration</c>.</param>
+    /// <param name="configureSettings">Changes the settings after they were read; null (the default) to keep them.</param>
+    /// <param name="configureSource">Changes the source, last of all; null (the default) to keep it.</param>
+    /// <example>
+    /// <code>
+    /// IHost host = Host.CreateDefaultBuilder().AddEtcdConfiguration("etcd").Build();
+    /// </code>
+    /// </example>
+    [SuppressMessage("ApiDesign", "RS0026:Do not add multiple public overloads with optional parameters", Justification = "They extend different types.")]
+    public static IHostBuilder AddEtcdConfiguration(
+        this IHostBuilder builder,
+        string connectionName,
+        Action<EtcdConfigurationSettings>? configureSettings = null,
+        Action<EtcdConfigurationSource>? configureSource = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(connectionName);
+        (EtcdConfigurationSettings Settings, EtcdConfigurationSource Source) added = default;
+        return builder
+            .ConfigureAppConfiguration((context, configuration) =>
+            {
+                IConfiguration before = configuration as IConfiguration ?? configuration.Build();
+                added = Describe(before, context.HostingEnvironment, connectionName, configureSettings, configureSource);
+
+                // The host builds its own providers, and these would keep watching.
+                foreach (EtcdConfigurationProvider spare in before == configuration ? [] : ((IConfigurationRoot)before).Providers.OfType<EtcdConfigurationProvider>())
+                    spare.Dispose();
+                configuration.Add(added.Source);
+            })
+            .ConfigureServices((context, services) =>
+            {
+                CheckKeys(services, context.Configuration, connectionName);
+                AddServices(services, added.Settings!, added.Source!);
+            });
+    }
+
+    private static (EtcdConfigurationSettings, EtcdConfigurationSource) Describe(
+        IConfiguration configuration,
+        IHostEnvironment environment,
+        string connectionName,
+        Action<EtcdConfigurationSettings>? configureSettings,
+        Action<EtcdConfigurationSource>? configureSource)
+    {
+        EtcdConfigurationSettings settings = Read(configuration, connectionName);
         configureSettings?.Invoke(settings);
-        var source = new EtcdConfigurationSource { HasHost = builder.Services.Any(service => service.ServiceType == typeof(HostBuilderContext)) };
-        settings.ApplyTo(source, builder.Environment);
+        var source = new EtcdConfigurationSource { Registration = new() };
+        settings.ApplyTo(source, environment);
         configureSource?.Invoke(source);
         if (source is { HasConnection: false, Optional: false })
         {
@@ -48,8 +105,13 @@ public static class EtcdConfigurationHostingExtensions
                 + "To start without one, as under 'dotnet ef', set Optional.");
         }
 
-        builder.Configuration.Add(source);
-        AddServices(builder, settings);
+        return (settings, source);
+    }
+
+    private static void CheckKeys(IServiceCollection services, IConfiguration configuration, string connectionName)
+    {
+        IEnumerable<string> keys = typeof(EtcdConfigurationSettings).GetProperties().Select(static property => property.Name);
+        UnknownKeys.Check(services, configuration, EtcdConfigurationSettings.SectionName, connectionName, keys, EtcdConfigurationTelemetry.LogCategory);
     }
 
     private static EtcdConfigurationSettings Read(IConfiguration configuration, string name)
@@ -78,19 +140,20 @@ public static class EtcdConfigurationHostingExtensions
             settings.LoadTimeout = TimeSpan.FromSeconds(seconds);
     }
 
-    private static void AddServices(IHostApplicationBuilder builder, EtcdConfigurationSettings settings)
+    private static void AddServices(IServiceCollection services, EtcdConfigurationSettings settings, EtcdConfigurationSource source)
     {
-        builder.Services.AddEtcdConfiguration();
+        HostConnection.AddTo(services.AddEtcdConfiguration(), source);
         // Etcd.Client.Hosting replaces [service] in the names of its work with this name.
         if (settings.ServiceName is { } service)
-            builder.Services.AddKeyedSingleton<string>("Etcd.ServiceName", service);
+            services.AddKeyedSingleton<string>("Etcd.ServiceName", service);
         if (!settings.DisableTracing)
-            builder.Services.AddOpenTelemetry().WithTracing(tracing => tracing.AddSource(EtcdConfigurationTelemetry.ActivitySourceName));
+            services.AddOpenTelemetry().WithTracing(tracing => tracing.AddSource(EtcdConfigurationTelemetry.ActivitySourceName));
         if (!settings.DisableMetrics)
-            builder.Services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddMeter(EtcdConfigurationTelemetry.MeterName));
+            services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddMeter(EtcdConfigurationTelemetry.MeterName));
         // One check covers all of the application's providers, and two with the same name would make its start fail.
-        const string Check = EtcdConfigurationServicesExtensions.HealthCheckName;
-        if (!settings.DisableHealthChecks && builder.Properties.TryAdd($"Aspire.HealthChecks.{Check}", true))
-            builder.Services.AddHealthChecks().AddEtcdConfiguration();
+        if (!settings.DisableHealthChecks && !services.Any(static service => service.ServiceType == typeof(HealthCheckAdded)))
+            services.AddSingleton(new HealthCheckAdded()).AddHealthChecks().AddEtcdConfiguration();
     }
+
+    private sealed class HealthCheckAdded;
 }

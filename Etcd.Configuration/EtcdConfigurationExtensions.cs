@@ -1,5 +1,6 @@
 using Etcd.Configuration;
 using Etcd.Configuration.Composition;
+using Etcd.Configuration.Tracking;
 using Microsoft.Extensions.Hosting;
 
 namespace Microsoft.Extensions.Configuration;
@@ -98,7 +99,7 @@ public static class EtcdConfigurationExtensions
         return builder.Add(source);
     }
 
-    /// <summary>Returns the etcd providers of a configuration, also those that another source wraps, to check their status or to reload them.</summary>
+    /// <summary>Returns the etcd providers of a configuration, also those of chained ones, to check their status or to reload them.</summary>
     /// <example>
     /// <code>
     /// foreach (EtcdConfigurationProvider provider in app.Configuration.GetEtcdProviders())
@@ -108,14 +109,11 @@ public static class EtcdConfigurationExtensions
     public static IEnumerable<EtcdConfigurationProvider> GetEtcdProviders(this IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        return ProviderSearch.Find<EtcdConfigurationProvider>(configuration);
+        return OtherSources.Flatten(configuration).OfType<EtcdConfigurationProvider>().Distinct();
     }
 
-    /// <summary>
-    /// Reads several related settings at a single revision of etcd. If the settings are replaced meanwhile, <paramref name="read"/> runs again, so it
-    /// should have no side effects.
-    /// </summary>
-    /// <remarks>Options bound by <c>IOptionsMonitor</c> on a change are always consistent and do not need this.</remarks>
+    /// <summary>Reads several related settings at a single revision of etcd. <paramref name="read"/> must read them on the calling thread.</summary>
+    /// <remarks>With <c>builder.AddEtcdConfiguration</c>, options are always bound in this way.</remarks>
     /// <example>
     /// <code>
     /// (string? host, string? port) = root.ReadAtOneRevision(c => (c["Database:Host"], c["Database:Port"]));
@@ -125,18 +123,7 @@ public static class EtcdConfigurationExtensions
     {
         ArgumentNullException.ThrowIfNull(configuration);
         ArgumentNullException.ThrowIfNull(read);
-        EtcdConfigurationProvider[] providers = [.. configuration.GetEtcdProviders()];
-        var wait = new SpinWait();
-        while (true)
-        {
-            long[] before = [.. providers.Select(p => p.Version)];
-            T result = read(configuration);
-            // Keeps the second read of the versions from moving ahead of the last read of the settings.
-            Interlocked.MemoryBarrier();
-            bool isWhole = before.All(long.IsEvenInteger) && providers.Select(p => p.Version).SequenceEqual(before);
-            if (isWhole)
-                return result;
-            wait.SpinOnce();
-        }
+        using ReadScope? scope = ReadScope.Current is null ? new ReadScope(null) : null;
+        return read(configuration);
     }
 }

@@ -1,7 +1,6 @@
 using Etcd.Configuration;
 using Etcd.Configuration.Composition;
 using Etcd.Configuration.Validation;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -14,30 +13,29 @@ public static class EtcdConfigurationServicesExtensions
     /// <summary>The default name of the health check.</summary>
     public const string HealthCheckName = "Etcd.Configuration";
 
-    /// <summary>Connects the providers to the host's lifetime and logging, including providers that are added after the host is built.</summary>
+    /// <summary>Connects the providers to the host's lifetime and logging. <c>builder.AddEtcdConfiguration</c> includes it.</summary>
     public static IServiceCollection AddEtcdConfiguration(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, HostLifetimeService>());
         services.TryAddSingleton<EtcdRolloutSignals>();
-        HostOptionsHook.AddIfNeeded(services);
         return services;
     }
 
     /// <summary>
-    /// Validates every revision against the host's options before it becomes visible, and keeps the last good settings if binding, a validator
-    /// or a feature flag fails. Includes <see cref="AddEtcdConfiguration(IServiceCollection)"/>. Replaces the default <c>IOptions</c> and
-    /// <c>IOptionsMonitorCache</c> with equivalents that keep nothing of a rejected revision.
+    /// Requires that all settings from etcd are validated. <c>builder.AddEtcdConfiguration</c> validates without this call, but with it, the
+    /// host fails to build if it also has a plain provider from <c>Configuration.AddEtcd</c>.
     /// </summary>
     public static IServiceCollection ValidateEtcdConfiguration(this IServiceCollection services)
     {
-        HostOptionsHook.AddRejecting(services.AddEtcdConfiguration());
+        HostConnection.AddTo(services.AddEtcdConfiguration());
+        services.TryAddSingleton<ValidationRequest>();
         return services;
     }
 
     /// <summary>
     /// As <see cref="ValidateEtcdConfiguration(IServiceCollection)"/>, and adds a validator for settings that a library reads directly from
-    /// <see cref="IConfiguration"/>. If it rejects the settings at startup and there are no valid ones to fall back to, that is only logged.
+    /// <c>IConfiguration</c>. If it rejects the settings at startup and there are no valid ones to fall back to, that is only logged.
     /// </summary>
     /// <param name="services">The application's services.</param>
     /// <param name="name">What it validates, for messages.</param>
@@ -65,7 +63,7 @@ public static class EtcdConfigurationServicesExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new HealthCheckRegistration(
             name,
-            services => new EtcdConfigurationHealthCheck(services.GetRequiredService<IConfiguration>()),
+            static services => new EtcdConfigurationHealthCheck(services),
             failureStatus,
             tags));
     }

@@ -19,7 +19,7 @@ namespace Etcd.Configuration;
 
 /// <summary>
 /// Settings stored in etcd. Building the configuration reads them all at one revision and waits for that. With <see cref="ReloadOnChange"/>, they
-/// then follow changes: one revision of etcd causes one reload.
+/// then follow changes, always from one whole revision to another.
 /// </summary>
 /// <example>
 /// <code>
@@ -36,9 +36,6 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 {
     private const string CommonLayer = "common";
     private const string LoadTimeoutVariable = "ETCD_CONFIGURATION_DEFAULT_LOAD_TIMEOUT";
-
-    // The connection of the provider that was built last.
-    private HostConnection? _latest;
 
     /// <summary>How to reach etcd; see <see cref="EtcdClientOptions.Parse"/> for the format.</summary>
     [PasswordPropertyText(true)]
@@ -134,6 +131,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// <summary>
     /// The service name under which this instance reports the revision that it runs, or why it rejected one; null (the default) for no reports.
     /// <c>etcdctl config status</c> shows them. A report is a leased key, so it needs write permission. A denied write degrades the health check.
+    /// Only a source of <c>builder.AddEtcdConfiguration</c> can report.
     /// </summary>
     public string? ReportAs { get; set; }
 
@@ -156,8 +154,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// </summary>
     public Func<IEnumerable<RSA>>? PrivateKeyProvider { get; set; }
 
-    /// <summary>Whether a host is certain to connect its options to the provider.</summary>
-    internal bool HasHost { get; set; }
+    /// <summary>Null for a plain source, which uses no service of a host.</summary>
+    internal SourceRegistration? Registration { get; set; }
 
     /// <summary>Whether the source says how to reach etcd.</summary>
     internal bool HasConnection => !string.IsNullOrWhiteSpace(ConnectionString) || ClientOptions is not null || ClientFactory is not null;
@@ -183,7 +181,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     /// <summary>
     /// Adds the folders for all applications, for the environment, for this service, and for this service in the environment: with the prefix
     /// <c>config/</c>, these are <c>config/common/</c>, <c>config/Production/</c>, <c>config/Orders/</c> and <c>config/Orders@Production/</c>.
-    /// Later ones override earlier ones; each may be missing. The last is skipped, with a warning, until the user may read it.
+    /// Later ones override earlier ones; each may be missing. The user must be allowed to read all four.
     /// </summary>
     /// <param name="prefix">
     /// The prefix that the folders have in common. <see cref="KeyDelimiter"/> separates it from their names, so set that first.
@@ -204,7 +202,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         // The '@' avoids ambiguity: keys below the service's folder would be a section of its settings, and a name with a dot could be
         // another application's.
         if (layers is [_, [_, ..] stage, [_, ..] owner])
-            Selections.Add(EtcdKeySelection.Prefix($"{above}{owner}@{stage}", format) with { IsSkippedIfDenied = true });
+            Selections.Add(EtcdKeySelection.Prefix($"{above}{owner}@{stage}", format) with { IsImplied = true });
         return this;
     }
 
@@ -216,15 +214,13 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     }
 
     /// <inheritdoc/>
-    /// <exception cref="InvalidOperationException">The source sets no keys, sets the connection twice, or is required and sets none.</exception>
+    /// <exception cref="InvalidOperationException">The source sets no keys, sets the connection twice, is required and sets none, or reports without a host.</exception>
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
         ArgumentNullException.ThrowIfNull(builder);
         Validate();
-        if (Optional && !HasConnection)
-            return new UnconnectedProvider(this);
-        var provider = new EtcdConfigurationProvider(Copy(), builder, _latest);
-        _latest = provider.Host;
+        IConfigurationProvider provider = Optional && !HasConnection ? new UnconnectedProvider(this) : new EtcdConfigurationProvider(Copy(), builder);
+        Registration?.OnBuilt(provider);
         return provider;
     }
 
@@ -251,7 +247,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         ArgumentNullException.ThrowIfNull(client);
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
         SettingNameMapper[] selections = [.. Selections.Select(selection => new SettingNameMapper(selection, KeyDelimiter))];
-        var reader = new StoreReader(client, RootRanges.Of(selections), LoadTimeout, TimeProvider) { MaySkip = root => RootRanges.IsOptional(root, selections) };
+        var reader = new StoreReader(client, RootRanges.Of(selections), LoadTimeout, TimeProvider);
         StoreView view = await reader.ReadAsync(revision, cancellationToken).ConfigureAwait(false);
         ParsedValues parsed = await new AsyncParsers(selections, LoadTimeout, TimeProvider).ParseAsync(view, refreshes: false, keeps: true, cancellationToken)
             .ConfigureAwait(false);
@@ -282,7 +278,7 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
     private EtcdConfigurationSource Copy()
     {
         var copy = (EtcdConfigurationSource)MemberwiseClone();
-        (copy.Selections, copy._latest) = ([.. Selections], null);
+        copy.Selections = [.. Selections];
         return copy;
     }
 
@@ -299,6 +295,8 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
         Require(IsTimeout(StaleAfter), "StaleAfter must be positive, or infinite.");
         Require(IsTimeout(ParserRefreshInterval) && ParserRefreshInterval.TotalDays <= 30, "ParserRefreshInterval must be positive and at most 30 days, or infinite.");
         Require(TimeProvider is not null, "TimeProvider must not be null.");
+        if (ReportAs is not null && Registration is null)
+            throw new InvalidOperationException("ReportAs needs the host's registration. " + HostConnection.AdviceFor(this));
     }
 
     private static void Require([DoesNotReturnIf(false)] bool holds, string otherwise)

@@ -15,7 +15,6 @@ internal static class ShopSettingsExtensions
             source => source.InstanceName = builder.Configuration["InstanceName"]);
 
         // A revision that breaks these rules is rejected: the service keeps its last good settings and reports why.
-        builder.Services.ValidateEtcdConfiguration();
         builder.Services.AddOptions<ShopSettings>().BindConfiguration("Shop").ValidateDataAnnotations();
     }
 }

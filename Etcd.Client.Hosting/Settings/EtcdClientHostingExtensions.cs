@@ -61,7 +61,7 @@ public static class EtcdClientHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         EtcdClientSettings settings = ClientSettingsReader.Read(builder.Configuration, name);
-        UnknownKeys.Check(builder, EtcdClientSettings.SectionName, name, ClientSettingsReader.Keys, "Etcd.Client.Hosting");
+        UnknownKeys.Check(builder.Services, builder.Configuration, EtcdClientSettings.SectionName, name, ClientSettingsReader.Keys, "Etcd.Client.Hosting");
         configureSettings?.Invoke(settings);
         ClientRegistration[] earlier = Register(builder, key, new ClientRegistration(name, settings));
         if (key is null)

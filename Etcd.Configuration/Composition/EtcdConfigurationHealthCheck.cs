@@ -1,4 +1,3 @@
-using Etcd.Configuration.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -10,13 +9,15 @@ namespace Etcd.Configuration.Composition;
 /// keeps working, so by default a failure is reported as Degraded. A feature that cannot work is always only Degraded, because
 /// instances share their keys and permissions, and one mistake would otherwise take them all out of service.
 /// </summary>
-internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration) : IHealthCheck
+internal sealed class EtcdConfigurationHealthCheck(IServiceProvider services) : IHealthCheck
 {
+    private const string NoProvider = "The host's configuration has no etcd provider, or another source hides it: add etcd after that source.";
+
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        IConfigurationProvider[] providers = [.. ProviderSearch.Find<IConfigurationProvider>(configuration)];
+        IConfigurationProvider[] providers = [.. HostConnection.ProvidersOf(services)];
         List<string> problems = [.. providers.OfType<UnconnectedProvider>().Select(static provider => $"{provider.Name}: no connection string is set")];
-        List<string> limitations = providers.Length == 0 ? [ConfigurationLog.NoProviderText] : [];
+        List<string> limitations = providers.Length == 0 ? [NoProvider] : [];
         var data = new Dictionary<string, object>();
         string? note = null;
         Exception? cause = null;
@@ -52,6 +53,7 @@ internal sealed class EtcdConfigurationHealthCheck(IConfiguration configuration)
         provider.Components.Port.State is { HasFailedListener: true, OptionsFailure: null } ? "a change listener has thrown, so others may have missed the change" : null,
         provider.Components.Backup?.File.Failure,
         provider.Components.Reporter?.Refusal is { } refusal ? $"its status cannot be reported: {refusal}" : null,
-        provider.Host.LacksOptions ? ConfigurationLog.OptionsNotTrackedText : null,
+        // Every change waits for a moment, while it is parsed and validated.
+        provider.Status is { State: EtcdConfigurationState.Behind, Age: { TotalSeconds: >= 1 } age } ? $"a newer revision has been waiting for the application for {age}" : null,
     ];
 }

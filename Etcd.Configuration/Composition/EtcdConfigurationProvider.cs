@@ -3,17 +3,19 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
+using Etcd.Configuration.Tracking;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration;
 
 /// <summary>
 /// Provides the settings of one <see cref="EtcdConfigurationSource"/>. Safe for concurrent use.
 /// <para>The settings always belong to a single revision. On a change, they are replaced as a whole, then listeners are
-/// notified, and the next revision waits until all listeners have returned. So options that are bound on notification, as
-/// <c>IOptionsMonitor</c> does, never mix two revisions. Code that reads several settings at other times may see a replacement
+/// notified, and the next change waits until all listeners have returned. Revisions that arrive meanwhile become one change. With the
+/// host's registration, each options object is bound at one revision. Other code that reads several settings may see a replacement
 /// in between; use <c>IConfigurationRoot.ReadAtOneRevision</c> to prevent that.</para>
 /// <para>No new revision is applied while a listener, <see cref="EtcdConfigurationSource.OnLoadException"/>,
 /// <see cref="EtcdConfigurationSource.MapName"/>, a validator or a parser runs. A load or reload that they start on their own
@@ -23,26 +25,25 @@ namespace Etcd.Configuration;
 /// </summary>
 public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposable, IAsyncDisposable, IApplication, IProviderMetricsSource, IKeySource
 {
-    [ThreadStatic]
-    private static int _notifications;
-
-    private readonly Lock _data = new();
+    private readonly Lock _gate = new();
+    private readonly BufferingLoggerFactory _logging;
     private readonly OtherSources _others;
     private readonly Lazy<Task> _ended;
-    private long _version;
+    private volatile SettingsLookup _shown = new(SettingsSnapshot.Empty());
     private volatile bool _hasAssignments;
+    private bool _isLoaded;
+    private bool _isConnected;
 
     /// <param name="source">The source.</param>
     /// <param name="configuration">The configuration that it is part of.</param>
-    /// <param name="previous">The connection of the provider that the source has built before; null for none.</param>
-    internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration, HostConnection? previous)
+    internal EtcdConfigurationProvider(EtcdConfigurationSource source, IConfigurationBuilder configuration)
     {
-        var logging = new BufferingLoggerFactory(source.LoggerFactory);
-        HostConnection? predecessor = previous?.IsContinuedIn(configuration) == true ? previous : null;
-        _others = new OtherSources(this, source, configuration, logging);
-        Components = new ProviderComponents(this, source, _others, predecessor?.Components, logging);
-        Host = new HostConnection(Components, _others, logging, predecessor);
+        _logging = new BufferingLoggerFactory(source.LoggerFactory);
+        _others = new OtherSources(this, configuration, _logging);
+        Components = new ProviderComponents(this, source, _others, _logging);
         _ended = new Lazy<Task>(EndAsync);
+        if (source is { Registration: null, LoggerFactory: null })
+            HostLogging.Await(this);
         Telemetry.Add(this);
     }
 
@@ -53,15 +54,16 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         {
             ReloadState state = Components.Port.State;
             Exception? blockage = Components.Callbacks.Blockage;
+            long? behindSince = state.Name == EtcdConfigurationState.Current ? Components.Backlog.BehindSince : null;
             return new EtcdConfigurationStatus
             {
-                State = blockage is not null ? EtcdConfigurationState.Blocked : state.Name,
+                State = blockage is not null ? EtcdConfigurationState.Blocked : behindSince is not null ? EtcdConfigurationState.Behind : state.Name,
                 Origin = state.Settings.Origin,
                 Revision = state.Revision,
                 Count = state.Settings.Values.Count,
                 RolloutId = state.Overlay?.Source.Id,
                 Problem = blockage ?? state.Problem ?? state.RefreshFailure,
-                Age = Components.Feed.OldestConfirmation is { } word ? Components.Options.TimeProvider.GetElapsedTime(word) : null,
+                Age = (behindSince ?? Components.Feed.OldestConfirmation) is { } time ? Components.Options.TimeProvider.GetElapsedTime(time) : null,
             };
         }
     }
@@ -74,10 +76,8 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
 
     internal ProviderComponents Components { get; }
 
-    internal HostConnection Host { get; }
-
-    /// <summary>The <see cref="SettingsVersion"/> of the visible settings; odd while they are replaced.</summary>
-    internal long Version => Volatile.Read(ref _version);
+    // Once the host has its provider, what the source's other providers show no longer matters.
+    private ReadTracker? Reads => Components.Source.Registration is { } source && (source.Connected ?? this) == this ? source.Reads : null;
 
     /// <summary>
     /// Loads the settings and blocks until they are there. Then starts to follow changes if <see cref="EtcdConfigurationSource.ReloadOnChange"/> is
@@ -95,6 +95,13 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         Task<bool> loading = Task.Run(() => Components.LoadAsync(Telemetry.Load, Components.Stopping));
         Components.Source.TimeProvider.Control?.BeforeBlocking(loading);
         loading.GetAwaiter().GetResult();
+        ReadScope.Unpin();
+        lock (_gate)
+        {
+            // What the first load ends with is what the application starts with.
+            if (!_isLoaded)
+                (_isLoaded, _shown) = (true, new(_shown.Settings, Reads?.Changes.Add(_shown.Settings) ?? 0));
+        }
     }
 
     /// <summary>
@@ -114,17 +121,10 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     public override bool TryGet(string key, out string? value)
     {
         ArgumentNullException.ThrowIfNull(key);
-        value = null;
-        if (ProviderSearch.TryRecord(this))
-            return false;
-
-        var validationScope = ValidationScope.Of(this);
-        bool exists = validationScope?.TryGet(key, out value) == true;
-        if (ReadsData(validationScope))
-            exists = base.TryGet(key, out value);
-        OptionsBinding? binding = OptionsBinding.Current;
-        Components.Validator.OnRead(binding, key);
-        Components.Reads?.OnRead(key, value, binding, isListener: _notifications > 0);
+        SettingsLookup settings = Resolve(out ValidationScope? validation, out ReadScope? scope);
+        bool exists = settings.TryGet(key, out value);
+        validation?.OnRead(key);
+        TrackerFor(scope)?.OnRead(scope?.Reader, key, value, VersionOf(settings));
         return exists;
     }
 
@@ -132,16 +132,12 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
         ArgumentNullException.ThrowIfNull(earlierKeys);
-        long version = Version;
-        var validationScope = ValidationScope.Of(this);
         string[] earlier = [.. earlierKeys];
-        IEnumerable<string> children = validationScope is null ? [] : FlagOverrides.Children(parentPath, earlier, validationScope.Settings, validationScope.GetChildKeys);
-        if (ReadsData(validationScope))
-            children = FlagOverrides.Children(parentPath, earlier, Data, base.GetChildKeys);
-
-        OptionsBinding? binding = OptionsBinding.Current;
-        Components.Validator.OnRead(binding, parentPath);
-        Components.Reads?.OnListed(parentPath, !children.Any(), version, binding, isListener: _notifications > 0);
+        SettingsLookup settings = Resolve(out ValidationScope? validation, out ReadScope? scope);
+        List<string> children = settings.GetChildKeys(earlier, parentPath);
+        validation?.OnListed(parentPath);
+        if (parentPath is not null)
+            TrackerFor(scope)?.OnListed(scope?.Reader, parentPath, children.Count == 0, VersionOf(settings));
         return children;
     }
 
@@ -149,14 +145,16 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     public override void Set(string key, string? value)
     {
         ArgumentNullException.ThrowIfNull(key);
-        lock (_data)
+        lock (_gate)
         {
-            if (!_hasAssignments)
-                (Data, _hasAssignments) = (new Dictionary<string, string?>(Data, StringComparer.OrdinalIgnoreCase), true);
-            Data[key] = value;
+            SettingsSnapshot before = _shown.Settings;
+            Data = new Dictionary<string, string?>(before.Values, StringComparer.OrdinalIgnoreCase) { [key] = value };
+            (_shown, _hasAssignments) = (new(before with { Values = Data, Index = before.Index.With([key], Data) }, _shown.Version), true);
         }
 
-        Components.Reads?.OnAssigned(key);
+        ReadScope.Unpin();
+        Reads?.Changes.OnAssigned(key);
+        Components.Reporter?.Refresh();
     }
 
     /// <summary>Describes the selected keys and whether they are required.</summary>
@@ -175,7 +173,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
     /// </summary>
     internal SettingsSnapshot WithAssignments(SettingsSnapshot stored)
     {
-        lock (_data)
+        lock (_gate)
         {
             return _hasAssignments && Components.Port.State.Overlay is null
                 ? stored with { Values = Data.Where(pair => stored.Values.ContainsKey(pair.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase) }
@@ -183,30 +181,35 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         }
     }
 
-    long IApplication.Show(SettingsSnapshot settings)
+    /// <summary>Takes the host's log, and its configuration, which has the later sources too.</summary>
+    internal void Connect(ILoggerFactory logging, IConfiguration whole)
     {
-        lock (_data)
-        {
-            Interlocked.Increment(ref _version);
-            (Data, _hasAssignments) = (settings.Values, false);
-            Volatile.Write(ref _version, SettingsVersion.Next());
-            return _version;
-        }
+        _logging.Use(logging);
+        _others.Complete(whole);
+        if (Components is { Source.Registration: null, Backup: not null } && !Interlocked.Exchange(ref _isConnected, true))
+            ConfigurationLog.SavesUnvalidated(logging.CreateLogger<EtcdConfigurationProvider>());
+    }
+
+    /// <summary>Called when the host starts, at which point its configuration has all its sources.</summary>
+    internal void CheckMerges() => _others.CheckMerges(Components.Port.State.Settings, haveSourcesChanged: true);
+
+    void IApplication.Show(SettingsSnapshot settings)
+    {
+        lock (_gate)
+            (_shown, Data, _hasAssignments) = (new(settings, _isLoaded ? Reads?.Changes.Add(settings) ?? 0 : 0), settings.Values, false);
     }
 
     void IApplication.Notify()
     {
         ReloadState state = Components.Port.State;
         using IDisposable? change = Components.Rollouts?.Health?.BeginChange(isCandidate: state.Overlay is not null);
-        _notifications++;
         try
         {
             OnReload();
         }
         finally
         {
-            _notifications--;
-            _others.CheckMerges(state.Settings);
+            _others.CheckMerges(state.Settings, haveSourcesChanged: false);
         }
     }
 
@@ -217,16 +220,28 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
         return context.Ignore;
     }
 
-    string IKeySource.KeyOf(string name) => Components.Port.State.Visible.Keys.GetValueOrDefault(name) ?? Components.Options.Name;
+    string IKeySource.KeyOf(string name) => Components.Port.State.Visible.KeyOf(name) ?? Components.Options.Name;
 
-    // A validation of the settings in use must see the values that the application has assigned. Any other settings would discard
-    // those.
-    private bool ReadsData(ValidationScope? validationScope) => validationScope is null || (_hasAssignments && validationScope.Settings == Components.Port.State.Visible.Values);
+    private SettingsLookup Resolve(out ValidationScope? validation, out ReadScope? scope)
+    {
+        (validation, scope) = (ValidationScope.Of(this), ReadScope.Current);
+
+        // A validation of the settings in use must see the values that the application has assigned. Any other settings would discard those.
+        if (validation is not null && !(_hasAssignments && validation.Candidate.Settings.Values == Components.Port.State.Visible.Values))
+            return validation.Candidate;
+        return scope?.Pin(this, _shown, Reads) ?? _shown;
+    }
+
+    // Validation is not a read, but it shows which names a type of options has.
+    private ReadTracker? TrackerFor(ReadScope? scope) => ValidationScope.IsRunning && scope?.Reader?.Kind != ReaderKind.Validation ? null : Reads;
+
+    // A candidate has no version.
+    private static long VersionOf(SettingsLookup settings) => Math.Max(settings.Version, 1);
 
     private async Task EndAsync()
     {
         Telemetry.Remove(this);
-        Host.Dispose();
+        HostLogging.StopAwaiting(this);
         await Components.DisposeAsync().ConfigureAwait(false);
     }
 }

@@ -1,108 +1,129 @@
-using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Rollouts;
+using Etcd.Configuration.Tracking;
 using Etcd.Configuration.Validation;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 
 namespace Etcd.Configuration.Composition;
 
-/// <summary>Connects one provider to its host's logging and lifetime, which do not exist yet when it is created.</summary>
-internal sealed class HostConnection : IDisposable
+/// <summary>
+/// Connects a host's registered sources to its services, and validates their first settings.
+/// <para>Providers load before any service exists, and a hosted service would validate their settings too late. The host
+/// creates its <c>HostOptions</c> at the end of <c>Build</c>, so all options are validated at that point. Options that are
+/// needed earlier, such as the log levels, are validated individually just before they are bound, because the other validators
+/// may depend on logging, which is still being built.</para>
+/// </summary>
+internal sealed class HostConnection(IServiceProvider services, HostValidation validation, SourceRegistration[] sources)
 {
-    private readonly ProviderComponents _components;
-    private readonly OtherSources _others;
-    private readonly BufferingLoggerFactory _logging;
-    private readonly IDisposable?[] _awaited;
+    // Set during a check, which creates options itself, and permanently once the host is built.
+    private bool _isSuspended;
 
-    // Earlier providers of the same source, such as one that a ConfigureAppConfiguration callback has built to read a value. Null
-    // once this provider has claimed the source.
-    private HostConnection[]? _predecessors;
+    /// <summary>How often a provider has fallen back to other settings while the host was built. Options from before that are outdated.</summary>
+    public int Fallbacks { get; private set; }
 
-    public HostConnection(ProviderComponents components, OtherSources others, BufferingLoggerFactory logging, HostConnection? predecessor)
+    public bool HasOverlay => Array.Exists(sources, static source => source.Connected is EtcdConfigurationProvider { Components.Port.MayShowOverlay: true });
+
+    /// <summary>The host's etcd providers, including registered ones that another source wraps.</summary>
+    public static IEnumerable<IConfigurationProvider> ProvidersOf(IServiceProvider services) =>
+        OtherSources.Flatten(services.GetService<IConfiguration>()).Where(static provider => provider is EtcdConfigurationProvider or UnconnectedProvider)
+            .Union(services.GetServices<SourceRegistration>().Select(static source => source.Connected).OfType<IConfigurationProvider>());
+
+    /// <summary>The line that registers a plain source; null for any.</summary>
+    public static string AdviceFor(EtcdConfigurationSource? source)
     {
-        (_components, _others, _logging) = (components, others, logging);
-        _predecessors = predecessor is null ? [] : [.. (predecessor._predecessors ?? []).Prepend(predecessor).Where(static p => !p.IsDisposed)];
-
-        // Without the host's log, an application would never learn that its settings have stopped following etcd.
-        _awaited = [NeedsOptions ? HostObserver.Building.Await() : null, NeedsOptions || components.Source.LoggerFactory is null ? HostObserver.Built.Await() : null];
+        string prefixes = string.Join(", ", source?.Selections.Where(static s => !s.IsSingle).Select(static s => $"\"{s.Name}\"") ?? ["\"config/\""]);
+        string reports = source?.ReportAs is { } service ? $" settings.ReportStatus = true; settings.ServiceName = \"{service}\";" : "";
+        return "Add the package Etcd.Configuration.Hosting, and replace Configuration.AddEtcd with this line, which connects to ConnectionStrings:etcd: "
+            + $"builder.AddEtcdConfiguration(\"etcd\", settings => {{ settings.Prefixes = [{prefixes}];{reports} }}); A third argument configures the source.";
     }
 
-    /// <summary>Whether the provider needs the host's options even without validation.</summary>
-    public bool NeedsOptions => _components.Backup is not null || _components.Reporter is not null;
-
-    /// <summary>Whether the provider reports effects, but cannot tell which reads come from options binding.</summary>
-    public bool LacksOptions { get; private set; }
-
-    public ProviderComponents Components => _components;
-
-    private bool IsDisposed => _components.Stopping.IsCancellationRequested;
-
-    /// <summary>Has no effect on a provider that is already connected.</summary>
-    public static void ConnectAll(IServiceProvider services)
+    public static void AddTo(IServiceCollection registrations, EtcdConfigurationSource source)
     {
-        if (services.GetService<IConfiguration>() is not { } configuration || services.GetService<ILoggerFactory>() is not { } logging)
+        if (source.Registration is null)
             return;
-        foreach (EtcdConfigurationProvider provider in ProviderSearch.Find<EtcdConfigurationProvider>(configuration))
-            provider.Host.Connect(services, configuration, logging);
-        foreach (UnconnectedProvider provider in ProviderSearch.Find<UnconnectedProvider>(configuration))
-            provider.Warn(logging);
+        AddTo(registrations.AddSingleton(source.Registration));
+        if (source is { ReportAs: not null, ReloadOnChange: true })
+            HostHealth.AddSignalsTo(registrations);
     }
 
-    /// <summary>Whether a provider that the same source builds now takes this one's place in the application.</summary>
-    public bool IsContinuedIn(IConfigurationBuilder builder) => _predecessors is not null && (IsDisposed || _others.Builder == builder);
-
-    /// <summary>
-    /// Makes this the only provider of its source that reports its status and saves the file. The earlier providers' settings are
-    /// never validated.
-    /// </summary>
-    public void Claim()
+    public static void AddTo(IServiceCollection registrations)
     {
-        foreach (HostConnection earlier in Interlocked.Exchange(ref _predecessors, null) ?? [])
+        registrations.TryAddSingleton<HostHealth>();
+        registrations.TryAddSingleton(services => new HostConnection(services, new(services, registrations), [.. services.GetServices<SourceRegistration>()]));
+        TrackedOptions.AddTo(registrations);
+    }
+
+    public void BeforeBuilding(Type options)
+    {
+        if (Volatile.Read(ref _isSuspended))
+            return;
+
+        // By name, so that this package depends only on the hosting abstractions.
+        if (options.FullName == "Microsoft.Extensions.Hosting.HostOptions")
+            Validate(null);
+        else if (validation.Checks(options))
+            Validate(options);
+    }
+
+    public void OnDropped(SettingReader reader) => Array.ForEach(sources, source => source.Reads.OnDropped(reader));
+
+    /// <param name="only">The options to validate; null for all, which completes the connection.</param>
+    /// <exception cref="InvalidOperationException">The application asks for validation, but has registered no source.</exception>
+    /// <exception cref="EtcdConfigurationException">The settings are invalid, and there is no fallback.</exception>
+    public void Validate(Type? only)
+    {
+        if (Interlocked.Exchange(ref _isSuspended, true))
+            return;
+
+        try
         {
-            earlier.Dispose();
-            _ = earlier._components.RetireAsync();
+            IConfiguration whole = services.GetRequiredService<IConfiguration>();
+            foreach (SourceRegistration source in sources)
+                source.Connected = source.FindIn(whole);
+            EtcdConfigurationProvider[] providers = [.. sources.Select(static source => source.Connected).OfType<EtcdConfigurationProvider>()];
+            if (only is null)
+                Connect(providers, whole);
+
+            // Options may span providers, so each gets to fall back before any of them fails the start.
+            OptionsCheck check = validation.CheckOf(only);
+            StartupValidation[] startups = Array.ConvertAll(providers, provider => new StartupValidation(provider.Components, provider, check));
+            foreach (StartupValidation startup in only is null && startups.Length == 1 ? [] : startups)
+                Fallbacks += startup.FallBackIfInvalid() ? 1 : 0;
+            foreach (StartupValidation startup in only is null ? startups : [])
+                Fallbacks += startup.StartValidating() ? 1 : 0;
+        }
+        finally
+        {
+            Volatile.Write(ref _isSuspended, only is null);
         }
     }
 
-    /// <summary>Called when the host starts, at which point its configuration has all its sources.</summary>
-    public void OnStarting(IConfiguration whole)
+    private void Connect(EtcdConfigurationProvider[] providers, IConfiguration whole)
     {
-        _others.Complete(whole);
-        _others.CheckMerges(_components.Port.State.Settings);
-    }
-
-    /// <summary>
-    /// Stops reporting and interrupts blocked callbacks, because the host is about to dispose of the configuration without waiting
-    /// for its providers.
-    /// </summary>
-    public Task OnStoppedAsync() => Task.WhenAll(_components.StopReportingAsync(), _components.Callbacks.InterruptAsync());
-
-    public void Dispose() => Array.ForEach(_awaited, static awaited => awaited?.Dispose());
-
-    private void Connect(IServiceProvider services, IConfiguration whole, ILoggerFactory logging)
-    {
-        Dispose();
-        _logging.Use(logging);
-        Claim();
-        if (_components is not { Reads: { Phase: ReaderKind.Building } reads, Reporter: { } reporter })
-            return;
-
-        LacksOptions = _components.Rollouts is not null && services.GetService<IServiceProviderIsService>()?.IsService(typeof(HostValidation)) == false;
-        if (LacksOptions)
-            ConfigurationLog.OptionsNotTracked(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory));
-
-        _others.Complete(whole);
-        reads.Phase = ReaderKind.Starting;
-        services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() =>
+        // Otherwise a plain provider's revisions would go unchecked, although the application has asked for validation.
+        if (services.GetService<ValidationRequest>() is not null)
         {
-            reads.Phase = ReaderKind.Direct;
-            reporter.Refresh();
-        });
+            EtcdConfigurationSource? plain = ProvidersOf(services).OfType<EtcdConfigurationProvider>()
+                .Select(static provider => provider.Components.Source).FirstOrDefault(static s => s.Registration is null);
+            if (plain is not null || (sources.Length == 0 && !ProvidersOf(services).Any()))
+                throw new InvalidOperationException("ValidateEtcdConfiguration needs the host's registration for every source from etcd. " + AdviceFor(plain));
+        }
 
-        // Another source may begin to override a key. The subscription ends with the configuration.
-        _ = ChangeToken.OnChange(whole.GetReloadToken, reporter.Refresh);
-        reporter.Refresh();
+        HostLogging.Connect(services);
+        foreach (ProviderComponents provider in providers.Select(static provider => provider.Components))
+        {
+            provider.Rollouts?.Health = services.GetRequiredService<HostHealth>();
+            services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() => provider.Reads!.HasStarted = true);
+
+            // Another source may begin to override a key. The subscription ends with the configuration.
+            if (provider.Reporter is { } reporter)
+                _ = ChangeToken.OnChange(whole.GetReloadToken, reporter.Refresh);
+        }
     }
 }
+
+/// <summary>Marks the services of an application that has called <c>ValidateEtcdConfiguration</c>.</summary>
+internal sealed class ValidationRequest;

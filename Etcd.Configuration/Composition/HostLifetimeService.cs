@@ -1,21 +1,20 @@
-using Etcd.Configuration.Diagnostics;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Composition;
 
 /// <summary>A hosted service that notifies the host's etcd providers when the host starts and stops.</summary>
-internal sealed class HostLifetimeService(IServiceProvider services, IConfiguration configuration) : IHostedLifecycleService
+internal sealed class HostLifetimeService(IServiceProvider services) : IHostedLifecycleService
 {
+    private IEnumerable<EtcdConfigurationProvider> Providers => HostConnection.ProvidersOf(services).OfType<EtcdConfigurationProvider>();
+
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        HostConnection.ConnectAll(services);
-        foreach (EtcdConfigurationProvider provider in ProviderSearch.Find<EtcdConfigurationProvider>(configuration))
-            provider.Host.OnStarting(configuration);
-        if (!ProviderSearch.Find<IConfigurationProvider>(configuration).Any() && services.GetService<ILoggerFactory>() is { } logging)
-            ConfigurationLog.NoProvider(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory));
+        // In case the application has replaced the options services that would have done this during Build.
+        services.GetService<HostConnection>()?.Validate(null);
+        HostLogging.Connect(services);
+        foreach (EtcdConfigurationProvider provider in Providers)
+            provider.CheckMerges();
         return Task.CompletedTask;
     }
 
@@ -29,6 +28,6 @@ internal sealed class HostLifetimeService(IServiceProvider services, IConfigurat
 
     // The host disposes of providers without waiting, so the process could exit and leave their reports behind until the leases expire.
     public async Task StoppedAsync(CancellationToken cancellationToken) =>
-        await Task.WhenAll(ProviderSearch.Find<EtcdConfigurationProvider>(configuration).Select(static provider => provider.Host.OnStoppedAsync()))
+        await Task.WhenAll(Providers.Select(static provider => provider.Components.StopReportingAsync()))
             .WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }

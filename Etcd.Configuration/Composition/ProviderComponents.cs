@@ -8,6 +8,7 @@ using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Configuration.Rollouts;
 using Etcd.Configuration.Sealing;
+using Etcd.Configuration.Tracking;
 using Etcd.Configuration.Validation;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
@@ -24,7 +25,6 @@ internal sealed class ProviderComponents : IAsyncDisposable
     private static readonly TimeSpan LongestCallback = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly CancellationTokenSource _participating;
     private readonly IEtcdClient _client;
     private readonly Task _loop;
     private readonly Lazy<Task> _following;
@@ -32,17 +32,14 @@ internal sealed class ProviderComponents : IAsyncDisposable
     /// <param name="provider">The provider.</param>
     /// <param name="source">Its source.</param>
     /// <param name="others">The sources around it.</param>
-    /// <param name="earlier">An earlier provider whose reads and file this one continues; null for none.</param>
     /// <param name="logging">The logging.</param>
-    public ProviderComponents(
-        EtcdConfigurationProvider provider, EtcdConfigurationSource source, OtherSources others, ProviderComponents? earlier, ILoggerFactory logging)
+    public ProviderComponents(EtcdConfigurationProvider provider, EtcdConfigurationSource source, OtherSources others, ILoggerFactory logging)
     {
         (Source, Stopping) = (source, _stopping.Token);
-        _participating = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
         ILogger log = Log = logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory);
         TimeProvider clock = source.TimeProvider;
         Options = new([.. source.Selections], source.KeyDelimiter, source.Optional, source.ReloadOnChange, clock, () => source.User);
-        Port = new(new ReloadState { IsProvisional = source.HasHost }, clock);
+        Port = new(new ReloadState { IsProvisional = source.Registration is not null }, clock);
 
         // A blocked callback must be reported before the settings count as stale.
         Callbacks = new(StaleAfter / 2 is { } half && half < LongestCallback ? half : LongestCallback, clock, log);
@@ -51,29 +48,27 @@ internal sealed class ProviderComponents : IAsyncDisposable
         var sealing = new SealedSettings(Keys);
         var parsers = new AsyncParsers(Options.Keys, source.LoadTimeout, clock);
         var factory = new SettingsFactory(Options, parsers, source.MapName, others.ReadFlags, sealing, log);
-        Validator = new(provider, provider.WithAssignments, findsFailures: source.ReportAs is not null, log);
-        Backup = source.LastKnownGoodFile is null ? null : new(source, Options.Keys, factory, sealing, Validator, log);
-        Backup?.File.Continue(earlier?.Backup?.File);
+        Validator = new(provider, provider.WithAssignments, Reads);
+        Backup = source.LastKnownGoodFile is null ? null : new(source, Options.Keys, factory, sealing, log);
 
         _client = source.CreateClient(logging);
         EtcdRange[] roots = RootRanges.Of(Options.Keys);
-        var reader = new StoreReader(_client, roots, source.LoadTimeout, clock.ForRetries) { MaySkip = MaySkip };
-        var layers = new ReadableLayers(Options.Keys);
+        var reader = new StoreReader(_client, roots, source.LoadTimeout, clock.ForRetries);
         OutageLog outage = Outage = new(log);
         Feed = new(_client, roots, source.StaleAfter, clock) { IsHeldUp = () => Callbacks.IsRunning };
-        Loader = new(Port, Options, reader, Feed, layers, parsers, log);
+        Backlog = new(roots.Length, () => Port.State.Revision, clock);
+        Loader = new(Port, Options, reader, Feed, parsers);
         Earlier = new(Options, reader, factory, Backup, log);
 
         List<IStateObserver> observers = [];
-        if (source.ReportAs is not null)
+        if (source.ReportAs is not null && Reads is not null)
         {
-            Reads = earlier?.Reads ?? new();
             var effects = new EffectReporter(Reads, others.FindNeighbors, log);
-            Reporter = new(_client, source, layers, Callbacks, effects, DescribeSealing, log);
+            Reporter = new(_client, source, Options.Layers, Callbacks, effects, DescribeSealing, log);
             Reads.Changed += Reporter.Refresh;
             observers.AddRange(effects, Reporter);
             if (source.ReloadOnChange)
-                observers.Add(Rollouts = new(_client, layers, new(Port, Options, reader, factory, Validator, Callbacks, log), Reporter, effects, source, log));
+                observers.Add(Rollouts = new(_client, Options.Layers, new(Port, Options, reader, factory, Validator, Callbacks, log), Reporter, effects, source, log));
         }
 
         var loop = new ReloadLoop(Port, Options, factory, Earlier, provider, Callbacks, new(Validator, Backup, observers), outage, log, Stopping);
@@ -81,10 +76,10 @@ internal sealed class ProviderComponents : IAsyncDisposable
 
         Func<Exception, int, TimeSpan>? askForPause = source.OnWatchException is { } ask ? (e, failures) => ask(new(provider, e, failures)) : null;
         _following = new(() => Background.Run(() => Task.WhenAll(
-            new WatchLoop(Port, Options, reader, Feed, Loader, askForPause, outage, log).RunAsync(Stopping),
+            new WatchLoop(Port, Options, reader, Feed, Backlog, Loader, askForPause, outage, log).RunAsync(Stopping),
             parsers.Any ? Loader.RefreshParsersAsync(source.ParserRefreshInterval, Stopping) : Task.CompletedTask,
             Keys.CanChange ? Keys.FollowAsync(UsedKeyIds, () => Reporter?.Refresh(), Stopping) : Task.CompletedTask,
-            Rollouts?.RunAsync(_participating.Token) ?? Task.CompletedTask)));
+            Rollouts?.RunAsync(Stopping) ?? Task.CompletedTask)));
     }
 
     public EtcdConfigurationSource Source { get; }
@@ -101,6 +96,8 @@ internal sealed class ProviderComponents : IAsyncDisposable
 
     public ChangeFeed Feed { get; }
 
+    public ChangeBacklog Backlog { get; }
+
     public OutageLog Outage { get; }
 
     public FallbackSettingsFinder Earlier { get; }
@@ -109,7 +106,7 @@ internal sealed class ProviderComponents : IAsyncDisposable
 
     public LastKnownGoodBackup? Backup { get; }
 
-    public ReadTracker? Reads { get; }
+    public ReadTracker? Reads => Source.Registration?.Reads;
 
     public StatusReporter? Reporter { get; }
 
@@ -150,20 +147,10 @@ internal sealed class ProviderComponents : IAsyncDisposable
         if (Reporter is null)
             return;
 
-        // A rollout treats a canary whose report is deleted as scaled in. A canary that stops because of a failure must look like a
-        // crash, so it leaves its report to expire.
-        Reporter.KeepsReport = Rollouts?.HasFailedWorker == true;
+        // A rollout treats a canary whose report is deleted as scaled in. One that stops because of a failure leaves the reason instead.
+        Reporter.FinalReport = Rollouts?.WorkerFailure;
         Reads!.Changed -= Reporter.Refresh;
         await Reporter.DisposeAsync().ConfigureAwait(false);
-    }
-
-    /// <summary>Leaves the file, reports and rollouts to a later provider of the same source.</summary>
-    public async Task RetireAsync()
-    {
-        Backup?.Stop();
-        await _participating.CancelAsync().ConfigureAwait(false);
-        await Port.SendAsync(new ReloadEvent.HideOverlay(null), Stopping).ConfigureAwait(false);
-        await StopReportingAsync().ConfigureAwait(false);
     }
 
     public async ValueTask DisposeAsync()
@@ -177,11 +164,6 @@ internal sealed class ProviderComponents : IAsyncDisposable
     }
 
     private string[] UsedKeyIds() => SealedSettings.UsedKeyIds(Port.State);
-
-    // A revoked permission must not take away settings that are in use or, before the first load, saved in the last known good
-    // file.
-    private bool MaySkip(EtcdRange root) => RootRanges.IsOptional(root, Options.Keys)
-        && !(Port.State is { IsFromEtcd: true } state ? state.Settings.HasKeysIn(root) : Backup?.File.Read() is { NeedsAllLayers: true });
 
     private SealingReport DescribeSealing()
     {

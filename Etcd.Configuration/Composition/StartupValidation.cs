@@ -11,20 +11,6 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
     private readonly SettingsValidator _validator = components.Validator;
     private EtcdConfigurationException? _refusal;
 
-    /// <summary>
-    /// For applications without validation: keeps settings that break the options out of the last known good file, but leaves them
-    /// in use.
-    /// </summary>
-    public void ProtectFile(bool isBuilt) => components.Examine(async context =>
-    {
-        bool isBad = components.Backup is { File.Saved: not null } backup && await backup.WhyNotSaveAsync(check, null, context).ConfigureAwait(false) is not null;
-        if (isBad)
-            RestoreFile();
-        if (isBuilt)
-            _validator.Lenient = check;
-        return isBuilt || isBad ? new ExamineResult(IsProvisional: !isBuilt) : null;
-    });
-
     /// <summary>Replaces the loaded settings with the last good ones if the options fail with them.</summary>
     /// <returns>Whether the settings were replaced.</returns>
     public bool FallBackIfInvalid() => components.Examine(async context =>
@@ -48,9 +34,8 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
         foreach (string advice in failures.Where(static f => f is { IsAdvisory: true, InvolvesEtcd: true }).Select(f => f.Describe(none).Message).Distinct())
             ConfigurationLog.StartsInSpiteOf(components.Log, advice);
 
-        if (await _validator.BlameAsync(check, [.. failures.Where(static f => !f.IsAdvisory)], none, isStrict: true, context).ConfigureAwait(false) is { } invalid)
+        if (await _validator.BlameAsync(check, [.. failures.Where(static f => !f.IsAdvisory)], none, context).ConfigureAwait(false) is { } invalid)
         {
-            RestoreFile();
             if (!await context.CallAsync("OnLoadException", () => application.Ignores(invalid, isReload: false, byDefault: false)).ConfigureAwait(false))
             {
                 // The provider may live on, and must then neither save nor report.
@@ -61,13 +46,9 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
             fallback = (none, invalid);
         }
 
-        _validator.Strict = check;
+        _validator.Check = check;
         return new ExamineResult(IsProvisional: false, fallback);
     }
-
-    // Undoes the first save. A provider that could not know whether a host would follow has saved its first settings without
-    // validation.
-    private void RestoreFile() => components.Backup?.File.RestoreOriginal();
 
     private async Task<Outcome> FindFallbackAsync(IReloadContext context)
     {
@@ -99,9 +80,8 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
         {
             IReadOnlyList<OptionsFailure> left = await _validator.RunAsync(check, earlier, null, context).ConfigureAwait(false);
             if ((mayBeEmpty || earlier.Values.Count != 0) && isGoodEnough(left)
-                && failures.FirstOrDefault(f => f.IsCausedByChange(earlier, left, isStrict: true)) is { } cause)
+                && failures.FirstOrDefault(f => f.IsCausedByChange(earlier, left)) is { } cause)
             {
-                RestoreFile();
                 return new(left, (earlier, cause.Describe(earlier)));
             }
         }

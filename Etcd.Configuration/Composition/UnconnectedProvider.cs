@@ -10,7 +10,6 @@ namespace Etcd.Configuration.Composition;
 /// </summary>
 internal sealed class UnconnectedProvider : ConfigurationProvider, IDisposable
 {
-    private readonly IDisposable? _awaitedHost;
     private bool _hasWarned;
 
     public UnconnectedProvider(EtcdConfigurationSource source)
@@ -19,20 +18,17 @@ internal sealed class UnconnectedProvider : ConfigurationProvider, IDisposable
         if (source.LoggerFactory is { } logging)
             Warn(logging);
         else
-            _awaitedHost = HostObserver.Built.Await();
+            HostLogging.Await(this);
     }
 
     /// <summary>The selected keys.</summary>
     public string Name { get; }
 
-    public override bool TryGet(string key, out string? value) => base.TryGet(key, out value) & !ProviderSearch.TryRecord(this);
-
     public void Warn(ILoggerFactory logging)
     {
-        Dispose();
         if (!Interlocked.Exchange(ref _hasWarned, true))
             ConfigurationLog.NoConnection(logging.CreateLogger(EtcdConfigurationTelemetry.LogCategory), Name);
     }
 
-    public void Dispose() => _awaitedHost?.Dispose();
+    public void Dispose() => HostLogging.StopAwaiting(this);
 }

@@ -10,13 +10,6 @@ namespace Etcd.Configuration.Diagnostics;
 /// </summary>
 internal static partial class ConfigurationLog
 {
-    public const string OptionsNotTrackedText =
-        "This host's options are not tracked, so checks and rollouts cannot validate them. Call AddEtcdConfiguration on its services.";
-
-    public const string NoProviderText =
-        "The host's configuration has no etcd provider, or another source hides it by copying its values. "
-        + "Validation, status reports, the last known good file and the health check need one: add etcd after that source.";
-
     [LoggerMessage(2, LogLevel.Warning, "The configuration could not be loaded from etcd; still using {Count} settings ({Origin}, revision {Revision}): {Reason}")]
     public static partial void LoadFailed(ILogger log, int count, EtcdConfigurationOrigin origin, long revision, string reason);
 
@@ -57,7 +50,7 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(14, LogLevel.Error,
         "The application's options fail with the settings now in use: {Reason} "
-        + "Services.ValidateEtcdConfiguration() validates revisions before they are applied.")]
+        + "builder.AddEtcdConfiguration validates revisions before they are applied.")]
     public static partial void OptionsFailed(ILogger log, string reason);
 
     [LoggerMessage(15, LogLevel.Warning, "The key '{Key}' is not a valid feature flag: {Rule}.")]
@@ -65,9 +58,6 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(16, LogLevel.Error, "{What} of the application has not returned for {Time}. No further change of the configuration is applied until it does.")]
     public static partial void Blocked(ILogger log, string what, TimeSpan time);
-
-    [LoggerMessage(17, LogLevel.Warning, "{What} of the application is still running at shutdown; interrupting its thread.")]
-    public static partial void Interrupted(ILogger log, string what);
 
     [LoggerMessage(18, LogLevel.Warning, "Starting with invalid settings, since no valid ones were found: {Reason}")]
     public static partial void StartsInSpiteOf(ILogger log, string reason);
@@ -84,14 +74,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(22, LogLevel.Warning, "The last known good settings in {Path} are for other keys; ignoring them.")]
     public static partial void FileOfOtherKeys(ILogger log, string path);
 
-    [LoggerMessage(23, LogLevel.Warning, "Revision {Revision} is not saved as last known good: {Reason}")]
-    public static partial void NotSaved(ILogger log, long revision, string reason);
-
     [LoggerMessage(24, LogLevel.Warning, "The last known good settings cannot be parsed: {Reason} With SaveParsedValues, they need no parser; sealed values always need their key.")]
     public static partial void FileNotParsed(ILogger log, string reason);
-
-    [LoggerMessage(38, LogLevel.Warning, "Skipping the layer '{Layer}', because {User} may not read it. A grant is noticed within 30 s if changes are followed.")]
-    public static partial void LayerSkipped(ILogger log, string layer, string user);
 
     [LoggerMessage(39, LogLevel.Warning, "No connection string for etcd is set, so the optional settings in {Keys} are not loaded.")]
     public static partial void NoConnection(ILogger log, string keys);
@@ -101,7 +85,7 @@ internal static partial class ConfigurationLog
 
     [LoggerMessage(50, LogLevel.Warning,
         "The list '{Name}' has {Count} items in etcd, but the application also gets further ones from {Source}, because .NET merges lists by index. "
-        + "Keep the list in one place.")]
+        + "To replace the list, import it with 'etcdctl config import'.")]
     public static partial void ListShowsThrough(ILogger log, string name, int count, string source);
 
     [LoggerMessage(51, LogLevel.Warning,
@@ -127,14 +111,8 @@ internal static partial class ConfigurationLog
     [LoggerMessage(64, LogLevel.Warning, "{What} of the application has not returned for {Time} during a check. Changes are still applied.")]
     public static partial void CheckHangs(ILogger log, string what, TimeSpan time);
 
-    [LoggerMessage(70, LogLevel.Warning, "{Options} has an asynchronous validator. With ValidateEtcdConfiguration, only its Validate runs, never ValidateAsync.")]
-    public static partial void AsyncValidator(ILogger log, string options);
-
-    [LoggerMessage(71, LogLevel.Warning, OptionsNotTrackedText)]
-    public static partial void OptionsNotTracked(ILogger log);
-
-    [LoggerMessage(72, LogLevel.Warning, NoProviderText)]
-    public static partial void NoProvider(ILogger log);
+    [LoggerMessage(65, LogLevel.Information, "The last known good file is saved without validation. To validate the settings, use builder.AddEtcdConfiguration.")]
+    public static partial void SavesUnvalidated(ILogger log);
 
     [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
     public static partial void KeysNotRead(ILogger log, string reason);

@@ -22,21 +22,10 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
 {
     private readonly string _path = Path.GetFullPath(path);
 
-    // What this provider saved last, and what the file held before its first save.
     private SettingsSnapshot? _saved;
-    private SavedSettings? _original;
-    private LastKnownGoodFile? _earlier;
-
-    /// <summary>Decides <see cref="SavedSettings.NeedsAllLayers"/>.</summary>
-    public Func<SettingsSnapshot, bool> NeedsAllLayers { private get; init; } = static _ => false;
-
-    private bool HasSaved => _saved is not null;
 
     /// <summary>Why the latest write has failed; null if it has not.</summary>
     public string? Failure { get; private set; }
-
-    /// <summary>What this provider has saved last; null for nothing.</summary>
-    public SettingsSnapshot? Saved => _saved;
 
     /// <summary>
     /// Whether the file already has these settings. A re-encrypted value counts as a change although the settings are equal,
@@ -44,39 +33,16 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
     /// </summary>
     public bool Holds(SettingsSnapshot settings) => _saved is not null && Failure is null && settings.Values == _saved.Values
         && (!savesKeys || KeysOf(settings).SequenceEqual(KeysOf(_saved)))
-        && NeedsAllLayers(settings) == NeedsAllLayers(_saved)
         && settings.Encoded.SequenceEqual(_saved.Encoded);
-
-    /// <summary>
-    /// Takes over from an earlier provider of the same source. That provider's saves were not validated, so the original content is
-    /// still the one from before them.
-    /// </summary>
-    public void Continue(LastKnownGoodFile? earlier) =>
-        _earlier = earlier?._path != _path ? null : earlier.HasSaved ? earlier : earlier._earlier;
 
     public void Save(SettingsSnapshot settings)
     {
-        (_original, _saved, _earlier) = ((_earlier ?? this).ReadOriginal(), settings, null);
+        _saved = settings;
         var values = new Dictionary<string, string?>(settings.Values, StringComparer.OrdinalIgnoreCase);
         foreach ((string name, string text) in settings.Encoded)
             values[name] = text;
         SavedSettings content = savesKeys ? new(settings.View!.Revision, null, [.. KeysOf(settings)]) : new(settings.Revision, values, null);
-        Write(content with { HasSealed = settings.Encoded.Count > 0, NeedsAllLayers = NeedsAllLayers(settings) });
-    }
-
-    /// <summary>Reads what the file held before this provider saved anything.</summary>
-    public SavedSettings? ReadOriginal() => HasSaved ? _original : Read();
-
-    /// <summary>Undoes all of this provider's saves.</summary>
-    public void RestoreOriginal()
-    {
-        if (!HasSaved)
-            return;
-        _saved = null;
-        if (_original is null)
-            TryDelete(_path);
-        else
-            Write(_original);
+        Write(content with { HasSealed = settings.Encoded.Count > 0 });
     }
 
     private static IEnumerable<EtcdKeyValue> KeysOf(SettingsSnapshot settings) => settings.View!.Items.Where(static item => !BookkeepingKeys.Contains(item.Key));
@@ -150,8 +116,6 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
             writer.WriteString("selection", selection);
             writer.WriteNumber("revision", content.Revision);
             writer.WriteString("savedAt", clock.GetUtcNow());
-            if (content.NeedsAllLayers)
-                writer.WriteBoolean("needsAllLayers", true);
             content.WriteContent(writer);
             writer.WriteEndObject();
         }
@@ -165,7 +129,7 @@ internal sealed class LastKnownGoodFile(string path, string selection, bool save
         using var document = JsonDocument.Parse(content);
         JsonElement root = document.RootElement;
         if (root.GetProperty("selection").GetString() == selection && SavedSettings.Read(root) is { } saved)
-            return saved with { NeedsAllLayers = root.TryGetProperty("needsAllLayers", out _) };
+            return saved;
         ConfigurationLog.FileOfOtherKeys(log, _path);
         return null;
     }

@@ -18,9 +18,6 @@ internal sealed record SavedSettings(long Revision, IDictionary<string, string?>
 {
     public bool HasSealed { get; init; }
 
-    /// <summary>Whether a setting is from a layer that is <see cref="EtcdKeySelection.IsSkippedIfDenied">skipped if denied</see>.</summary>
-    public bool NeedsAllLayers { get; init; }
-
     public int Format => (Keys is null ? 1 : 2) + (HasSealed ? 2 : 0);
 
     public bool IsEmpty => (Keys?.Count ?? Settings!.Count) == 0;

@@ -39,7 +39,23 @@ public sealed class EtcdSettingsPlan
 
     internal bool Prunes { get; init; }
 
+    /// <summary>The settings of a seed; null for other plans.</summary>
+    internal FileSettings? Seed { get; init; }
+
+    internal EtcdSettingsWaivers Waivers { get; private set; }
+
+    /// <summary>Null until the safeguards have let the plan pass.</summary>
+    internal ReviewOutcome? Outcome { get; private set; }
+
     internal FolderSnapshot Basis => _basis;
+
+    /// <summary>Returns the same change without some safeguards.</summary>
+    public EtcdSettingsPlan Waive(EtcdSettingsWaivers waivers)
+    {
+        var copy = (EtcdSettingsPlan)MemberwiseClone();
+        copy.Waivers |= waivers;
+        return copy;
+    }
 
     /// <summary>
     /// Whether applying the plan ends a rollout, because both specify a value for the same setting. That includes a setting that
@@ -60,8 +76,20 @@ public sealed class EtcdSettingsPlan
         && (Imported is null ? IsGuarded(name) : Prunes || Imported.ContainsKey(name) || Replaced.Contains(name));
 
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
-    internal SettingsWrite WriteFor(FolderSnapshot now, HistorySnapshot history) =>
-        new(ChangesFor(now), ManualEdits.RecordImport(this, history)) { Warnings = Warnings, IsFromFile = Imported is not null };
+    internal SettingsWrite WriteFor(FolderSnapshot now, HistorySnapshot history)
+    {
+        if (Seed is null)
+            return new(ChangesFor(now), ManualEdits.RecordImport(this, history)) { Warnings = Warnings, IsFromFile = Imported is not null };
+        SettingsWrite write = SeedMerge.Merge(Seed, now, history);
+        return write.Changes.SequenceEqual(Changes) ? write : throw new EtcdSettingsConflictException([Prefix], Revision);
+    }
+
+    internal EtcdSettingsPlan After(ReviewOutcome outcome)
+    {
+        var copy = (EtcdSettingsPlan)MemberwiseClone();
+        copy.Outcome = outcome;
+        return copy;
+    }
 
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal IReadOnlyList<EtcdSettingChange> ChangesFor(FolderSnapshot now)
@@ -73,7 +101,11 @@ public sealed class EtcdSettingsPlan
     /// <summary>Returns the same changes as a plan that from now on conflicts only with changes to the same settings.</summary>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal EtcdSettingsPlan Narrow(FolderSnapshot now) =>
-        new(now, ChangesFor(now), Changes.Select(change => now.NameOf(change.Key))) { Replaced = Replaced, Imported = Imported, Prunes = Prunes };
+        new(now, ChangesFor(now), Changes.Select(change => now.NameOf(change.Key))) { Replaced = Replaced, Imported = Imported, Prunes = Prunes, Waivers = Waivers };
 
     private bool IsGuarded(string name) => _guarded is null || _guarded.Contains(name) || Replaced.Contains(name);
 }
+
+/// <param name="Gap">Why not all instances have checked a plan; null if they have.</param>
+/// <param name="Warnings">What the review of its sealed values has found.</param>
+internal sealed record ReviewOutcome(string? Gap, IReadOnlyList<string> Warnings);

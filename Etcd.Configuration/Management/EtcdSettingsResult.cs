@@ -8,6 +8,9 @@ public sealed record EtcdSettingsResult(long Revision, IReadOnlyList<EtcdSetting
     /// <summary>The <see cref="EtcdSettingsPlan.Warnings"/> of the change. For a seed, they also name the edits that it kept.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 
+    /// <summary>Why not all instances have checked the change before it was stored, for example because none is running; null if they have.</summary>
+    public string? Unchecked { get; init; }
+
     /// <summary>
     /// The IDs of the rollouts that the change has ended. <see cref="Warnings"/> names them too, as well as the rollouts that
     /// continue.

@@ -32,37 +32,16 @@ public sealed partial class EtcdSettingsStore
         return ReadReportsAsync(client, services, cancellationToken);
     }
 
-    /// <summary>
-    /// Returns the instances that do not get the keys in their environment-specific layer, such as
-    /// <c>config/Orders@Production/</c>, for example because they may not read it. They take no part in that
-    /// layer's checks and gradual rollouts.
-    /// </summary>
-    /// <param name="keys">Full keys; null (the default) for all that are stored below the prefix.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
-    public async Task<IReadOnlyList<EtcdInstanceReport>> GetInstancesWithoutLayerAsync(
-        IEnumerable<string>? keys = null, CancellationToken cancellationToken = default)
-    {
-        keys ??= (await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false)).Items.Keys;
-        string[] layered = [.. keys.Where(static key => key.Contains('@', StringComparison.Ordinal))];
-        return layered.Length == 0 ? [] :
-        [
-            .. (await Reports.ReadAsync(0, cancellationToken).ConfigureAwait(false)).Where(report => report.EnvironmentLayers().Any(layer =>
-                !report.Claims(layer) && report.OtherOwnerOf(layer) is null && layered.Any(key => key.StartsWith(layer, StringComparison.Ordinal)))),
-        ];
-    }
-
     /// <summary>Returns which instances use the current settings.</summary>
     /// <exception cref="EtcdConfigurationException">The user may not read <c>config-status/</c>.</exception>
     public async Task<EtcdRollout> GetRolloutAsync(CancellationToken cancellationToken = default)
     {
         EtcdInstanceReport[] claims = await ReadClaimsAsync(cancellationToken).ConfigureAwait(false);
         FleetSnapshot fleet = await CompareAsync(Counted(claims), cancellationToken).ConfigureAwait(false);
-        EtcdRollout rollout = await WithMissedLayersAsync(RolloutOf(fleet, []), fleet.Keys, cancellationToken).ConfigureAwait(false);
-        return WithEffects(WithCanaries(rollout, fleet.Reports), fleet.EffectsOf(fleet.NotableKeys())) with { OtherReaders = Others(claims, []) };
+        return WithEffects(WithCanaries(RolloutOf(fleet, []), fleet.Reports), fleet.EffectsOf(fleet.NotableKeys())) with { OtherReaders = Others(claims, []) };
     }
 
-    /// <summary>Returns what the stored values of some keys do in the instances that select them.</summary>
+    /// <summary>Returns the facts that instances report about the stored values of some keys.</summary>
     /// <param name="keys">Full keys below the prefix. One that does not exist counts as deleted.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>
@@ -99,8 +78,6 @@ public sealed partial class EtcdSettingsStore
             departureTracker.Note(reports, rollout);
             if (rollout.Pending.Count == 0 || (timeout != Timeout.InfiniteTimeSpan && _clock.GetElapsedTime(start) >= timeout))
             {
-                IEnumerable<string> stored = fleet?.Keys ?? result.Changes.Where(static c => c.NewValue is not null).Select(static c => c.Key);
-                rollout = await WithMissedLayersAsync(rollout, stored, cancellationToken).ConfigureAwait(false);
                 IEnumerable<string> keys = fleet?.NotableKeys() ?? result.Changes.Select(static change => change.Key);
                 fleet ??= await CompareAsync([.. reports.Where(report => keys.Any(report.Reads))], cancellationToken).ConfigureAwait(false);
                 return WithEffects(rollout, fleet.EffectsOf(keys)) with
@@ -141,19 +118,6 @@ public sealed partial class EtcdSettingsStore
         foreach (long revision in reports.Select(static report => report.Revision).Distinct())
             changedSince[revision] = [.. await KeysChangedAsync(revision, now, cancellation).ConfigureAwait(false)];
         return new(now, reports, changedSince, Reports.OfServices);
-    }
-
-    private async Task<EtcdRollout> WithMissedLayersAsync(EtcdRollout rollout, IEnumerable<string> keys, CancellationToken cancellation)
-    {
-        IReadOnlyList<EtcdInstanceReport> missing = await GetInstancesWithoutLayerAsync(keys, cancellation).ConfigureAwait(false);
-        return rollout with
-        {
-            Applied = Except(rollout.Applied, missing),
-            WithoutLayer = Except(missing, rollout.Failing.Concat(rollout.Rejected).Concat(rollout.Pending)),
-        };
-
-        static EtcdInstanceReport[] Except(IEnumerable<EtcdInstanceReport> reports, IEnumerable<EtcdInstanceReport> others) =>
-            [.. reports.ExceptBy(others.Select(static r => (r.Service, r.Instance)), static r => (r.Service, r.Instance))];
     }
 
     private static EtcdRollout WithEffects(EtcdRollout rollout, EtcdKeyEffect[] effects)

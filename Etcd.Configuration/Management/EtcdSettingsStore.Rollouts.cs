@@ -29,8 +29,8 @@ public sealed partial class EtcdSettingsStore
     /// The final progress, whose phase is <see cref="EtcdRolloutPhase.Committed"/> or <see cref="EtcdRolloutPhase.Aborted"/>.
     /// </returns>
     /// <exception cref="EtcdConfigurationException">
-    /// The rollout did not start, because no instance can take part, another rollout is in progress, or a permission is missing. Or
-    /// contact with etcd was lost during the commit.
+    /// The rollout did not start, because no instance can take part, another rollout is in progress, a safeguard refuses the plan,
+    /// or a permission is missing. Or contact with etcd was lost during the commit.
     /// </exception>
     /// <exception cref="EtcdSettingsConflictException">The plan was already out of date.</exception>
     /// <remarks>
@@ -181,9 +181,13 @@ public sealed partial class EtcdSettingsStore
         if (options.Bake < TimeSpan.Zero || options.Bake > TimeSpan.FromDays(7) || options.CheckTimeout <= TimeSpan.Zero)
             throw new ArgumentException("The bake time must be between zero and seven days, and the check timeout positive.", nameof(options));
         var driver = new RolloutDriver(_client, this, options, _clock);
-        return options.Stages.Count == 0
-            ? RememberAsync(driver.RunCheckAsync(plan, author, cancellation), plan, options.CheckTimeout)
-            : driver.RunAsync(plan, author, comment, cancellation);
+        return options.Stages.Count == 0 ? ReviewAndCheckAsync() : driver.RunAsync(plan, author, comment, cancellation);
+
+        async Task<EtcdRolloutProgress> ReviewAndCheckAsync()
+        {
+            await ReviewAsync(plan, cancellation).ConfigureAwait(false);
+            return await driver.RunCheckAsync(plan, author, cancellation).ConfigureAwait(false);
+        }
     }
 
     private async Task<EtcdRolloutInstance[]> DescribeAsync(string rollout, IReadOnlyList<string> keys, CancellationToken cancellation) =>

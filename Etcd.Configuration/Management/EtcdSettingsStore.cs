@@ -56,15 +56,15 @@ public sealed partial class EtcdSettingsStore
     public async Task<IReadOnlyDictionary<string, string?>> ExportAsync(CancellationToken cancellationToken = default)
     {
         FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-        return now.KeysByName.Select(keys => keys.Last()).ToDictionary(now.NameOf, TextOf, StringComparer.OrdinalIgnoreCase);
+        return ListMarkers.RemoveFrom(now.KeysByName.Select(keys => keys.Last()).ToDictionary(now.NameOf, TextOf, StringComparer.OrdinalIgnoreCase), Prefix);
 
         string? TextOf(string key) => SettingText.Decode(now.Items[key].Value)
             ?? throw new EtcdConfigurationException($"The value of '{key}' is not text.") { Key = key };
     }
 
     /// <summary>
-    /// Compares a file's settings with the store. A list or a feature flag that they name replaces the stored one whole. Any later change below
-    /// the prefix conflicts with the plan.
+    /// Compares a file's settings with the store. A list or a feature flag that they name replaces the stored one whole, and those of
+    /// lower layers and earlier sources. Any later change below the prefix conflicts with the plan.
     /// </summary>
     /// <param name="settings">
     /// The settings. A key cannot hold null, so null deletes the setting. Unless <see cref="EtcdSettingsFile"/> read them from JSON or YAML,
@@ -79,13 +79,13 @@ public sealed partial class EtcdSettingsStore
         IReadOnlyDictionary<string, string?> settings, bool prune = false, long revision = 0, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(revision);
-        FileSettings file = Copy(settings);
+        var file = FileSettings.Copy(settings);
         if (prune && settings is FileSettings && settings.Values.All(value => value is null))
             throw new EtcdConfigurationException($"The file has no settings, so pruning would delete everything below '{Prefix}'.");
 
         FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, revision, cancellationToken).ConfigureAwait(false);
         var whole = new SectionSet(ReplacedSections.OfFile(Prefix, file, basis.Settings));
-        Dictionary<string, string?> wanted = WithDeletions(file, basis.Settings.Keys.Where(name => prune || whole.Contains(name)));
+        Dictionary<string, string?> wanted = WithDeletions(ListMarkers.AddTo(file, basis), basis.Settings.Keys.Where(name => prune || whole.Contains(name)));
         IEnumerable<string> remaining = basis.Settings.Keys.Where(name => !prune && !whole.Contains(name));
         EtcdSettingChange[] changes = basis.Diff(wanted);
         return new(basis, changes, guardedNames: null)
@@ -104,8 +104,9 @@ public sealed partial class EtcdSettingsStore
     /// <exception cref="EtcdConfigurationException">A name is invalid.</exception>
     public async Task<EtcdSettingsPlan> PlanEditAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken = default)
     {
-        FileSettings edit = Copy(settings);
+        var edit = FileSettings.Copy(settings);
         FolderSnapshot basis = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
+        edit = ListMarkers.KeepEmpty(edit, basis);
         SectionSet whole = ReplacedSections.OfEdit(Prefix, edit, basis.Settings);
         Dictionary<string, string?> wanted =
             WithDeletions(edit, basis.Settings.Keys.Where(whole.Contains).Concat(ReplacedSections.BypassingSwitches(Prefix, edit, basis.Settings)));
@@ -113,8 +114,8 @@ public sealed partial class EtcdSettingsStore
     }
 
     /// <summary>
-    /// Applies a plan atomically and records it in the history. A plan without changes leaves no entry, but it too
-    /// <see cref="EtcdSettingsPlan.Ends">ends</see> the rollouts of its settings.
+    /// <see cref="AskInstancesAsync">Asks the instances</see>, then applies a plan atomically and records it in the history. A plan without
+    /// changes leaves no entry, but it too <see cref="EtcdSettingsPlan.Ends">ends</see> the rollouts of its settings.
     /// </summary>
     /// <param name="plan">The change, planned for this store's prefix.</param>
     /// <param name="author">The author for the history.</param>
@@ -123,27 +124,56 @@ public sealed partial class EtcdSettingsStore
     /// <returns>The changes, their revision and the plan's warnings. If nothing had to change, the revision is the current one.</returns>
     /// <exception cref="ArgumentException">The plan is for another prefix, or the author is null or empty.</exception>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
-    /// <exception cref="EtcdConfigurationException">The change is too large for one transaction, a permission is missing, or a sealed value would not open.</exception>
+    /// <exception cref="EtcdConfigurationException">A safeguard refuses the change, it is too large for one transaction, or a permission is missing.</exception>
     public Task<EtcdSettingsResult> ApplyAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, CancellationToken cancellationToken = default)
     {
         RequireOwn(plan);
         ArgumentException.ThrowIfNullOrEmpty(author);
-        return ApplyIfOpenableAsync(plan, author, comment, cancellationToken);
+        return ApplyIfAcceptedAsync();
+
+        async Task<EtcdSettingsResult> ApplyIfAcceptedAsync()
+        {
+            ReviewOutcome? outcome = (await AskInstancesAsync(plan, author, cancellationToken).ConfigureAwait(false)).Outcome;
+            EtcdSettingsResult result = await new PlanApplier(_client, this, _writer, plan, author, comment).ApplyAsync(cancellationToken).ConfigureAwait(false);
+            return result with { Warnings = [.. result.Warnings, .. outcome?.Warnings ?? []], Unchecked = outcome?.Gap };
+        }
     }
 
     /// <summary>
     /// Adds, updates and deletes settings to follow the seed, but keeps every setting that someone has created, edited or deleted since the
     /// previous seed. A list or a feature flag is replaced or kept whole. A prefix has one seed, so <see cref="EtcdSettingsFile.Merge"/> several
-    /// files first. Seeding the same settings again writes nothing.
+    /// files first. Seeding the same settings again writes nothing. The safeguards of <see cref="ApplyAsync"/> apply.
     /// </summary>
-    /// <exception cref="EtcdConfigurationException">A name is invalid, the change is too large, or a permission is missing.</exception>
+    /// <exception cref="EtcdConfigurationException">A safeguard refuses the change, a name is invalid, the change is too large, or a permission is missing.</exception>
     public Task<EtcdSettingsResult> SeedAsync(
-        IReadOnlyDictionary<string, string?> settings, string author, string? comment = null, CancellationToken cancellationToken = default)
+        IReadOnlyDictionary<string, string?> settings, string author, string? comment = null, CancellationToken cancellationToken = default) =>
+        SeedWithAsync(settings, EtcdSettingsWaivers.None, author, comment, cancellationToken);
+
+    /// <summary>As <see cref="SeedAsync"/>, without some safeguards.</summary>
+    public async Task<EtcdSettingsResult> SeedWithAsync(
+        IReadOnlyDictionary<string, string?> settings, EtcdSettingsWaivers waivers, string author, string? comment = null, CancellationToken cancellationToken = default)
     {
-        FileSettings seed = Copy(settings);
-        ArgumentException.ThrowIfNullOrEmpty(author);
-        return _writer.WriteAsync((now, history) => new(SeedMerge.Merge(seed, now, history)), author, comment, cancellationToken);
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                EtcdSettingsPlan plan = await PlanSeedAsync(settings, cancellationToken).ConfigureAwait(false);
+                return await ApplyAsync(plan.Waive(waivers), author, comment, cancellationToken).ConfigureAwait(false);
+            }
+            catch (EtcdSettingsConflictException) when (attempt < SettingsWriter.AttemptsMax)
+            {
+                // Replicas of a deployment may all seed at once.
+            }
+        }
+    }
+
+    private async Task<EtcdSettingsPlan> PlanSeedAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken)
+    {
+        var seed = FileSettings.Copy(settings);
+        (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);
+        SettingsWrite write = SeedMerge.Merge(seed, now, history);
+        return new(now, write.Changes, write.Changes.Select(change => now.NameOf(change.Key))) { Seed = seed, Warnings = write.Warnings };
     }
 
     private void RequireOwn(EtcdSettingsPlan plan)
@@ -151,12 +181,6 @@ public sealed partial class EtcdSettingsStore
         ArgumentNullException.ThrowIfNull(plan);
         if (plan.Prefix != Prefix)
             throw new ArgumentException($"The plan is for '{plan.Prefix}', not for '{Prefix}'.", nameof(plan));
-    }
-
-    private static FileSettings Copy(IReadOnlyDictionary<string, string?> settings)
-    {
-        ArgumentNullException.ThrowIfNull(settings);
-        return settings is FileSettings file ? new(file) { Lists = file.Lists, Flat = file.Flat, Warnings = file.Warnings } : new(settings);
     }
 
     private static Dictionary<string, string?> WithDeletions(FileSettings settings, IEnumerable<string> unlessSet)

@@ -15,6 +15,7 @@ internal static class SeedMerge
 
     public static SettingsWrite Merge(FileSettings seed, FolderSnapshot now, HistorySnapshot history)
     {
+        seed = ListMarkers.AddTo(seed, now);
         Dictionary<string, string> previous = Parse(history.Seed);
         Dictionary<string, string> next = HashesOf(seed), stored = HashesOf(now.Settings);
         var wanted = new Dictionary<string, string?>(Names);

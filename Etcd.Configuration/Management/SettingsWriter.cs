@@ -24,7 +24,7 @@ internal sealed class SettingsWriter(IEtcdKv kv, string prefix, TimeProvider clo
         "Store the file as one document instead: 'etcdctl put KEY < FILE', and AddKey(KEY, EtcdValueFormat.Json) or Yaml in the application.";
 
     // An attempt fails only if another writer has succeeded.
-    private const int AttemptsMax = 32;
+    public const int AttemptsMax = 32;
 
     // --max-txn-ops limits the sum of the list lengths along a path of nested txns, so a narrow tree holds the most.
     private const int FanOut = 8;

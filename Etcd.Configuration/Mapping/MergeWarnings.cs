@@ -1,5 +1,6 @@
 using System.Globalization;
 using Etcd.Configuration.Diagnostics;
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Parsing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -8,11 +9,20 @@ namespace Etcd.Configuration.Mapping;
 
 /// <summary>
 /// Warns, once per case, where merging gives the application a result that no single source specifies. .NET merges lists by
-/// index, so the extra items of a longer list in a lower source remain visible. Not safe for concurrent use.
+/// index, so unless a list was imported, the extra items of a longer one in a lower source remain visible. Not safe for concurrent use.
 /// </summary>
 internal sealed class MergeWarnings(ILogger log)
 {
+    private const string ConnectionStrings = "ConnectionStrings";
+
     private readonly HashSet<Warning> _warned = [];
+
+    public static bool IsInList(string name) => ItemsIn(name).Any();
+
+    /// <summary>Whether a change can alter the outcome of <see cref="CheckSources"/>.</summary>
+    public static bool Concerns(SettingsSnapshot settings, SettingsSnapshot before) => settings.ChangedSince(before).Exists(name =>
+        (settings.Values.TryGetValue(name, out string? value) != before.Values.ContainsKey(name) && IsInList(name))
+        || value is "" || SettingName.Below(ConnectionStrings, name) is not null);
 
     /// <summary>Compares a layer with the settings of the layers below it.</summary>
     public void CheckLayer(IReadOnlyDictionary<string, EtcdEffectiveSetting> layer, IReadOnlyDictionary<string, EtcdEffectiveSetting> lower)
@@ -49,7 +59,7 @@ internal sealed class MergeWarnings(ILogger log)
             // By name, so that this package does not depend on that provider's. Aspire passes connection strings in this way.
             if (whole is null || source.GetType().Name != "EnvironmentVariablesConfigurationProvider")
                 continue;
-            foreach ((string name, string? value) in settings.Where(static s => SettingName.Below("ConnectionStrings", s.Key) is not null))
+            foreach ((string name, string? value) in settings.Where(static s => SettingName.Below(ConnectionStrings, s.Key) is not null))
             {
                 if (source.TryGet(name, out string? given) && given != value && whole[name] == value && _warned.Add(new(name, from)))
                     ConfigurationLog.OverridesConnectionString(log, name);
@@ -57,15 +67,16 @@ internal sealed class MergeWarnings(ILogger log)
         }
     }
 
-    /// <summary>The lists that begin at index 0. An empty list is stored as an empty value. Flags have their own rules.</summary>
+    /// <summary>The lists that begin at index 0. An empty list is stored as an empty value. Flags and whole lists hide what is below them.</summary>
     private static Dictionary<string, int> LengthsIn(IEnumerable<KeyValuePair<string, string?>> settings)
     {
         var lengths = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase);
         var fromZero = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         var indexed = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        HashSet<string> whole = WholeList.In(settings);
         foreach ((string name, string? value) in settings)
         {
-            if (FlagValues.IsFlag(name))
+            if (FlagValues.IsFlag(name) || WholeList.Around(name, whole) is not null)
                 continue;
             if (string.IsNullOrEmpty(value))
                 lengths.TryAdd(name, 0);

@@ -16,8 +16,4 @@ internal static class RootRanges
             [.. selections.Where((s, i) => !selections.Where((other, j) => other.Covers(s) && (other.Range != s.Range || j < i)).Any())];
         return Array.ConvertAll(outermost, static s => s.Range);
     }
-
-    /// <summary>Whether a range is optional: no selection within it is required.</summary>
-    public static bool IsOptional(EtcdRange root, IReadOnlyList<SettingNameMapper> selections) =>
-        selections.All(s => s.IsSkippedIfDenied || (s.Range != root && !root.Contains(s.Range.Start)));
 }

@@ -24,8 +24,6 @@ internal sealed class SettingNameMapper
 
     public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser => _selection.AsyncParser;
 
-    public bool IsSkippedIfDenied => _selection.IsSkippedIfDenied;
-
     public bool HasParser => Parser is not null || AsyncParser is not null;
 
     /// <summary>The single key, or the prefix including its final delimiter.</summary>

@@ -9,41 +9,27 @@ using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Mapping;
 
-/// <summary>Builds settings from a view. No setting carries over from one revision to the next. Not safe for concurrent use.</summary>
+/// <summary>Builds settings from a view. Not safe for concurrent use.</summary>
 internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selections, Func<string, string?>? mapName, ILogger log, ParserLock? checkTurns = null)
 {
     private readonly HashSet<string> _warnedAbout = [];
     private readonly MergeWarnings _merges = new(log);
 
     /// <summary>Builds all settings of a view.</summary>
+    /// <param name="view">The keys.</param>
+    /// <param name="parsed">The results of the asynchronous parsers.</param>
+    /// <param name="flags">The flags of earlier sources.</param>
+    /// <param name="previous">Any earlier result, or empty settings. What it has in common with the view is not built again.</param>
     /// <exception cref="EtcdConfigurationException">A value cannot be read.</exception>
-    public SettingsSnapshot Build(StoreView view, ParsedValues parsed, FlagOverrides flags)
+    public SettingsSnapshot Build(StoreView view, ParsedValues parsed, FlagOverrides flags, SettingsSnapshot previous)
     {
-        var settings = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
-        List<EtcdEffectiveSetting> stored = [];
-        foreach (SettingNameMapper selection in selections)
-        {
-            int below = stored.Count;
-            stored.AddRange(view.In(selection.Range).SelectMany(item => Read(selection, item, parsed)));
-            Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(stored.Skip(below));
-            _merges.CheckLayer(layer, settings);
-            flags.Apply(layer, settings);
-            foreach ((string name, EtcdEffectiveSetting setting) in layer)
-                settings[name] = setting;
-        }
+        List<EtcdEffectiveSetting> changed = [];
+        var layers = new List<EtcdEffectiveSetting>[selections.Count];
+        for (int i = 0; i < layers.Length; i++)
+            layers[i] = ReadLayer(selections[i], view, parsed, previous.View is null ? [] : previous.Layers[i], changed);
 
-        // A loop, because every application pays at startup for compiling LINQ over pairs.
-        Dictionary<string, string?> values = new(settings.Count, settings.Comparer);
-        Dictionary<string, string> keys = new(settings.Count, settings.Comparer);
-        List<InvalidFlag> invalidFlags = [];
-        foreach ((string name, EtcdEffectiveSetting setting) in settings)
-        {
-            (values[name], keys[name]) = (setting.Value, setting.Item.Key.ToString());
-            if (setting.Problem is { } rule)
-                invalidFlags.Add(new(name, rule));
-        }
-
-        return new(EtcdConfigurationOrigin.Etcd, view.Revision, values) { Keys = keys, View = view, Stored = stored, Winners = settings, InvalidFlags = invalidFlags };
+        SettingsSnapshot? next = previous.View is null || !flags.HasEarlier(previous.EarlierFlags) ? null : TryPatch(previous, layers, changed, flags);
+        return (next ?? Merge(layers, flags)) with { Revision = view.Revision, View = view, Layers = layers, EarlierFlags = flags.EarlierIds };
     }
 
     /// <summary>Lists the settings of a view with their layers, including keys that cannot be read.</summary>
@@ -58,6 +44,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
             var lower = settings.ToDictionary(s => s.Key, s => stored[Identity(s.Value)], settings.Comparer);
             foreach (EtcdEffectiveSetting setting in layer.Values)
                 stored[Identity(setting)] = setting;
+            HideReplacedLists(layer, settings);
             flags.Apply(layer, settings);
             foreach ((string name, EtcdEffectiveSetting setting) in layer)
             {
@@ -72,6 +59,117 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
     }
 
     private static (string Name, EtcdKey Key) Identity(EtcdEffectiveSetting setting) => (setting.Name, setting.Item.Key);
+
+    private static void HideReplacedLists(Dictionary<string, EtcdEffectiveSetting> layer, Dictionary<string, EtcdEffectiveSetting> lower)
+    {
+        var lists = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        foreach ((string name, EtcdEffectiveSetting setting) in layer)
+        {
+            if (WholeList.IsMarker(setting.Value))
+                lists.Add(name);
+            // An empty list that is not whole adds nothing, and must not uncover what a lower list has replaced.
+            else if (setting.Value is "" && WholeList.IsMarker(lower.GetValueOrDefault(name)?.Value))
+                layer.Remove(name);
+        }
+
+        foreach (string name in lower.Keys)
+        {
+            if (WholeList.Around(name, lists) is not null)
+                lower.Remove(name);
+        }
+    }
+
+    /// <summary>Reads a selection's keys, and adds the settings of those that were put or deleted since an earlier read to <paramref name="changed"/>.</summary>
+    private List<EtcdEffectiveSetting> ReadLayer(
+        SettingNameMapper selection, StoreView view, ParsedValues parsed, List<EtcdEffectiveSetting> before, List<EtcdEffectiveSetting> changed)
+    {
+        // The application's code may return something else each time.
+        bool isRepeatable = mapName is null && !selection.HasParser;
+        var layer = new List<EtcdEffectiveSetting>(before.Count);
+        int next = 0;
+        foreach (EtcdKeyValue item in view.In(selection.Range))
+        {
+            while (next < before.Count && !IsOf(before[next], item) && before[next].Item.Key.CompareTo(item.Key) <= 0)
+                changed.Add(before[next++]);
+            int first = layer.Count;
+            while (next < before.Count && IsOf(before[next], item))
+                layer.Add(before[next++]);
+            if (layer.Count == first && Read(selection, item, parsed) is var settings)
+            {
+                layer.AddRange(settings);
+                changed.AddRange(settings);
+            }
+        }
+
+        changed.AddRange(before[next..]);
+        return layer;
+
+        bool IsOf(EtcdEffectiveSetting setting, EtcdKeyValue item) => isRepeatable && ReferenceEquals(setting.Item, item);
+    }
+
+    private SettingsSnapshot Merge(List<EtcdEffectiveSetting>[] layers, FlagOverrides flags)
+    {
+        Dictionary<string, EtcdEffectiveSetting> winners = WinnersOf(layers, flags, warns: true);
+
+        // A loop, because every application pays at startup for compiling LINQ over pairs.
+        Dictionary<string, string?> values = new(winners.Count, winners.Comparer);
+        List<InvalidFlag> invalidFlags = [];
+        foreach ((string name, EtcdEffectiveSetting setting) in winners)
+        {
+            values[name] = setting.Value;
+            if (setting.Problem is { } rule)
+                invalidFlags.Add(new(name, rule));
+        }
+
+        return new(EtcdConfigurationOrigin.Etcd, 0, values) { Winners = winners, InvalidFlags = invalidFlags };
+    }
+
+    /// <summary>Merges only the names of changed settings. Returns null if those affect others, as a flag does.</summary>
+    private SettingsSnapshot? TryPatch(SettingsSnapshot previous, List<EtcdEffectiveSetting>[] layers, List<EtcdEffectiveSetting> changed, FlagOverrides flags)
+    {
+        if (changed.Exists(static setting => FlagValues.IsFlag(setting.Name) || WholeList.IsMarker(setting.Value) || setting.Value is ""))
+            return null;
+
+        var names = new HashSet<string>(changed.Select(static setting => setting.Name), StringComparer.OrdinalIgnoreCase);
+        Dictionary<string, EtcdEffectiveSetting> merged = WinnersOf(
+            Array.ConvertAll(layers, layer => layer.FindAll(setting => names.Contains(setting.Name) || WholeList.IsMarker(setting.Value))), flags, warns: false);
+        Dictionary<string, EtcdEffectiveSetting> winners = new(previous.Winners, names.Comparer);
+        Dictionary<string, string?> values = new(previous.Values, winners.Comparer);
+        List<string> resized = [];
+        foreach (string name in names)
+        {
+            // As in a full merge, the lowest layer decides how a name is spelled.
+            winners.GetAlternateLookup<ReadOnlySpan<char>>().Remove(name, out string? oldSpelling, out EtcdEffectiveSetting? old);
+            values.Remove(name);
+            if (merged.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out string? spelling, out EtcdEffectiveSetting? winner))
+                (winners[spelling], values[spelling]) = (winner, winner.Value);
+            if (spelling != oldSpelling)
+                resized.Add(spelling ?? name);
+
+            // A list's length in a layer may have changed, which can deserve a warning.
+            if (layers.Length > 1 && winner?.Layer != old?.Layer && MergeWarnings.IsInList(name))
+                return null;
+        }
+
+        return previous with { Values = values, Winners = winners, Index = resized.Count == 0 ? previous.Index : previous.Index.With(resized, values) };
+    }
+
+    private Dictionary<string, EtcdEffectiveSetting> WinnersOf(List<EtcdEffectiveSetting>[] layers, FlagOverrides flags, bool warns)
+    {
+        var winners = new Dictionary<string, EtcdEffectiveSetting>(StringComparer.OrdinalIgnoreCase);
+        foreach (List<EtcdEffectiveSetting> stored in layers)
+        {
+            Dictionary<string, EtcdEffectiveSetting> layer = ToLayer(stored);
+            HideReplacedLists(layer, winners);
+            if (warns)
+                _merges.CheckLayer(layer, winners);
+            flags.Apply(layer, winners);
+            foreach ((string name, EtcdEffectiveSetting setting) in layer)
+                winners[name] = setting;
+        }
+
+        return winners;
+    }
 
     // Two keys may map to one setting: names are case-insensitive, and a document's entry may also exist as a key. The newest wins.
     private Dictionary<string, EtcdEffectiveSetting> ToLayer(IEnumerable<EtcdEffectiveSetting> settings)
@@ -169,6 +267,7 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
         DocumentRoot top = selection.AllowedRootOf(key);
         return selection.FormatOf(key) switch
         {
+            _ when WholeList.IsMarker(text) => [new("", text)],
             EtcdValueFormat.Json when FlagValues.IsSwitch(name) && FlagValues.ParseSwitch(text) is { } on => [new("", on.ToString())],
             // JSON has no False, but that is how .NET, PowerShell and Python print it.
             EtcdValueFormat.Json when top == DocumentRoot.Any && bool.TryParse(text, out bool on) => [new("", on.ToString())],

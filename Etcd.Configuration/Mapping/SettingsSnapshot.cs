@@ -1,19 +1,21 @@
 namespace Etcd.Configuration.Mapping;
 
-/// <summary>The settings of one revision. Their values must not be modified.</summary>
+/// <summary>The settings of one revision. Nothing may modify its collections.</summary>
 /// <param name="Origin">Where they were read.</param>
 /// <param name="Revision">Their revision.</param>
 /// <param name="Values">The values by setting name.</param>
 internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Revision, IDictionary<string, string?> Values)
 {
-    /// <summary>The key that each setting comes from. Empty for settings from the last known good file.</summary>
-    public IReadOnlyDictionary<string, string> Keys { get; init; } = new Dictionary<string, string>();
+    public NameIndex Index { get; init; } = new(Values.Keys);
 
-    /// <summary>The settings of all keys as they are stored, including overridden ones.</summary>
-    public IReadOnlyList<EtcdEffectiveSetting> Stored { get; init; } = [];
+    /// <summary>For each selection, the settings of its keys as they are stored, in the order of the keys.</summary>
+    public List<EtcdEffectiveSetting>[] Layers { get; init; } = [];
 
-    /// <summary>For each visible name, the stored setting that it derives from.</summary>
-    public IEnumerable<KeyValuePair<string, EtcdEffectiveSetting>> Winners { get; init; } = [];
+    /// <summary>For each visible name, the stored setting that it derives from. Empty for settings from a file without their keys.</summary>
+    public Dictionary<string, EtcdEffectiveSetting> Winners { get; init; } = [];
+
+    /// <summary>The ids of the earlier sources' flags when the settings were built; null if they are unknown.</summary>
+    public IReadOnlySet<string>? EarlierFlags { get; init; }
 
     /// <summary>The settings that are named like feature flags, but are not valid ones.</summary>
     public IReadOnlyList<InvalidFlag> InvalidFlags { get; init; } = [];
@@ -29,15 +31,31 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     public static SettingsSnapshot Empty() =>
         new(EtcdConfigurationOrigin.None, 0, new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase));
 
-    public bool HasKeysIn(Client.EtcdRange range) => Keys.Values.Any(key => range.Contains(key));
+    /// <summary>The key that a setting comes from; null if it is unknown.</summary>
+    public string? KeyOf(string name) => Winners.GetValueOrDefault(name)?.Item.Key.ToString();
 
-    public bool DiffersFrom(SettingsSnapshot other) => ChangedSince(other).Any();
+    public bool DiffersFrom(SettingsSnapshot other) => Values.Count != other.Values.Count || ChangedSince(other).Count > 0;
 
     /// <summary>Returns the names of the settings that were added, changed or removed.</summary>
-    public IEnumerable<string> ChangedSince(SettingsSnapshot other) => Values
-        .Where(setting => !other.Values.TryGetValue(setting.Key, out string? value) || value != setting.Value)
-        .Select(setting => setting.Key)
-        .Concat(other.Values.Keys.Where(name => !Values.ContainsKey(name)));
+    public List<string> ChangedSince(SettingsSnapshot other)
+    {
+        List<string> changed = [];
+        if (Values == other.Values)
+            return changed;
+
+        int kept = 0;
+        foreach ((string name, string? value) in Values)
+        {
+            bool existed = other.Values.TryGetValue(name, out string? before);
+            kept += existed ? 1 : 0;
+            if (!existed || before != value)
+                changed.Add(name);
+        }
+
+        if (kept < other.Values.Count)
+            changed.AddRange(other.Values.Keys.Where(name => !Values.ContainsKey(name)));
+        return changed;
+    }
 }
 
 internal sealed record InvalidFlag(string Name, string Rule);

@@ -25,9 +25,6 @@ internal sealed class StoreView(ulong clusterId, long revision, List<EtcdKeyValu
     /// </summary>
     public long ContentRevision { get; private init; } = revision;
 
-    /// <summary>The ranges that count as empty, because the user may not read them.</summary>
-    public IReadOnlyList<EtcdRange> Skipped { get; init; } = [];
-
     /// <summary>Whether there are no keys.</summary>
     public bool IsEmpty => Array.TrueForAll(roots, static root => root.Count == 0);
 
@@ -38,37 +35,46 @@ internal sealed class StoreView(ulong clusterId, long revision, List<EtcdKeyValu
     public static StoreView Of(long revision, IEnumerable<EtcdKeyValue> items) => new(0, revision, [[.. items.DistinctBy(static item => item.Key).Order(ByKey)]]);
 
     /// <summary>Returns ordered keys with some replaced, or deleted for null.</summary>
-    public static List<EtcdKeyValue> Change(IEnumerable<EtcdKeyValue> items, IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes)
+    public static List<EtcdKeyValue> Change(List<EtcdKeyValue> items, IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes)
     {
-        Dictionary<EtcdKey, EtcdKeyValue?> changed = [];
+        List<EtcdKeyValue> all = [.. items];
         foreach ((EtcdKey key, EtcdKeyValue? item) in changes)
-            changed[key] = item;
-        List<EtcdKeyValue> all = [.. items.Select(item => changed.Remove(item.Key, out EtcdKeyValue? replacement) ? replacement : item).OfType<EtcdKeyValue>()];
-        int kept = all.Count;
-        all.AddRange(changed.Values.OfType<EtcdKeyValue>());
-        if (all.Count > kept)
-            all.Sort(ByKey);
+        {
+            if (IndexOf(all, key) is var at && at >= 0)
+                all.RemoveAt(at);
+            if (item is not null)
+                all.Insert(at < 0 ? ~at : at, item);
+        }
+
         return all;
     }
 
     /// <summary>The same content at a later revision that did not change it.</summary>
-    public StoreView At(long revision) => new(ClusterId, revision, roots) { ContentRevision = ContentRevision, Skipped = Skipped };
+    public StoreView At(long revision) => new(ClusterId, revision, roots) { ContentRevision = ContentRevision };
 
-    /// <summary>The same content, with further ranges that must not be read.</summary>
-    public StoreView Without(IEnumerable<EtcdRange> ranges) => new(ClusterId, Revision, roots) { Skipped = [.. Skipped.Union(ranges)] };
-
-    public EtcdKeyValue? Find(EtcdKey key)
-    {
-        var sought = new EtcdKeyValue(key, default, 0, 0, 0);
-        return roots.Select(root => root.BinarySearch(sought, ByKey) is >= 0 and int index ? root[index] : null).FirstOrDefault(static item => item is not null);
-    }
+    public EtcdKeyValue? Find(EtcdKey key) =>
+        roots.Select(root => IndexOf(root, key) is >= 0 and int index ? root[index] : null).FirstOrDefault(static item => item is not null);
 
     /// <summary>The content with some keys replaced, or deleted for null; see <see cref="Of"/>.</summary>
-    public StoreView With(IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes) => Of(Revision, Change(Items, changes));
+    public StoreView With(IEnumerable<(EtcdKey Key, EtcdKeyValue? Item)> changes) =>
+        new(0, Revision, [Change(roots is [var only] ? only : Of(Revision, Items).Root(0), changes)]);
 
     /// <summary>The content of one range.</summary>
     public List<EtcdKeyValue> Root(int index) => roots[index];
 
     /// <summary>Returns the settings keys of a range within one of the provider's, in order.</summary>
-    public IEnumerable<EtcdKeyValue> In(EtcdRange range) => Items.Where(item => range.Contains(item.Key) && !BookkeepingKeys.Contains(item.Key));
+    public IEnumerable<EtcdKeyValue> In(EtcdRange range)
+    {
+        foreach (List<EtcdKeyValue> root in roots)
+        {
+            int first = IndexOf(root, range.Start);
+            for (int i = first < 0 ? ~first : first; i < root.Count && range.Contains(root[i].Key); i++)
+            {
+                if (!BookkeepingKeys.Contains(root[i].Key))
+                    yield return root[i];
+            }
+        }
+    }
+
+    private static int IndexOf(List<EtcdKeyValue> items, EtcdKey key) => items.BinarySearch(new(key, default, 0, 0, 0), ByKey);
 }

@@ -37,7 +37,7 @@ public sealed record EtcdConfigurationStatus
             return $"{Problem.Message} (in use: {Origin}, revision {Revision})";
         if (Origin != EtcdConfigurationOrigin.Etcd)
             return "nothing was loaded";
-        return Age > staleAfter ? $"no contact with etcd for {Age}" : null;
+        return !(Age > staleAfter) ? null : State == EtcdConfigurationState.Behind ? $"behind etcd for {Age}" : $"no contact with etcd for {Age}";
     }
 }
 
@@ -56,7 +56,7 @@ public enum EtcdConfigurationState
     /// <summary>A newer revision is invalid or cannot be read, and is not in use.</summary>
     Rejected,
 
-    /// <summary>The settings are in use, but the application's options fail with them. Validation prevents this.</summary>
+    /// <summary>The settings are in use, but the application's options fail with them. The host's registration prevents this.</summary>
     Failing,
 
     /// <summary>The cluster's data was replaced, and does not have all settings yet.</summary>
@@ -64,6 +64,9 @@ public enum EtcdConfigurationState
 
     /// <summary>A listener, validator or parser of the application does not return.</summary>
     Blocked,
+
+    /// <summary>A newer revision has arrived, and waits for the application's listeners, validators or parsers.</summary>
+    Behind,
 }
 
 /// <summary>The origin of settings.</summary>

@@ -44,11 +44,8 @@ public sealed record EtcdKeySelection
     /// </summary>
     public Func<EtcdKeyValue, CancellationToken, ValueTask<IEnumerable<KeyValuePair<string, string?>>>>? AsyncParser { get; init; }
 
-    /// <summary>
-    /// Whether the selection is skipped if the user may not read it. A service's permissions need not cover its
-    /// environment-specific layer.
-    /// </summary>
-    internal bool IsSkippedIfDenied { get; init; }
+    /// <summary>Whether the other selections imply this one, as the layers of a service and of an environment imply that for both.</summary>
+    internal bool IsImplied { get; init; }
 
     /// <summary>
     /// Selects all keys below a prefix. The prefix is a folder: <c>config</c> means <c>config/</c> and never matches <c>configuration/x</c>.

@@ -39,6 +39,9 @@ public enum EtcdSettingsFailure
     /// <summary>Contact with etcd was lost, or the command was killed.</summary>
     Unavailable,
 
-    /// <summary>An import would overwrite manual edits, and was told not to.</summary>
+    /// <summary>An import would overwrite manual edits.</summary>
     ManualEdits,
+
+    /// <summary>A plaintext value would replace or override a sealed one.</summary>
+    Plaintext,
 }

@@ -15,7 +15,6 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
 
     private readonly long[] _confirmedAt = new long[roots.Count];
     private volatile bool _wasConfirmed;
-    private volatile IReadOnlyList<EtcdRange> _skipped = [];
 
     /// <summary>Whether the application is blocking the delivery of changes, in which case silence is not etcd's fault.</summary>
     public Func<bool> IsHeldUp { private get; init; } = static () => false;
@@ -24,8 +23,7 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     public bool IsSingle => roots.Count == 1;
 
     /// <summary>The timestamp of the oldest confirmation among the ranges; null if no range was ever confirmed.</summary>
-    public long? OldestConfirmation =>
-        _wasConfirmed ? roots.Select((root, i) => _skipped.Contains(root) ? long.MaxValue : Volatile.Read(ref _confirmedAt[i])).Min() : null;
+    public long? OldestConfirmation => _wasConfirmed ? roots.Select((_, i) => Volatile.Read(ref _confirmedAt[i])).Min() : null;
 
     /// <summary>Records that all ranges are up to date now.</summary>
     public void ConfirmAll()
@@ -38,10 +36,11 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
 
     /// <summary>
     /// Delivers all changes after a view. It delivers one batch at a time, and those of each range in order. Ends
-    /// with an exception, or when a range that the view has skipped becomes readable.
+    /// only with an exception.
     /// </summary>
     /// <param name="view">What is known.</param>
-    /// <param name="take">Processes a batch.</param>
+    /// <param name="take">Takes a batch.</param>
+    /// <param name="apply">Runs beside the watches, and applies what was taken.</param>
     /// <param name="known">Returns the revision up to which everything is known.</param>
     /// <param name="isKnown">Whether everything up to a revision is known.</param>
     /// <param name="cancellation">Ends the feed.</param>
@@ -50,18 +49,18 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
     public async Task RunAsync(
         StoreView view,
         Func<int, EtcdWatchBatch, CancellationToken, Task> take,
+        Func<CancellationToken, Task> apply,
         Func<long> known,
         Func<long, bool> isKnown,
         CancellationToken cancellation)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         using var turn = new SemaphoreSlim(1, 1);
-        _skipped = view.Skipped;
         Task[] running =
         [
             ProbeAsync(view.ClusterId, view.Revision, known, isKnown, ending.Token),
-            .. roots.Select((root, i) =>
-                view.Skipped.Contains(root) ? AwaitGrantAsync(root, ending.Token) : WatchAsync(i, view.ClusterId, view.Revision + 1, TakeInTurnAsync, ending.Token)),
+            apply(ending.Token),
+            .. roots.Select((_, i) => WatchAsync(i, view.ClusterId, view.Revision + 1, TakeInTurnAsync, ending.Token)),
         ];
         Task first = await Task.WhenAny(running).ConfigureAwait(false);
         await ending.CancelAsync().ConfigureAwait(false);
@@ -79,26 +78,6 @@ internal sealed class ChangeFeed(IEtcdClient client, IReadOnlyList<EtcdRange> ro
             finally
             {
                 turn.Release();
-            }
-        }
-    }
-
-    // A deployment may start a service before the members have its new grants.
-    private async Task AwaitGrantAsync(EtcdRange range, CancellationToken cancellation)
-    {
-        // The activity keeps these requests out of traces, because the application did not make them.
-        using Activity unrecorded = new Activity("etcd.configuration.ask").Start();
-        for (int attempt = 1; ; attempt++)
-        {
-            await Task.Delay(Backoff.Default.After(attempt), clock, cancellation).ConfigureAwait(false);
-            try
-            {
-                await client.Kv.CountAsync(range, null, cancellation).ConfigureAwait(false);
-                return;
-            }
-            catch (EtcdException)
-            {
-                // Still denied, or an outage, which the watches report.
             }
         }
     }

@@ -1,4 +1,5 @@
 using Etcd.Client;
+using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Reading;
 
@@ -8,6 +9,8 @@ internal static class LoadFailures
     public static bool IsFailure(Exception e) => e is EtcdException or EtcdConfigurationException or TimeoutException or StoreReplacedException;
 
     public static bool IsReplacement(Exception e) => e is StoreReplacedException or EtcdClusterChangedException;
+
+    public static bool IsDenial(Exception e) => e is EtcdException { ErrorId: EtcdErrorId.PermissionDenied };
 
     public static bool IsOutage(Exception e) =>
         e is TimeoutException or EtcdUnavailableException or EtcdTimeoutException or EtcdException { IsTransient: true };

@@ -11,9 +11,6 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     // that each arrive in time.
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(1);
 
-    /// <summary>Whether a range counts as empty if the user may not read it.</summary>
-    public Func<EtcdRange, bool> MaySkip { get; init; } = static _ => false;
-
     /// <summary>Reads all ranges at one revision: the latest at the time of the first read.</summary>
     /// <exception cref="TimeoutException">The load took too long.</exception>
     /// <exception cref="EtcdException">A read failed.</exception>
@@ -86,30 +83,31 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     }
 
     /// <summary>
-    /// Returns the view after a change of one range. Checks the other ranges at the same revision: the transaction may have changed them too, and
-    /// their watches may lag behind.
+    /// Returns the view at the newest revision of some changes. The ranges whose watches have not got that far are checked at that
+    /// revision, because a transaction may have changed them too.
     /// </summary>
-    /// <exception cref="EtcdCompactedException">The revision was compacted before the other ranges were read.</exception>
+    /// <exception cref="EtcdCompactedException">The revision was compacted before those ranges were read.</exception>
     /// <exception cref="StoreReplacedException">Another cluster responded.</exception>
-    public async Task<StoreView> AdvanceAsync(StoreView view, int root, EtcdWatchBatch change, CancellationToken cancellation)
+    public async Task<StoreView> AdvanceAsync(StoreView view, PendingChanges changes, CancellationToken cancellation)
     {
-        List<EtcdKeyValue> changed = StoreView.Change(view.Root(root), change.Events.Select(static e => (e.Key, e.Type == EtcdEventType.Put ? e.KeyValue : null)));
-        if (roots.Count == 1)
-            return new StoreView(view.ClusterId, change.Revision, [changed]);
-        return await InTimeAsync(
+        var all = new List<EtcdKeyValue>[roots.Count];
+        List<LaggingRange> lagging = [];
+        for (int i = 0; i < all.Length; i++)
+        {
+            KeyValuePair<EtcdKey, PendingChange>[] newer = [.. changes.Events[i]?.Where(change => change.Value.Revision > view.ContentRevision) ?? []];
+            all[i] = newer.Length == 0 ? view.Root(i) : StoreView.Change(view.Root(i), newer.Select(static change => (change.Key, change.Value.Item)));
+            long known = newer.Length == 0 ? view.ContentRevision : newer.Max(static change => change.Value.Revision);
+            if (known < changes.Revision)
+                lagging.Add(new(i, known, all[i].Count));
+        }
+
+        var next = new StoreView(view.ClusterId, changes.Revision, all);
+        return lagging.Count == 0 ? next : await InTimeAsync(
             async limit =>
             {
-                if (await AreOthersUnchangedAsync(view, root, change.Revision, limit).ConfigureAwait(false))
-                    return new StoreView(view.ClusterId, change.Revision, [.. roots.Select((_, i) => i == root ? changed : view.Root(i))]) { Skipped = view.Skipped };
-                List<List<EtcdKeyValue>> all = [];
-                for (int i = 0; i < roots.Count; i++)
-                {
-                    all.Add(i == root ? changed
-                        : view.Skipped.Contains(roots[i]) ? view.Root(i)
-                        : (await ListAsync(roots[i], view.ClusterId, change.Revision, limit).ConfigureAwait(false)).Items);
-                }
-
-                return new StoreView(view.ClusterId, change.Revision, [.. all]) { Skipped = view.Skipped };
+                foreach (LaggingRange range in await FindChangedAsync(lagging, next, limit).ConfigureAwait(false))
+                    all[range.Root] = (await ListAsync(roots[range.Root], view.ClusterId, changes.Revision, limit).ConfigureAwait(false)).Items;
+                return next;
             },
             cancellation).ConfigureAwait(false);
     }
@@ -125,7 +123,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         {
             try
             {
-                foreach (int i in RootsOf(view))
+                for (int i = 0; i < roots.Count; i++)
                 {
                     if (!IsSame(view.Root(i), (await ListAsync(roots[i], view.ClusterId, view.Revision, limit).ConfigureAwait(false)).Items))
                         throw StoreReplacedException.Different(view.Revision);
@@ -144,25 +142,21 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     private static bool IsSame(List<EtcdKeyValue> known, List<EtcdKeyValue> found) =>
         known.Count == found.Count && known.Zip(found, static (a, b) => a.Key == b.Key && a.ModRevision == b.ModRevision && a.Value == b.Value).All(static isSame => isSame);
 
-    private IEnumerable<int> RootsOf(StoreView view) => Enumerable.Range(0, roots.Count).Where(i => !view.Skipped.Contains(roots[i]));
-
     // Most changes touch one layer, and all instances ask at once, so this takes one small request. A put shows as a newer key, and a deletion in
     // the count, which ignores the revision filter.
-    private async Task<bool> AreOthersUnchangedAsync(StoreView view, int root, long revision, CancellationToken limit)
+    private async Task<IEnumerable<LaggingRange>> FindChangedAsync(List<LaggingRange> ranges, StoreView next, CancellationToken limit)
     {
-        var newer = new EtcdRangeOptions { Revision = revision, MinModRevision = view.ContentRevision + 1, KeysOnly = true, Limit = 1 };
-        (EtcdOp<EtcdRangeResult> Read, int Count)[] others =
-            [.. RootsOf(view).Where(i => i != root).Select(i => (EtcdOp.Get(roots[i], newer), view.Root(i).Count))];
+        List<EtcdOp<EtcdRangeResult>> reads = ranges.ConvertAll(range => EtcdOp.Get(
+            roots[range.Root], new EtcdRangeOptions { Revision = next.Revision, MinModRevision = range.Revision + 1, KeysOnly = true, Limit = 1 }));
         try
         {
-            EtcdTxn reads = new EtcdTxn().Then([.. others.Select(other => other.Read)]);
-            EtcdTxnResult result = await client.Kv.CommitAsync(reads, new EtcdCallOptions { Timeout = timeout }, limit).ConfigureAwait(false);
-            return result.Header.ClusterId == view.ClusterId
-                && others.All(other => result.ResultOf(other.Read) is { Items.Count: 0 } found && found.Count == other.Count);
+            EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), new EtcdCallOptions { Timeout = timeout }, limit).ConfigureAwait(false);
+            return ranges.Where((range, i) =>
+                result.Header.ClusterId != next.ClusterId || result.ResultOf(reads[i]) is not { Items.Count: 0 } found || found.Count != range.Count);
         }
         catch (EtcdException e) when (e.ErrorId == EtcdErrorId.TooManyOps)
         {
-            return false;
+            return ranges;
         }
     }
 
@@ -176,7 +170,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
         while (same - different > 1)
         {
             long probe = same - Math.Min(view.Revision - same + 1, (same - different) / 2);
-            if (await CountAsync(view, probe, limit).ConfigureAwait(false) == count)
+            if (await CountAsync(probe, limit).ConfigureAwait(false) == count)
                 same = probe;
             else
                 different = probe;
@@ -186,13 +180,13 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     }
 
     /// <summary>Counts the keys at a revision; returns null if it was compacted.</summary>
-    private async Task<long?> CountAsync(StoreView view, long revision, CancellationToken limit)
+    private async Task<long?> CountAsync(long revision, CancellationToken limit)
     {
         try
         {
             var options = new EtcdRangeOptions { Revision = revision, CountOnly = true, Timeout = timeout };
             long count = 0;
-            foreach (EtcdRange root in roots.Except(view.Skipped))
+            foreach (EtcdRange root in roots)
                 count += (await client.Kv.GetRangeAsync(root, options, limit).ConfigureAwait(false)).Count;
             return count;
         }
@@ -205,22 +199,13 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
     private async Task<StoreView> ReadAtAsync(ulong cluster, long revision, CancellationToken limit)
     {
         List<List<EtcdKeyValue>> all = [];
-        List<EtcdRange> skipped = [];
         foreach (EtcdRange root in roots)
         {
-            try
-            {
-                (List<EtcdKeyValue> items, cluster, revision) = await ListAsync(root, cluster, revision, limit).ConfigureAwait(false);
-                all.Add(items);
-            }
-            catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && MaySkip(root))
-            {
-                all.Add([]);
-                skipped.Add(root);
-            }
+            (List<EtcdKeyValue> items, cluster, revision) = await ListAsync(root, cluster, revision, limit).ConfigureAwait(false);
+            all.Add(items);
         }
 
-        return new StoreView(cluster, revision, [.. all]) { Skipped = skipped };
+        return new StoreView(cluster, revision, [.. all]);
     }
 
     private async Task<(List<EtcdKeyValue> Items, ulong Cluster, long Revision)> ListAsync(
@@ -255,4 +240,7 @@ internal sealed class StoreReader(IEtcdClient client, IReadOnlyList<EtcdRange> r
             throw new TimeoutException($"etcd could not be read within {timeout}.", e);
         }
     }
+
+    /// <summary>A range whose keys are known only up to a revision, at which it has this many.</summary>
+    private sealed record LaggingRange(int Root, long Revision, int Count);
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
@@ -17,6 +18,10 @@ internal sealed class FallbackSettingsFinder(LoadOptions options, StoreReader re
     /// <returns>The settings; or null, with advice to append to the error message.</returns>
     public async Task<(SettingsSnapshot? Settings, string Advice)> FindForFailedStartAsync(Exception failure, IReloadContext context)
     {
+        // A file that was saved without a layer's grant would have the values of the layers below it.
+        if (LoadFailures.IsDenial(failure))
+            return (null, "");
+
         // History helps only against a malformed value. If nothing was ever readable, the format is wrong, and the start should fail.
         StoreView? malformed = failure is EtcdConfigurationException { Key: not null, IsRetryable: false } ? context.State.View : null;
         return await ListAsync(malformed, mayBeEmpty: false, context).FirstOrDefaultAsync(context.Cancellation).ConfigureAwait(false) is { } good
@@ -25,15 +30,14 @@ internal sealed class FallbackSettingsFinder(LoadOptions options, StoreReader re
     }
 
     /// <summary>Lists the settings before a view, newest first, from etcd's history and the backup.</summary>
-    public async IAsyncEnumerable<SettingsSnapshot> ListAsync(StoreView? view, bool mayBeEmpty, IReloadContext context)
+    public async IAsyncEnumerable<SettingsSnapshot> ListAsync(StoreView? newest, bool mayBeEmpty, IReloadContext context)
     {
         long? saved = backup?.Describe()?.Revision;
 
         // An application that does not follow changes would never see the fix, so it falls back only to a backup that it asked for.
-        for (int i = 0; options.ReloadOnChange && i < EarlierChangesMax && view is not null; i++)
+        await foreach (StoreView view in ViewsBeforeAsync(options.ReloadOnChange ? newest : null, context.Cancellation).ConfigureAwait(false))
         {
-            view = await reader.ReadPreviousAsync(view, context.Cancellation).ConfigureAwait(false);
-            if (view is null || (view.IsEmpty && (!mayBeEmpty || saved is not null)))
+            if (view.IsEmpty && (!mayBeEmpty || saved is not null))
                 continue;
             if (view.Revision <= saved)
             {
@@ -62,6 +66,17 @@ internal sealed class FallbackSettingsFinder(LoadOptions options, StoreReader re
 
         if (saved is not null && await backup!.LoadAsync(context).ConfigureAwait(false) is { } last)
             yield return last;
+    }
+
+    /// <summary>Lists the keys before each of a view's latest changes, newest first.</summary>
+    public async IAsyncEnumerable<StoreView> ViewsBeforeAsync(StoreView? view, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (int i = 0; i < EarlierChangesMax && view is not null; i++)
+        {
+            view = await reader.ReadPreviousAsync(view, cancellation).ConfigureAwait(false);
+            if (view is not null)
+                yield return view;
+        }
     }
 
     /// <summary>

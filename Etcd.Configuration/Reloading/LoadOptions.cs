@@ -8,6 +8,9 @@ internal sealed record LoadOptions(
 {
     public SettingNameMapper[] Keys { get; } = [.. Selections.Select(selection => new SettingNameMapper(selection, KeyDelimiter))];
 
+    /// <summary>The prefixes and single keys, lowest precedence first.</summary>
+    public IReadOnlyList<string> Layers => field ??= Array.ConvertAll(Keys, static keys => keys.Layer);
+
     /// <summary>The selected keys, for logs and metrics.</summary>
     public string Name { get; } = string.Join(",", Selections.Select(static selection => selection.Name));
 }

@@ -23,11 +23,12 @@ internal abstract record ReloadEvent
     /// <summary>A load that the application asked for has failed. It began when the state had the view <paramref name="Before"/>.</summary>
     public sealed record ReadFailed(Exception Failure, string Reason, StoreView? Before) : ReloadEvent;
 
-    /// <summary>A watch event has advanced one view to the next. The result is false if the state no longer has the first view.</summary>
+    /// <summary>Watch events have advanced one view to the next. The result is false if the state no longer has the first view.</summary>
     /// <param name="From">The view that the change applies to.</param>
     /// <param name="To">The view with it.</param>
     /// <param name="HasSettings">False if no setting's key has changed.</param>
-    public sealed record Advanced(StoreView From, StoreView To, bool HasSettings) : ReloadEvent;
+    /// <param name="Skips">Whether revisions in between have changed settings too.</param>
+    public sealed record Advanced(StoreView From, StoreView To, bool HasSettings, bool Skips = false) : ReloadEvent;
 
     /// <summary>etcd has confirmed the view. A revision also confirms that nothing has changed up to that revision.</summary>
     public sealed record Confirmed(long? Revision = null) : ReloadEvent;

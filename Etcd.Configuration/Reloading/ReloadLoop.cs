@@ -126,7 +126,7 @@ internal sealed class ReloadLoop(
             return false;
         State = State with { View = advanced.To };
         if (advanced.HasSettings)
-            await TryUseAsync(advanced.To).ConfigureAwait(false);
+            await TryUseAsync(advanced.To, skippedSince: advanced.Skips ? advanced.From : null).ConfigureAwait(false);
         return true;
     }
 
@@ -241,14 +241,12 @@ internal sealed class ReloadLoop(
             SetProblem(reason);
         }
 
-        if (!State.IsProvisional)
-            await SaveAsync().ConfigureAwait(false);
-        await FindOptionsFailureAsync().ConfigureAwait(false);
+        Save();
         NotifyObservers();
         return examineResult.Fallback is not null;
     }
 
-    private async Task<bool> TryUseAsync(StoreView view)
+    private async Task<bool> TryUseAsync(StoreView view, StoreView? skippedSince = null)
     {
         try
         {
@@ -257,7 +255,26 @@ internal sealed class ReloadLoop(
         }
         catch (EtcdConfigurationException e)
         {
+            if (skippedSince is not null)
+                await UseNewestValidAsync(view, skippedSince).ConfigureAwait(false);
             return await OnFailureAsync(e, e.Message).ConfigureAwait(false);
+        }
+    }
+
+    // Otherwise a good change, such as a kill switch, would be lost on the instances that got it together with a bad one.
+    private async Task UseNewestValidAsync(StoreView invalid, StoreView known)
+    {
+        await foreach (StoreView skipped in earlier.ViewsBeforeAsync(invalid, stopping).TakeWhile(view => view.Revision > known.ContentRevision).ConfigureAwait(false))
+        {
+            try
+            {
+                await UseAsync(skipped).ConfigureAwait(false);
+                return;
+            }
+            catch (EtcdConfigurationException)
+            {
+                // The rejection of the newest revision is the one to report.
+            }
         }
     }
 
@@ -273,7 +290,6 @@ internal sealed class ReloadLoop(
         if (isNew)
             await reloadPlugins.Validator.RequireValidAsync(next, this).ConfigureAwait(false);
 
-        bool wasFailing = State.OptionsFailure is not null;
         if (State.Replacement is not null)
             ConfigurationLog.ReplacementUsed(log, view.Revision);
         outage.End(isLogged: isNew);
@@ -283,8 +299,6 @@ internal sealed class ReloadLoop(
         _retries = 0;
         await PublishAsync(view, state => (isNew ? state.Show(next) : state).Use(view, next)).ConfigureAwait(false);
         Telemetry.Loaded(isNew, State.Revision, State.Settings.Values.Count);
-        if (wasFailing)
-            await FindOptionsFailureAsync().ConfigureAwait(false);
         NotifyObservers();
     }
 
@@ -304,7 +318,7 @@ internal sealed class ReloadLoop(
 
         Show(step(State) with { Overlay = State.Overlay is null ? null : renewed }, refusal);
         await NotifyAsync().ConfigureAwait(false);
-        await SaveAsync().ConfigureAwait(false);
+        Save();
     }
 
     /// <summary>The only step that changes what the application reads.</summary>
@@ -314,9 +328,12 @@ internal sealed class ReloadLoop(
         bool isChange = (before.Overlay ?? next.Overlay) is null
             ? next.Settings.Values != before.Settings.Values
             : next.Visible.DiffersFrom(before.Visible) || application.HasAssignments;
+        port.MayShowOverlay |= next.Overlay is not null;
         State = next;
         if (isChange)
-            (State, _isNotificationDue) = (next with { Version = application.Show(next.Visible) }, true);
+            application.Show(next.Visible);
+        port.MayShowOverlay = next.Overlay is not null;
+        _isNotificationDue |= isChange;
         if (next.Overlay is null)
             before.Overlay?.Source.OnEnded(refusal, next.Revision);
     }
@@ -336,7 +353,8 @@ internal sealed class ReloadLoop(
             State = State with { HasFailedListener = thrown is not null };
             if (thrown is not null && State.Overlay is null && !_isNotificationDue && reloadPlugins.Validator.Explain(thrown, State) is { } failure)
             {
-                RecordOptionsFailure(failure);
+                State = State.WithOptionsFailure(failure);
+                ConfigurationLog.OptionsFailed(log, failure.Message);
                 continue;
             }
 
@@ -362,19 +380,10 @@ internal sealed class ReloadLoop(
         }
     }
 
-    private Task SaveAsync() =>
-        State is { IsProvisional: false, OptionsFailure: null, IsFromEtcd: true } && reloadPlugins.Backup is { } backup ? backup.SaveAsync(this) : Task.CompletedTask;
-
-    private async Task FindOptionsFailureAsync()
+    private void Save()
     {
-        if (State.OptionsFailure is null && await reloadPlugins.Validator.FindFailureAsync(this).ConfigureAwait(false) is { } failure)
-            RecordOptionsFailure(failure);
-    }
-
-    private void RecordOptionsFailure(EtcdConfigurationException failure)
-    {
-        State = State.WithOptionsFailure(failure);
-        ConfigurationLog.OptionsFailed(log, failure.Message);
+        if (State is { IsProvisional: false, OptionsFailure: null, IsFromEtcd: true })
+            reloadPlugins.Backup?.Save(State.Settings);
     }
 
     private ReloadState SuspectReplacement(Exception? replacement)

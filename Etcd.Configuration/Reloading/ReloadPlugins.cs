@@ -28,8 +28,8 @@ internal interface IApplication
     /// <summary>Whether the application has overwritten a visible setting. The next load undoes that, as it does for a file.</summary>
     bool HasAssignments { get; }
 
-    /// <summary>Makes settings visible, and returns their <see cref="SettingsVersion"/>.</summary>
-    long Show(SettingsSnapshot settings);
+    /// <summary>Makes settings visible.</summary>
+    void Show(SettingsSnapshot settings);
 
     /// <summary>Runs the change listeners.</summary>
     void Notify();
@@ -53,9 +53,6 @@ internal interface ISettingsValidator
     /// <exception cref="EtcdConfigurationException">The settings must not replace those in use.</exception>
     Task RequireValidAsync(SettingsSnapshot next, IReloadContext context);
 
-    /// <summary>Finds out why the application's options fail with the settings in use; null if no failure is known.</summary>
-    Task<EtcdConfigurationException?> FindFailureAsync(IReloadContext context);
-
     /// <summary>Explains a listener's exception as a failure of the settings; null if the settings did not cause it.</summary>
     EtcdConfigurationException? Explain(Exception listenerFailure, ReloadState state);
 }
@@ -65,14 +62,14 @@ internal interface ISettingsBackup
     /// <summary>Whether the backup has any settings.</summary>
     bool HasSettings { get; }
 
-    /// <summary>Describes what the backup held when the provider was created; null if it held nothing.</summary>
+    /// <summary>Describes what the backup holds; null for nothing.</summary>
     BackupInfo? Describe();
 
     /// <summary>Builds those settings; null if that fails.</summary>
     Task<SettingsSnapshot?> LoadAsync(IReloadContext context);
 
-    /// <summary>Saves the settings in use, if they are good.</summary>
-    Task SaveAsync(IReloadContext context);
+    /// <summary>Saves good settings.</summary>
+    void Save(SettingsSnapshot settings);
 }
 
 /// <param name="Revision">The revision of the settings.</param>

@@ -17,6 +17,9 @@ internal sealed class ReloadPort(ReloadState initial, TimeProvider clock)
     /// <summary>Only the loop sets it.</summary>
     public ReloadState State { get => _state; set => _state = value; }
 
+    /// <summary>True from before the application can read an overlay until after it no longer can.</summary>
+    public bool MayShowOverlay { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public ChannelReader<Envelope> Events => _events.Reader;
 
     /// <summary>Completes once the loop has handled the event. Cancelling ends only the wait.</summary>

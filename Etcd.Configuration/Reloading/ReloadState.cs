@@ -44,10 +44,7 @@ internal sealed record ReloadState
     /// <summary>The latest settings for which no change listener threw an options exception.</summary>
     public SettingsSnapshot LastAccepted { get; init; } = SettingsSnapshot.Empty();
 
-    /// <summary>The <see cref="SettingsVersion"/> at which a visible value last changed.</summary>
-    public long Version { get; init; }
-
-    /// <summary>Whether a listener threw when it was told of that version.</summary>
+    /// <summary>Whether a listener threw when it was told of the latest change.</summary>
     public bool HasFailedListener { get; init; }
 
     /// <summary>

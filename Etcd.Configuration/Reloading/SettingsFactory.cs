@@ -17,6 +17,7 @@ internal sealed class SettingsFactory(
 {
     private readonly SettingsBuilder _builder = new(options.Keys, mapName, log);
     private readonly ParserLock _turns = new(options.TimeProvider.ForDeadlines);
+    private volatile SettingsSnapshot _last = SettingsSnapshot.Empty();
 
     /// <param name="view">The keys.</param>
     /// <param name="context">The context.</param>
@@ -29,8 +30,8 @@ internal sealed class SettingsFactory(
             ? await parsers.ParseAsync(view, refreshes: false, keeps: stored is null, context.Cancellation).ConfigureAwait(false)
             : new();
         SettingsSnapshot mapped = await context.CallAsync("A parser or MapName", () => UserCallbackRunner.IsDetached
-            ? new SettingsBuilder(options.Keys, mapName, NullLogger.Instance, _turns).Build(view, parsed, readFlags())
-            : _turns.RunReload(() => _builder.Build(view, parsed, readFlags()))).ConfigureAwait(false);
+            ? new SettingsBuilder(options.Keys, mapName, NullLogger.Instance, _turns).Build(view, parsed, readFlags(), _last)
+            : _turns.RunReload(() => _last = _builder.Build(view, parsed, readFlags(), _last))).ConfigureAwait(false);
         return await decoder.DecodeAsync(mapped, stored, context).ConfigureAwait(false);
     }
 }

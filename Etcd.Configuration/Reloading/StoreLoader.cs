@@ -4,14 +4,12 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
 using Etcd.Protocol.Errors;
-using Microsoft.Extensions.Logging;
 using static Etcd.Configuration.Reading.LoadFailures;
 
 namespace Etcd.Configuration.Reloading;
 
 /// <summary>Reads all keys, or runs the asynchronous parsers again, and sends the outcome to the loop. Safe for concurrent use.</summary>
-internal sealed class StoreLoader(
-    ReloadPort port, LoadOptions options, StoreReader reader, ChangeFeed feed, ReadableLayers layers, AsyncParsers parsers, ILogger log)
+internal sealed class StoreLoader(ReloadPort port, LoadOptions options, StoreReader reader, ChangeFeed feed, AsyncParsers parsers)
 {
     /// <summary>A load that the application asked for. It also refreshes parsed values, because a secret may have been rotated.</summary>
     /// <returns>Whether the settings now match etcd.</returns>
@@ -41,8 +39,6 @@ internal sealed class StoreLoader(
         ReloadState before = port.State;
         StoreView view = await reader.ReadAsync(cancellation).ConfigureAwait(false);
         feed.ConfirmAll();
-        foreach (string layer in layers.Update(view))
-            ConfigurationLog.LayerSkipped(log, layer, options.User());
         return new(view, before.View)
         {
             OtherSpelling = view.IsEmpty && !before.IsFromEtcd ? await FindOtherSpellingAsync(cancellation).ConfigureAwait(false) : null,
@@ -69,18 +65,19 @@ internal sealed class StoreLoader(
     // A "permission denied" error names all keys of its request, although only some may be denied. This finds out which.
     public async Task<string> DescribeAsync(Exception failure, CancellationToken cancellation)
     {
-        if (failure is not EtcdException { ErrorId: EtcdErrorId.PermissionDenied })
+        if (!IsDenial(failure))
             return failure.Message;
 
         var denied = new List<string>();
-        foreach (SettingNameMapper selection in options.Keys.Where(s => !reader.MaySkip(s.Range)))
+        foreach (SettingNameMapper selection in options.Keys)
         {
             if (await reader.IsDeniedAsync(selection.Range, cancellation).ConfigureAwait(false))
                 denied.Add(selection.Layer);
         }
 
-        string names = string.Join("', '", denied.Count != 0 ? denied : layers.All);
-        return $"{EtcdErrors.PermissionDenied.Text}: {options.User()} may not read '{names}'. Grant read permission with 'etcdctl role grant-permission'.";
+        IEnumerable<string> layers = denied.Count != 0 ? denied : options.Layers;
+        string grants = string.Join("; ", layers.Select(static layer => $"etcdctl role grant-permission ROLE read {layer}{(layer.EndsWith('/') ? " --prefix" : "")}"));
+        return $"{EtcdErrors.PermissionDenied.Text}: {options.User()} may not read '{string.Join("', '", layers)}'. To grant that, run: {grants}";
     }
 
     private async Task<string?> FindOtherSpellingAsync(CancellationToken cancellation)

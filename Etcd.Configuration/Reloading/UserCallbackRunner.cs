@@ -18,8 +18,6 @@ internal sealed class UserCallbackRunner(TimeSpan patience, TimeProvider clock, 
     [ThreadStatic]
     private static UserCallbackRunner? _detached;
 
-    // Guards a call's own fields, and is never held while it runs.
-    private readonly Lock _gate = new();
     private volatile Call? _current;
 
     /// <summary>True inside <see cref="RunDetachedAsync"/>.</summary>
@@ -83,28 +81,6 @@ internal sealed class UserCallbackRunner(TimeSpan patience, TimeProvider clock, 
         return result.IsCompleted;
     }
 
-    /// <summary>
-    /// Ends the wait of a call that is still blocked when its host has stopped. .NET disposes of configuration and options only after their listeners
-    /// have returned, so the process would never exit.
-    /// </summary>
-    public async Task InterruptAsync()
-    {
-        Call? call = _current;
-        if (await EndsSoonAsync().ConfigureAwait(false))
-            return;
-
-        lock (_gate)
-        {
-            if (_current != call || call is not { Thread: { } thread, IsInterrupted: false })
-                return;
-            call.IsInterrupted = true;
-            thread.Interrupt();
-        }
-
-        ConfigurationLog.Interrupted(log, call.What);
-        await EndsSoonAsync().ConfigureAwait(false);
-    }
-
     private T RunHere<T>(Call call, Func<T> code)
     {
         call.Thread = Thread.CurrentThread;
@@ -116,7 +92,7 @@ internal sealed class UserCallbackRunner(TimeSpan patience, TimeProvider clock, 
         }
         finally
         {
-            End(call);
+            _current = null;
             slow?.Dispose();
         }
     }
@@ -129,22 +105,6 @@ internal sealed class UserCallbackRunner(TimeSpan patience, TimeProvider clock, 
         call.Overdue.TrySetResult();
     }
 
-    // An interrupt that came too late must not hit the next user of this pool thread.
-    private void End(Call call)
-    {
-        try
-        {
-            lock (_gate)
-                _current = null;
-            if (call.IsInterrupted)
-                Thread.Sleep(0);
-        }
-        catch (ThreadInterruptedException)
-        {
-            _current = null;
-        }
-    }
-
     private sealed class Call(string what, Task result)
     {
         public string What => what;
@@ -152,8 +112,6 @@ internal sealed class UserCallbackRunner(TimeSpan patience, TimeProvider clock, 
         public Task Result => result;
 
         public Thread? Thread { get; set; }
-
-        public bool IsInterrupted { get; set; }
 
         public TaskCompletionSource Overdue { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }

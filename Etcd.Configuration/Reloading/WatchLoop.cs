@@ -1,10 +1,8 @@
 using System.Diagnostics;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
-using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reading;
-using Etcd.Protocol.Errors;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
 using Microsoft.Extensions.Logging;
@@ -21,6 +19,7 @@ internal sealed class WatchLoop(
     LoadOptions options,
     StoreReader reader,
     ChangeFeed feed,
+    ChangeBacklog backlog,
     StoreLoader loader,
     Func<Exception, int, TimeSpan>? askForPause,
     OutageLog outage,
@@ -32,7 +31,6 @@ internal sealed class WatchLoop(
     // The revision at which a new watch last verified the store's identity, and the watches that have relied on that check.
     private (long Revision, HashSet<int> Roots)? _confirmed;
     private volatile int _failures;
-    private bool _hasOtherGrants;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -42,8 +40,7 @@ internal sealed class WatchLoop(
             {
                 _confirmed = null;
                 StoreView view = await ReadForWatchAsync(cancellation).ConfigureAwait(false);
-                await feed.RunAsync(view, TakeAsync, () => port.State.View?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
-                _hasOtherGrants = true;
+                await FollowAsync(view, cancellation).ConfigureAwait(false);
             }
             catch (Exception) when (cancellation.IsCancellationRequested)
             {
@@ -59,9 +56,6 @@ internal sealed class WatchLoop(
             {
                 if (IsReplacement(e))
                     await port.SendAsync(new ReloadEvent.ViewLost(e), cancellation).ConfigureAwait(false);
-
-                // The next read may be able to skip the layer whose permission was revoked.
-                _hasOtherGrants |= e is EtcdException { ErrorId: EtcdErrorId.PermissionDenied } && options.Keys.Any(static s => s.IsSkippedIfDenied);
                 await PauseAsync(e, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
@@ -70,15 +64,6 @@ internal sealed class WatchLoop(
     /// <summary>Returns the view after which the watch starts. If there is none, reads everything first.</summary>
     private async Task<StoreView> ReadForWatchAsync(CancellationToken cancellation)
     {
-        if (_hasOtherGrants && port.State.View is { } old)
-        {
-            // Changed permissions can also mean a wiped or restored store, which only a comparison with the old view reveals.
-            StoreView now = await reader.ReadAsync(cancellation).ConfigureAwait(false);
-            await reader.ConfirmAsync(old.Without(now.Skipped), now.Revision, cancellation).ConfigureAwait(false);
-            await port.SendAsync(new ReloadEvent.ViewLost(), cancellation).ConfigureAwait(false);
-        }
-
-        _hasOtherGrants = false;
         while (port.State.View is null)
         {
             using Activity? activity = Telemetry.Start(Telemetry.Reload);
@@ -96,28 +81,66 @@ internal sealed class WatchLoop(
         return port.State.View;
     }
 
-    private async Task TakeAsync(int root, EtcdWatchBatch batch, CancellationToken cancellation)
+    private async Task FollowAsync(StoreView view, CancellationToken cancellation)
     {
-        // After a reconnect, accept changes only once it is certain that they continue from the known view.
-        if (batch.Kind == EtcdWatchBatchKind.Created && port.State.View is { } known)
-            await ConfirmStoreAsync(known, root, batch.Revision, cancellation).ConfigureAwait(false);
-        Resumed();
+        using var applying = new SemaphoreSlim(1, 1);
+        try
+        {
+            await feed.RunAsync(view, TakeAsync, ApplyAllAsync, () => port.State.View?.Revision ?? 0, IsKnown, cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            backlog.Clear();
+        }
 
-        // With several ranges, the others may still have changes to deliver.
-        if (batch.Kind == EtcdWatchBatchKind.Progress && feed.IsSingle)
-            await port.SendAsync(new ReloadEvent.Confirmed(batch.Revision), cancellation).ConfigureAwait(false);
+        async Task TakeAsync(int root, EtcdWatchBatch batch, CancellationToken token)
+        {
+            // After a reconnect, accept changes only once it is certain that they continue from all that came before.
+            if (batch.Kind == EtcdWatchBatchKind.Created)
+            {
+                await ApplyInTurnAsync(token).ConfigureAwait(false);
+                if (port.State.View is { } known)
+                    await ConfirmStoreAsync(known, root, batch.Revision, token).ConfigureAwait(false);
+            }
 
+            Resumed();
+
+            // With several ranges, progress says nothing: the others may still have changes to deliver.
+            if (batch.Kind == EtcdWatchBatchKind.Events || (batch.Kind == EtcdWatchBatchKind.Progress && feed.IsSingle))
+                backlog.Add(root, batch);
+        }
+
+        async Task ApplyAllAsync(CancellationToken token)
+        {
+            while (await backlog.WaitAsync(token).ConfigureAwait(false))
+                await ApplyInTurnAsync(token).ConfigureAwait(false);
+        }
+
+        async Task ApplyInTurnAsync(CancellationToken token)
+        {
+            await applying.WaitAsync(token).ConfigureAwait(false);
+            if (backlog.Take() is { } changes)
+                await ApplyAsync(changes, token).ConfigureAwait(false);
+
+            // Not after a failure, which ends the feed: later changes must not be applied without these.
+            applying.Release();
+        }
+    }
+
+    private async Task ApplyAsync(PendingChanges changes, CancellationToken cancellation)
+    {
         // A manual reload may replace the view meanwhile.
-        while (batch.Kind == EtcdWatchBatchKind.Events && port.State.View is { } view && batch.Revision > view.ContentRevision)
+        while (port.State.View is { } view && changes.Revision > view.ContentRevision)
         {
             using Activity? activity = Telemetry.Start(Telemetry.Reload);
-            StoreView next = await reader.AdvanceAsync(view, root, batch, cancellation).ConfigureAwait(false);
-
-            // Otherwise a provider that selects all keys would respond to its own report with another one.
-            bool hasSettings = !feed.IsSingle || !batch.Events.All(static e => BookkeepingKeys.Contains(e.Key));
-            if (await port.SendAndServeAsync(new ReloadEvent.Advanced(view, next, hasSettings), cancellation).ConfigureAwait(false))
-                return;
+            StoreView next = await reader.AdvanceAsync(view, changes, cancellation).ConfigureAwait(false);
+            var advanced = new ReloadEvent.Advanced(view, next, HasSettings: changes.FirstRevision > 0, Skips: changes.FirstRevision < changes.Revision);
+            if (await port.SendAndServeAsync(advanced, cancellation).ConfigureAwait(false))
+                break;
         }
+
+        if (changes.Progress > 0)
+            await port.SendAsync(new ReloadEvent.Confirmed(changes.Progress), cancellation).ConfigureAwait(false);
     }
 
     // The watches share a connection, so one check serves all that start at the same revision. A watch that starts again has reconnected.

@@ -3,7 +3,6 @@ using System.Threading.Channels;
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
-using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reloading;
 using Etcd.Protocol.Testing;
 using Etcd.Protocol.Threading;
@@ -16,7 +15,7 @@ namespace Etcd.Configuration.Reporting;
 /// <para>Key: <c>config-status/{service}/{instance}/{random}</c>; an instance may have several providers. Value:
 /// <c>{"service":"Orders","instance":"host-7","layers":["config/"],"revision":41,"rejectedRevision":42,"reason":"..."}</c>. The last two
 /// properties are null unless a revision is rejected. <c>problem</c> says why the options fail with the revision in use.
-/// <c>rollout</c> is a <see cref="RolloutReport"/>, <c>sealing</c> a <see cref="SealingReport"/>, and <c>effects</c> an <see cref="EffectsReport"/>.</para>
+/// <c>rollout</c> is a <see cref="RolloutReport"/>, <c>sealing</c> a <see cref="SealingReport"/>, and <c>facts</c> a <see cref="FactsReport"/>.</para>
 /// </summary>
 internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
 {
@@ -31,7 +30,6 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
 
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
-    private readonly ReadableLayers _layers;
     private readonly UserCallbackRunner _callbacks;
     private readonly EffectReporter _effects;
     private readonly Func<SealingReport> _describeSealing;
@@ -45,17 +43,17 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
     public StatusReporter(
         IEtcdClient client,
         EtcdConfigurationSource source,
-        ReadableLayers layers,
+        IReadOnlyList<string> layers,
         UserCallbackRunner callbacks,
         EffectReporter effects,
         Func<SealingReport> describeSealing,
         ILogger log)
     {
-        (_client, _source, _layers, _callbacks, _effects, _describeSealing, _log) = (client, source, layers, callbacks, effects, describeSealing, log);
+        (_client, _source, _callbacks, _effects, _describeSealing, _log) = (client, source, callbacks, effects, describeSealing, log);
 
         string instance = source.InstanceName ?? $"{Environment.MachineName}-{Environment.ProcessId}";
         _key = $"{BookkeepingKeys.ReportPrefix}{source.ReportAs}/{instance}/{ProviderId}";
-        _reported = new(source.ReportAs!, instance, layers.All, Revision: -1)
+        _reported = new(source.ReportAs!, instance, layers, Revision: -1)
         {
             Rollout = RolloutReport.Of(ProviderId) with { Obstacle = source.ReloadOnChange ? null : "reloading is off" },
             Checks = [],
@@ -75,8 +73,8 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
             _bell.Writer.TryWrite(true);
     }
 
-    /// <summary>Whether to leave the report in place on disposal, until its lease expires.</summary>
-    public bool KeepsReport { private get; set; }
+    /// <summary>What to leave in the report on disposal, until its lease expires; null to delete the report.</summary>
+    public RolloutReport? FinalReport { private get; set; }
 
     public void OnState(ReloadState state)
     {
@@ -84,7 +82,6 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
             return;
         Queue(report => report with
         {
-            Layers = _layers.Current,
             Revision = state.Revision,
             RejectedRevision = state.Rejection is null ? null : state.View?.ContentRevision ?? 0,
             Reason = state.Rejection?.Message,
@@ -132,13 +129,17 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
                     session ??= await _client.Leases.CreateSessionAsync(TimeToLive, cancellation).ConfigureAwait(false);
                     using var leased = CancellationTokenSource.CreateLinkedTokenSource(cancellation, session.LostToken);
                     _bell.Reader.TryRead(out _);
-                    EtcdInstanceReport status = _reported with { Effects = _effects.DescribeStored(), Sealing = _describeSealing() };
+                    long began = _source.TimeProvider.GetTimestamp();
+                    EtcdInstanceReport status = _reported with { Facts = _effects.DescribeStored(), Sealing = _describeSealing() };
+
+                    // The facts cost time for every key. With many keys, a longer pause limits their share of a core.
+                    var pause = TimeSpan.FromTicks(Math.Clamp(10 * _source.TimeProvider.GetElapsedTime(began).Ticks, Delay.Ticks, 4 * Delay.Ticks));
                     string json = JsonSerializer.Serialize(status, StoredJson.Stored.EtcdInstanceReport);
                     if (json != written)
                         await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);
                     (written, failures, Refusal) = (json, 0, null);
                     await _bell.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
-                    await Task.Delay(Delay, _source.TimeProvider, leased.Token).ConfigureAwait(false);
+                    await Task.Delay(pause, _source.TimeProvider, leased.Token).ConfigureAwait(false);
                 }
                 catch (Exception e) when (!cancellation.IsCancellationRequested)
                 {
@@ -161,9 +162,14 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
         finally
         {
             session?.Orphan();
-            if (session is not null && !KeepsReport)
+            using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider.ForRetries);
+            if (session is not null && FinalReport is { } final)
             {
-                using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider.ForRetries);
+                string json = JsonSerializer.Serialize(_reported with { Rollout = final }, StoredJson.Stored.EtcdInstanceReport);
+                await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, limit.Token).ConfigureAwait(false);
+            }
+            else if (session is not null)
+            {
                 await _client.Leases.RevokeAsync(session.LeaseId, null, limit.Token).ConfigureAwait(false);
             }
         }

@@ -2,8 +2,6 @@ using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Client;
 using Etcd.Configuration.Formats;
-using Etcd.Configuration.Reading;
-using Etcd.Protocol.Errors;
 
 namespace Etcd.Configuration.Rollouts;
 
@@ -11,7 +9,7 @@ namespace Etcd.Configuration.Rollouts;
 /// Reads the rollout candidate for a provider's layers. Watches only trigger the reads: a linearizable read sees all scopes of
 /// a rollout at one revision, and proves that the candidate still exists.
 /// </summary>
-internal sealed class CandidateFeed(IEtcdClient client, ReadableLayers layers, TimeProvider clock)
+internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> layers, TimeProvider clock)
 {
     private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private (EtcdKey, long)[] _versions = [];
@@ -25,12 +23,8 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadableLayers layers, T
 
     /// <summary>Watches for candidates, and passes checks on. If a watch fails, the next read finds the same cause, and reports it.</summary>
     public Task WatchAsync(CheckResponder checks, CancellationToken cancellation) =>
-        Task.WhenAll(RolloutKeys.Outermost(layers.All).Select(async layer =>
-        {
-            await layers.WhenReadAsync(layer).WaitAsync(cancellation).ConfigureAwait(false);
-            await RetriedWatch.RunAsync(client, RolloutKeys.CandidatesOf(layer), batch => OnBatch(batch, checks), _ => Wake(), clock, cancellation)
-                .ConfigureAwait(false);
-        }));
+        Task.WhenAll(RolloutKeys.Outermost(layers).Select(layer =>
+            RetriedWatch.RunAsync(client, RolloutKeys.CandidatesOf(layer), batch => OnBatch(batch, checks), _ => Wake(), clock, cancellation)));
 
     public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellation)
     {
@@ -50,7 +44,7 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadableLayers layers, T
     {
         // The activity keeps this request out of traces, because the application did not make it.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
-        CandidateChange? witness = _known?.Changes.FirstOrDefault(change => layers.Current.Any(layer => RolloutKeys.Covers(layer, change.Key)));
+        CandidateChange? witness = _known?.Changes.FirstOrDefault(change => layers.Any(layer => RolloutKeys.Covers(layer, change.Key)));
         EtcdKeyValue[] items = await ReadAsync(keysOnly: true, witness, timeout, cancellation).ConfigureAwait(false);
         if (VersionsOf(items).SequenceEqual(_versions))
             return _known;
@@ -65,25 +59,12 @@ internal sealed class CandidateFeed(IEtcdClient client, ReadableLayers layers, T
 
     private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
     {
-        try
-        {
-            return await ReadExceptAsync(null, keysOnly, witness, timeout, cancellation).ConfigureAwait(false);
-        }
-        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.PermissionDenied && layers.Optional is [_, ..] optional)
-        {
-            return await ReadExceptAsync(optional, keysOnly, witness, timeout, cancellation).ConfigureAwait(false);
-        }
-    }
-
-    private async Task<EtcdKeyValue[]> ReadExceptAsync(string[]? denied, bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
-    {
-        IEnumerable<EtcdRange> ranges = RolloutKeys.Outermost(layers.Current).Except(denied ?? []).Select(RolloutKeys.CandidatesOf);
+        IEnumerable<EtcdRange> ranges = RolloutKeys.Outermost(layers).Select(RolloutKeys.CandidatesOf);
         EtcdOp<EtcdRangeResult>[] reads = [.. ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
         // A commit changes all of a candidate's keys, so reading one of them distinguishes a commit from an abort.
         EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)
             .ConfigureAwait(false);
-        layers.WithoutRollouts = denied;
         MayBeCommitted = witness is null || (result.ResultOf(stored[0]).Items is [var item] ? item.ModRevision : 0) != witness.BaseRevision;
         return [.. reads.SelectMany(read => result.ResultOf(read).Items).Where(static found => !RolloutKeys.IsCheck(found.Key))];
     }

@@ -35,7 +35,7 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
             (new EtcdKey(change.Key), change.Value is null ? null : new EtcdKeyValue(change.Key, SettingText.Encode(change.Value), newest, newest, 1))));
         SettingsSnapshot next = await factory.BuildAsync(changed, context, stored: view).ConfigureAwait(false);
         context.State.RequireComplete(next);
-        await validator.RequireWorkingAsync(next, context).ConfigureAwait(false);
+        await validator.RequireValidAsync(next, context).ConfigureAwait(false);
         return next;
     }
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Threading.Channels;
 using Etcd.Client;
 using Etcd.Configuration.Formats;
-using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reporting;
 
 namespace Etcd.Configuration.Rollouts;
@@ -12,7 +11,7 @@ namespace Etcd.Configuration.Rollouts;
 /// whatever the request says. It may drop any request, because the driver repeats it.
 /// </summary>
 internal sealed class CheckResponder(
-    IEtcdClient client, ReadableLayers layers, CandidateRunner runner, StatusReporter reporter, TimeProvider clock)
+    IEtcdClient client, IReadOnlyList<string> layers, CandidateRunner runner, StatusReporter reporter, TimeProvider clock)
 {
     private const int ChecksMax = 32;
     private const int RefusalCharsMax = 4096;
@@ -23,7 +22,7 @@ internal sealed class CheckResponder(
     // Verdicts are dropped after this idle time, so that they do not enlarge the reports of ordinary changes.
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(10);
 
-    private readonly string[] _layers = [.. RolloutKeys.Outermost(layers.All)];
+    private readonly string[] _layers = [.. RolloutKeys.Outermost(layers)];
     private readonly Channel<EtcdKeyValue> _requests =
         Channel.CreateBounded<EtcdKeyValue>(new BoundedChannelOptions(ChecksMax) { FullMode = BoundedChannelFullMode.DropOldest });
 
@@ -130,8 +129,7 @@ internal sealed class CheckResponder(
         // The activity keeps this request out of traces, because the application did not make it.
         using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
         var options = new EtcdRangeOptions { Revision = revision, MinModRevision = revision };
-        EtcdOp<EtcdRangeResult>[] reads =
-            [.. _layers.Intersect(layers.Current).Except(layers.WithoutRollouts ?? []).Select(layer => EtcdOp.Get(RequestsOf(layer), options))];
+        EtcdOp<EtcdRangeResult>[] reads = [.. _layers.Select(layer => EtcdOp.Get(RequestsOf(layer), options))];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), null, cancellation).ConfigureAwait(false);
         IEnumerable<EtcdKeyValue> items = reads.SelectMany(read => result.ResultOf(read).Items);
         return Candidate.Merge([part, .. items.Select(static item => Candidate.Parse(item, RolloutKeys.Check)).OfType<Candidate>()])!;

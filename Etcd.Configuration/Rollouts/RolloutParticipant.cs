@@ -1,7 +1,6 @@
 using Etcd.Client;
 using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
-using Etcd.Configuration.Reading;
 using Etcd.Configuration.Reloading;
 using Etcd.Configuration.Reporting;
 using Etcd.Protocol.Errors;
@@ -14,7 +13,7 @@ namespace Etcd.Configuration.Rollouts;
 /// It reverts without being told to: a candidate runs only while reads confirm that it exists, and never runs a second time.
 /// </summary>
 internal sealed class RolloutParticipant(
-    IEtcdClient client, ReadableLayers layers, CandidateRunner runner, StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
+    IEtcdClient client, IReadOnlyList<string> layers, CandidateRunner runner, StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
     : IStateObserver
 {
     private const int EndedMax = 64;
@@ -36,11 +35,13 @@ internal sealed class RolloutParticipant(
 
     public CheckResponder Checks { get; } = new(client, layers, runner, reporter, source.TimeProvider);
 
-    /// <summary>The health signals of the host; null if there is no host.</summary>
+    /// <summary>The health signals of the host; null until it is built.</summary>
     public HostHealth? Health { get; set; }
 
-    /// <summary>Whether a background service has failed while a candidate was running. Thread-safe.</summary>
-    public bool HasFailedWorker => _sampler?.FailedWorker is not null;
+    /// <summary>The report if a background service has failed while a candidate was running; otherwise null. Thread-safe.</summary>
+    public RolloutReport? WorkerFailure => _sampler?.FailedWorker is { } worker
+        ? _report with { Id = _candidate?.Id, State = CandidateState.Refused, Reason = $"Its background service {worker} has failed." }
+        : null;
 
     private bool IsRunning => _report.State == CandidateState.Running;
 
@@ -53,7 +54,7 @@ internal sealed class RolloutParticipant(
 
     public async Task RunAsync(CancellationToken cancellation)
     {
-        if (!layers.All.All(RolloutKeys.HasMirror))
+        if (!layers.All(RolloutKeys.HasMirror))
         {
             reporter.Report(_report with { Obstacle = "a prefix or key outside any folder" });
             return;
@@ -82,8 +83,8 @@ internal sealed class RolloutParticipant(
                 await RefuseAsync($"Trying it failed with {FailureCause.Of(e)}.", cancellation).ConfigureAwait(false);
             }
 
-            if (IsRunning && _sampler?.FailedWorker is { } worker)
-                await RefuseAsync($"Its background service {worker} has failed.", cancellation).ConfigureAwait(false);
+            if (IsRunning && WorkerFailure is { } failure)
+                await RefuseAsync(failure.Reason, cancellation).ConfigureAwait(false);
             if (IsRunning && _clock.GetElapsedTime(_confirmedAt) >= _candidate!.Patience)
                 await RefuseAsync("It lost contact with etcd, and went back to the current settings.", cancellation).ConfigureAwait(false);
 
@@ -106,7 +107,7 @@ internal sealed class RolloutParticipant(
             (_report, _sampler, _isSampled, _shown, _checked) = (RolloutReport.Of(_report.Provider), null, false, null, null);
         }
 
-        _report = _report with { Obstacle = null, DeniedLayers = layers.WithoutRollouts };
+        _report = _report with { Obstacle = null };
         Volatile.Write(ref _candidate, candidate);
         if (candidate is null)
             return;
@@ -219,7 +220,7 @@ internal sealed class RolloutParticipant(
     {
         if (failure.ErrorId != EtcdErrorId.PermissionDenied || _report.Obstacle is not null)
             return;
-        _report = _report with { Obstacle = $"no permission to read '{string.Join("', '", layers.Current.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'; a grant is noticed within 30 s" };
+        _report = _report with { Obstacle = $"no permission to read '{string.Join("', '", layers.Select(static layer => layer.EndsWith('/') ? RolloutKeys.Mirror(layer) : RolloutKeys.Candidate(layer)))}'; a grant is noticed within 30 s" };
         ConfigurationLog.NoRollouts(log, _report.Obstacle);
     }
 }

@@ -13,7 +13,7 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
         [.. state.Settings.Encoded.Union(state.Visible.Encoded).Select(static value => SealedValue.TryParse(value.Text)!.KeyId).Distinct()];
 
     public Task<SettingsSnapshot> DecodeAsync(SettingsSnapshot mapped, StoreView? stored, IReloadContext context) =>
-        mapped.Stored.Any(static setting => setting.SealedNames is not null)
+        Array.Exists(mapped.Layers, static layer => layer.Exists(static setting => setting.SealedNames is not null))
             ? OpenAsync(mapped, FindSealed(mapped, stored, context), context)
             : Task.FromResult(mapped);
 
@@ -29,7 +29,7 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
 
         bool IsNewOrUncovered(string name, EtcdEffectiveSetting setting) => IsChanged(setting.Item.Key)
             ? stored!.Find(setting.Item.Key) is not { } old || !SealedValue.AllIn(SettingText.Decode(old.Value)).Contains(setting.Value!.Trim())
-            : context.State.Settings.Keys.TryGetValue(name, out string? keyInUse) && IsChanged(new EtcdKey(keyInUse));
+            : context.State.Settings.Winners.TryGetValue(name, out EtcdEffectiveSetting? inUse) && IsChanged(inUse.Item.Key);
 
         bool IsChanged(EtcdKey key) => stored!.Find(key)?.ModRevision != mapped.View!.Find(key)?.ModRevision;
     }
@@ -55,7 +55,7 @@ internal sealed class SealedSettings(KeyRing keys) : ISettingsDecoder
             }
             catch (Exception e) when (e is FormatException or EtcdConfigurationException)
             {
-                string? key = settings.Keys.GetValueOrDefault(name);
+                string? key = settings.KeyOf(name);
                 throw new EtcdConfigurationException($"The sealed value of '{name}'{(key is null ? "" : $" in '{key}'")} {SealedValue.CannotOpen}: {e.Message}.")
                 {
                     Key = key,

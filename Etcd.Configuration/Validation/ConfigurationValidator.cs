@@ -11,41 +11,37 @@ internal sealed record ConfigurationValidator(string Name, Func<EtcdValidationCo
 {
     private const int ReasonsMax = 5;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
-
     // When the validator last timed out. A start may try many revisions, and must not wait for the timeout each time.
     private long? _timedOutAt;
 
     public IEnumerable<OptionsFailure> Run(IServiceProvider services, IConfiguration whole, IConfigurationProvider provider, SettingsSnapshot candidate)
     {
-        if (_timedOutAt is { } last && TimeProvider.System.GetElapsedTime(last) < Timeout)
-            return [Failure(new TimeoutException(), $"the validator took longer than {Timeout}.", static _ => true)];
+        if (_timedOutAt is { } last && TimeProvider.System.GetElapsedTime(last) < AsyncValidation.Timeout)
+            return [Failure(new TimeoutException(), $"the validator took longer than {AsyncValidation.Timeout}.", static _ => true)];
         var validationScope = new ValidationScope(provider, candidate);
-        using var limit = new CancellationTokenSource(Timeout);
-        var context = new EtcdValidationContext(validationScope.View(whole), services, limit.Token);
-        // It starts on this thread, which may hold locks of the service provider, but must not resume here.
-        SynchronizationContext? outer = SynchronizationContext.Current;
-        SynchronizationContext.SetSynchronizationContext(null);
         try
         {
-            Validate(context).AsTask().WaitAsync(limit.Token).GetAwaiter().GetResult();
+            EtcdValidationContext context = AsyncValidation.Run(async cancellation =>
+            {
+                var candidateContext = new EtcdValidationContext(validationScope.View(whole), services, cancellation);
+                await Validate(candidateContext).ConfigureAwait(false);
+                return candidateContext;
+            });
             string rule = string.Join(" ", context.Reasons.Distinct().Take(ReasonsMax));
             return rule.Length == 0 ? [] : [Failure(new FormatException(rule), rule, validationScope.Consulted)];
         }
         catch (Exception e) when (e is not ObjectDisposedException)
         {
+            bool isLate = e is ValidatorTimeoutException;
+
             // A timeout caused by a check's values must not cause a stored revision to be rejected.
             if (!UserCallbackRunner.IsDetached)
-                _timedOutAt = limit.IsCancellationRequested ? TimeProvider.System.GetTimestamp() : null;
-            string rule = limit.IsCancellationRequested ? $"the validator took longer than {Timeout}."
+                _timedOutAt = isLate ? TimeProvider.System.GetTimestamp() : null;
+            string rule = isLate ? $"the validator took longer than {AsyncValidation.Timeout}."
                 : ValidationMessages.IsConversion(e) ? ValidationMessages.Describe(e, [])
                 : $"the validator failed with {FailureCause.Of(e)}.";
             // The validator may have failed before it read anything, so assume that any change could be one that it would have rejected.
             return [Failure(e, rule, ValidationMessages.IsConversion(e) ? validationScope.Consulted : static _ => true)];
-        }
-        finally
-        {
-            SynchronizationContext.SetSynchronizationContext(outer);
         }
 
         OptionsFailure Failure(Exception error, string rule, Func<string, bool> consulted) => new(Name, error, rule, candidate, consulted) { IsAdvisory = true };

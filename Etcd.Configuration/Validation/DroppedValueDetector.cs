@@ -5,13 +5,11 @@ using Microsoft.Extensions.Configuration;
 namespace Etcd.Configuration.Validation;
 
 /// <summary>
-/// Notices the list elements and dictionary entries that .NET's binder drops on this thread. The binder catches their exceptions unless
+/// Notices the list elements and dictionary values that .NET's binder drops on this thread. The binder catches their exceptions unless
 /// <c>ErrorOnUnknownConfiguration</c> is set, which would also refuse every unknown name. So they are observed as they are thrown.
 /// </summary>
 internal sealed class DroppedValueDetector : IDisposable
 {
-    private const string Binder = "Microsoft.Extensions.Configuration.Binder";
-
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private readonly ValidationScope _validationScope;
     private readonly List<(Exception Error, string? Name)> _thrown = [];
@@ -27,39 +25,26 @@ internal sealed class DroppedValueDetector : IDisposable
     [
         .. _thrown.Select(thrown => thrown.Name is { } name
             ? new OptionsFailure(options.Name, thrown.Error, $"the element would be dropped: {ValidationMessages.Describe(thrown.Error, [])}", candidate, IsNamed(name)) { IsAdvisory = true }
-            : new OptionsFailure(options.Name, thrown.Error, "an element or a dictionary key does not fit its type, and would be dropped.", candidate, _validationScope.IsListed) { IsAdvisory = true }),
+            : new OptionsFailure(options.Name, thrown.Error, "an element cannot be created, and would be dropped.", candidate, _validationScope.IsListed) { IsAdvisory = true }),
         // The binder skips a single value in the place of a collection without any exception.
         .. _validationScope.ValuesTakenForSections().Where(name => ValidationMessages.HasCollection(options, ConfigurationPath.GetSectionKey(name))).Select(name =>
             new OptionsFailure(options.Name, new FormatException(name), "a list or a dictionary is needed, and a single value would be dropped.", candidate, IsNamed(name)) { IsAdvisory = true }),
+        // It takes a list in the place of a number for 0.
+        .. _validationScope.ListsRead().Where(name => ValidationMessages.HasOnlySingleValue(options, ConfigurationPath.GetSectionKey(name))).Select(name =>
+            new OptionsFailure(options.Name, new FormatException(name), "a single value is needed, and a list would be dropped.", candidate, IsNamed(name)) { IsAdvisory = true }),
     ];
 
     public void Dispose() => AppDomain.CurrentDomain.FirstChanceException -= OnException;
 
     private static Func<string, bool> IsNamed(string name) => other => other.Equals(name, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>
-    /// Whether the binder is about to swallow the current exception, as it does for a dictionary's key. A setter or converter of
-    /// the application may handle its own exceptions.
-    /// </summary>
-    private static bool IsCaughtByBinder() => Environment.StackTrace.Split('\n', StringSplitOptions.TrimEntries)
-        .FirstOrDefault(static frame => !frame.StartsWith("at System.", StringComparison.Ordinal) && !frame.Contains(nameof(DroppedValueDetector), StringComparison.Ordinal))
-        ?.Contains("Microsoft.Extensions.Configuration.ConfigurationBinder.", StringComparison.Ordinal) == true;
-
     private void OnException(object? sender, FirstChanceExceptionEventArgs thrown)
     {
-        if (Environment.CurrentManagedThreadId != _thread)
+        if (Environment.CurrentManagedThreadId != _thread || thrown.Exception is not InvalidOperationException error)
             return;
-        Exception error = thrown.Exception;
-        if (error is InvalidOperationException { Source: Binder })
-        {
-            // The converter's own exceptions were recorded before this wrapper, so remove them.
-            for (Exception? cause = error.InnerException; cause is not null; cause = cause.InnerException)
-                _thrown.RemoveAll(earlier => earlier.Error == cause);
-            _thrown.Add((error, ValidationMessages.IsConversion(error) ? _validationScope.LastRead : null));
-        }
-        else if (error is FormatException or OverflowException or ArgumentException && IsCaughtByBinder())
-        {
+        if (ValidationMessages.IsConversion(error))
+            _thrown.Add((error, _validationScope.LastRead));
+        else if (error.Message.StartsWith("Cannot create instance of type", StringComparison.Ordinal))
             _thrown.Add((error, null));
-        }
     }
 }

@@ -1,10 +1,8 @@
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Tracking;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Validation;
-
-/// <summary>One named instance of an options type.</summary>
-internal sealed record OptionsName(Type Type, string Name);
 
 /// <summary>Options that failed to bind or validate.</summary>
 /// <param name="Options">The name of the options type.</param>
@@ -25,9 +23,6 @@ internal sealed record OptionsFailure(string Options, Exception Error, string Ru
     /// <summary>Whether these options are checked only because they were seen reading a setting. Their callbacks may not be repeatable.</summary>
     public bool IsIncidental { get; init; }
 
-    /// <summary>Whether the check was abandoned, so that the options may or may not fail.</summary>
-    public bool IsUnknown { get; init; }
-
     /// <summary>Whether the options read any setting from etcd.</summary>
     public bool InvolvesEtcd => Settings.Values.Keys.Any(Consulted);
 
@@ -42,22 +37,18 @@ internal sealed record OptionsFailure(string Options, Exception Error, string Ru
     /// </summary>
     /// <param name="baseline">The earlier settings.</param>
     /// <param name="before">Their failures.</param>
-    /// <param name="isStrict">
-    /// If false, even a change to their own settings is accepted, unless the failure mentions it or is a new advisory failure.
-    /// </param>
-    public bool IsCausedByChange(SettingsSnapshot baseline, IReadOnlyList<OptionsFailure> before, bool isStrict)
+    public bool IsCausedByChange(SettingsSnapshot baseline, IReadOnlyList<OptionsFailure> before)
     {
         if (!before.Any(other => (other.Options, other.Instance) == (Options, Instance) && (IsAdvisory || !other.IsAdvisory)))
             return Settings.DiffersFrom(baseline);
-        bool isAnyEnough = isStrict || (IsAdvisory && !before.Any(IsSameAs));
-        return !IsIncidental && Settings.ChangedSince(baseline).Where(Consulted).Any(name => isAnyEnough || IsMentioned(name));
+        return !IsIncidental && ReadsChangeFrom(baseline);
     }
 
     /// <summary>Names the rule, and the changed keys that are most likely to break it.</summary>
     public EtcdConfigurationException Describe(SettingsSnapshot baseline)
     {
         IEnumerable<string> blamed = Settings.ChangedSince(baseline).GroupBy(name => (IsMentioned(name), Consulted(name))).MaxBy(static same => same.Key)!;
-        string[] keys = [.. blamed.Select(name => Settings.Keys.GetValueOrDefault(name) ?? baseline.Keys.GetValueOrDefault(name, name)).Distinct()];
+        string[] keys = [.. blamed.Select(name => Settings.KeyOf(name) ?? baseline.KeyOf(name) ?? name).Distinct()];
         string list = string.Join(", ", keys.Take(KeysNamedMax).Select(key => $"'{key}'"));
         string more = keys.Length > KeysNamedMax ? $" and {keys.Length - KeysNamedMax} more" : "";
         return new EtcdConfigurationException($"The change to {list}{more} is not valid for {Options}: {Rule}")

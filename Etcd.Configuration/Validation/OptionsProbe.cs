@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Tracking;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -13,9 +14,6 @@ internal abstract class OptionsProbe
     [UnconditionalSuppressMessage("Trimming", "IL2071", Justification = "The application's use of its options keeps their constructors.")]
     public static OptionsProbe For(Type options) => (OptionsProbe)Activator.CreateInstance(typeof(Typed<>).MakeGenericType(options))!;
 
-    /// <summary>How many of .NET 11's asynchronous validators the options have.</summary>
-    public abstract int CountAsyncValidators(IServiceProvider services);
-
     /// <summary>
     /// Creates instances from a provider's candidate settings, and returns their failures. It covers all registered names if
     /// <paramref name="hasOwnNames"/> is set, and the instances of this type in <paramref name="further"/>.
@@ -23,25 +21,9 @@ internal abstract class OptionsProbe
     public abstract IEnumerable<OptionsFailure> Run(
         IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate, bool hasOwnNames, OptionsName[] further);
 
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = ".NET's options factory keeps the interface.")]
-    private static bool IsAsync(object validator) => validator.GetType().GetInterfaces().Any(static i => i.Name == "IAsyncValidateOptions`1");
-
     private sealed class Typed<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T> : OptionsProbe
         where T : class
     {
-        public override int CountAsyncValidators(IServiceProvider services)
-        {
-            try
-            {
-                return services.GetServices<IValidateOptions<T>>().Count(IsAsync);
-            }
-            catch (Exception e) when (e is not ObjectDisposedException)
-            {
-                // The application cannot create these options at all.
-                return 0;
-            }
-        }
-
         public override IEnumerable<OptionsFailure> Run(
             IServiceProvider services, IConfigurationProvider provider, SettingsSnapshot candidate, bool hasOwnNames, OptionsName[] further)
         {
@@ -52,7 +34,7 @@ internal abstract class OptionsProbe
             {
                 // Resolve these outside the validation scope, so that no singleton is constructed from the candidate.
                 factory = services.GetRequiredService<IOptionsFactory<T>>();
-                validators = [.. services.GetServices<IValidateOptions<T>>().Where(static validator => !OptionsBinding.IsHook(validator))];
+                validators = [.. services.GetServices<IValidateOptions<T>>()];
                 names = [.. NamesIn(services)];
             }
             catch (Exception e) when (e is not ObjectDisposedException)
@@ -64,7 +46,7 @@ internal abstract class OptionsProbe
             // A name that is only known at run time, such as a tenant's, may lose its settings on purpose.
             string[] usual = hasOwnNames ? names : [];
             return from name in usual.Union(names.Append(Options.DefaultName).Where(name => further.Contains(new(typeof(T), name))))
-                   from failure in ValidationScope.Run(provider, candidate, typeof(T), validators, () => factory.Create(name))
+                   from failure in ValidationScope.Run(provider, candidate, new(typeof(T), name), validators, () => factory.Create(name))
                    select failure with { Instance = new(typeof(T), name), IsIncidental = !usual.Contains(name) };
         }
 

@@ -20,14 +20,19 @@ internal static partial class ValidationMessages
     [GeneratedRegex(@"\AFailed to convert configuration value .* to type '([^']+)'\.\z", RegexOptions.Singleline)]
     private static partial Regex Conversion { get; }
 
-    /// <summary>Whether an exception comes from binding or creating options.</summary>
-    public static bool IsFromOptions(Exception e) => e is OptionsValidationException || Conversion.IsMatch(e.Message)
-        || e.StackTrace?.Contains("Microsoft.Extensions.Options.OptionsFactory", StringComparison.Ordinal) == true;
+    /// <summary>Whether an exception says that options are invalid.</summary>
+    public static bool IsFromOptions(Exception e) => e is OptionsValidationException || IsConversion(e);
 
     /// <summary>Whether options, or those nested in them, have a collection of this name.</summary>
     public static bool HasCollection(Type options, string name) => PropertiesOf(options, []).Any(property =>
         property.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && property.PropertyType != typeof(string)
         && property.PropertyType.IsAssignableTo(typeof(System.Collections.IEnumerable)));
+
+    /// <summary>Whether options, or those nested in them, have properties of this name, and all are texts, numbers or the like.</summary>
+    public static bool HasOnlySingleValue(Type options, string name) => PropertiesOf(options, [])
+        .Where(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+        .Select(static property => Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType).ToList() is [_, ..] types
+        && types.TrueForAll(static type => type == typeof(Uri) || type.IsAssignableTo(typeof(IComparable)));
 
     public static bool IsConversion(Exception e) => Conversion.IsMatch(e.Message);
 

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Client.Hosting;
@@ -14,24 +13,22 @@ internal sealed partial class UnknownKeys
     private readonly HashSet<string> _found = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<string> _known = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <param name="builder">The application.</param>
+    /// <param name="services">The application's services.</param>
+    /// <param name="configuration">Its configuration.</param>
     /// <param name="section">The section's path.</param>
     /// <param name="connection">The name of a subsection that is read.</param>
     /// <param name="keys">The keys that are read in the section and in the subsection.</param>
     /// <param name="category">The category of the warnings.</param>
-    public static void Check(IHostApplicationBuilder builder, string section, string connection, IEnumerable<string> keys, string category)
+    public static void Check(IServiceCollection services, IConfiguration configuration, string section, string connection, IEnumerable<string> keys, string category)
     {
-        if (!builder.Properties.TryGetValue(typeof(UnknownKeys), out object? registered))
+        if (services.FirstOrDefault(static service => service.ServiceType == typeof(UnknownKeys))?.ImplementationInstance is not UnknownKeys unknown)
         {
-            var created = new UnknownKeys();
-            builder.Properties[typeof(UnknownKeys)] = registered = created;
-            builder.Services.AddOptions<UnknownKeys>()
-                .Configure<ILoggerFactory>((_, logging) => created.Warn(logging.CreateLogger(category), section))
+            services.AddSingleton(unknown = new UnknownKeys()).AddOptions<UnknownKeys>()
+                .Configure<ILoggerFactory>((_, logging) => unknown.Warn(logging.CreateLogger(category), section))
                 .ValidateOnStart();
         }
 
-        var unknown = (UnknownKeys)registered;
-        unknown._found.UnionWith(from pair in builder.Configuration.GetSection(section).AsEnumerable() where !string.IsNullOrEmpty(pair.Value) select pair.Key);
+        unknown._found.UnionWith(from pair in configuration.GetSection(section).AsEnumerable() where !string.IsNullOrEmpty(pair.Value) select pair.Key);
         unknown._known.UnionWith(keys.SelectMany(key => (string[])[$"{section}:{key}", $"{section}:{connection}:{key}"]));
     }
 

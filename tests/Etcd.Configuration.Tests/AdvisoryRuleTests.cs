@@ -26,7 +26,7 @@ public sealed class AdvisoryRuleTests(ConfigurationServerFixture etcd) : Applica
     [InlineData("""{"EnabledFor":[{"Name":"Microsoft.Percentage","Parameters":{"Value":100}},{"Name":"AlwaysOn"}]}""", null)]
     public async Task A_flag_must_fit_the_filters_of_the_application(string flag, string? reason)
     {
-        WebApplication app = Build(static b => b.Services.ValidateEtcdConfiguration().AddFeatureManagement().AddFeatureFilter<RegionFilter>());
+        WebApplication app = Build(static b => b.Services.AddFeatureManagement().AddFeatureFilter<RegionFilter>());
 
         string? rejection = await ChangeAsync(app, ("FeatureManagement/Beta", flag));
 
@@ -37,18 +37,25 @@ public sealed class AdvisoryRuleTests(ConfigurationServerFixture etcd) : Applica
     [Fact]
     public async Task Unknown_filters_are_accepted_if_the_application_ignores_missing_filters()
     {
-        WebApplication app = Build(static b => b.Services.ValidateEtcdConfiguration()
-            .Configure<FeatureManagementOptions>(static o => o.IgnoreMissingFeatureFilters = true).AddFeatureManagement());
+        WebApplication app = Build(static b => b.Services.Configure<FeatureManagementOptions>(static o => o.IgnoreMissingFeatureFilters = true).AddFeatureManagement());
 
         Assert.Null(await ChangeAsync(app, ("FeatureManagement/Beta/EnabledFor/0/Name", "OfAnotherService")));
     }
 
+    [Fact]
+    public async Task A_list_in_the_place_of_a_number_is_rejected()
+    {
+        await PutAsync("Net/Timeout", "10");
+
+        Assert.Contains("a single value is needed", await ChangeAsync(Build(Net), ("Net/Timeout", "(whole list)"), ("Net/Timeout/0", "20")), StringComparison.Ordinal);
+    }
+
     [Theory]
+    [InlineData("Ports", "8")]
     [InlineData("Ports/1", "44e")]
     [InlineData("Days/0", "Moonday")]
     [InlineData("Days", "Monday,Friday")]
     [InlineData("Limits/eu", "many")]
-    [InlineData("Names/first", "one")]
     [InlineData("Servers/0/Port", "http")]
     public async Task An_element_that_the_binder_would_drop_is_rejected(string key, string value)
     {
@@ -151,7 +158,7 @@ public sealed class AdvisoryRuleTests(ConfigurationServerFixture etcd) : Applica
         Assert.Null(app.Configuration["Secret"]);
     }
 
-    private static void Net(WebApplicationBuilder builder) => builder.Services.ValidateEtcdConfiguration().AddOptions<NetOptions>().BindConfiguration("Net");
+    private static void Net(WebApplicationBuilder builder) => builder.Services.AddOptions<NetOptions>().BindConfiguration("Net");
 
     public sealed class NetOptions
     {

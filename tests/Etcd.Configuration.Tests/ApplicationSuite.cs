@@ -24,7 +24,7 @@ public abstract class ApplicationSuite(ConfigurationServerFixture etcd) : Config
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false", "--urls=http://127.0.0.1:0"]);
         builder.Logging.ClearProviders();
         configure(builder);
-        builder.Configuration.AddEtcd(source =>
+        builder.AddEtcdSource(source =>
         {
             (source.ConnectionString, source.ReloadOnChange, source.LoadTimeout, source.LoggerFactory) = (Url, true, Patience, Log.Factory);
             source.AddPrefix(Prefix);

@@ -162,7 +162,7 @@ public sealed class AspireTests(ConfigurationServerFixture etcd) : Configuration
 
         Assert.Contains("ConnectionStrings:settings", e.Message, StringComparison.Ordinal);
         Assert.Contains("Aspire:Etcd:Configuration:settings", e.Message, StringComparison.Ordinal);
-        Assert.Throws<ArgumentNullException>("builder", () => EtcdConfigurationHostingExtensions.AddEtcdConfiguration(null!, "etcd"));
+        Assert.Throws<ArgumentNullException>("builder", () => EtcdConfigurationHostingExtensions.AddEtcdConfiguration((IHostApplicationBuilder)null!, "etcd"));
         Assert.Throws<ArgumentException>("connectionName", () => NewHost().AddEtcdConfiguration(""));
     }
 

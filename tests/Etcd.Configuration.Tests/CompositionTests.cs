@@ -32,28 +32,12 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
     public async Task A_plain_provider_adds_no_service()
     {
         await PutAsync("Color", "blue");
-        IServiceCollection? services = null;
-        Build(b => services = b.Services);
+        WebApplicationBuilder builder = NewBuilder();
+        builder.Configuration.AddEtcd(source => (source.AddPrefix(Prefix).ConnectionString, source.LastKnownGoodFile) = (Url, GoodFile));
+        await StartAsync(builder);
 
-        Assert.DoesNotContain(services!, static r => r.ServiceType.Assembly == typeof(EtcdConfigurationSource).Assembly
+        Assert.DoesNotContain(builder.Services, static r => r.ServiceType.Assembly == typeof(EtcdConfigurationSource).Assembly
             || (r.ImplementationType ?? r.ImplementationFactory?.Method.DeclaringType)?.Assembly == typeof(EtcdConfigurationSource).Assembly);
-    }
-
-    [Fact]
-    [Trait("Category", "CI")]
-    public async Task A_plain_provider_interrupts_no_listener()
-    {
-        TaskCompletionSource entered = new(TaskCreationOptions.RunContinuationsAsynchronously), release = new();
-        TaskCompletionSource<Exception?> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        IConfigurationRoot root = Follow();
-        Record(root, () => entered.TrySetResult() && ended.TrySetResult(Xunit.Record.Exception(() => release.Task.Wait(Token))));
-        await PutAsync("Color", "red");
-        await entered.Task.WaitAsync(Token);
-
-        await ProviderOf(root).DisposeAsync();
-        release.SetResult();
-
-        Assert.Null(await ended.Task.WaitAsync(Token));
     }
 
     [Fact]
@@ -78,7 +62,7 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
         await PutAsync("Shop/Limit", "0");
         WebApplicationBuilder builder = NewBuilder();
         builder.AddEtcdConfiguration("etcd", null, Connect);
-        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+        builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
         builder.Configuration["Shop:Limit"] = "5";
         WebApplication app = await StartAsync(builder);
 
@@ -95,9 +79,10 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
         await ProviderOf(Build(Connect)).DisposeAsync();
         await Client.Kv.CompactAsync(await PutAsync("Shop/Limit", "500"), cancellationToken: Token);
         WebApplicationBuilder builder = NewBuilder();
-        builder.Configuration.AddEtcd(Connect).Sources.RemoveAt(0);
+        builder.AddEtcdSource(Connect);
+        ((IConfigurationBuilder)builder.Configuration).Sources.RemoveAt(0);
         builder.Configuration["urls"] = "http://127.0.0.1:0";
-        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+        builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
 
         Assert.Equal("5", (await StartAsync(builder)).Configuration["Shop:Limit"]);
     }
@@ -106,7 +91,7 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
     public async Task Options_with_a_name_from_run_time_may_lose_their_settings()
     {
         await PutAsync("Tenants/acme", "1");
-        WebApplication app = Build(static b => b.Services.ValidateEtcdConfiguration().ConfigureOptions<Tenants>());
+        WebApplication app = Build(static b => b.Services.ConfigureOptions<Tenants>());
         _ = app.Services.GetRequiredService<IOptionsMonitor<List<string>>>().Get("acme");
 
         await Client.Kv.DeleteAsync(Prefix + "Tenants/acme", Token);
@@ -118,27 +103,17 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
     public async Task Validation_reports_and_the_file_work_within_a_source_that_wraps_the_provider()
     {
         await PutTogetherAsync(("Shop/Limit", "5"), ("Pool", "1"));
-        WebApplication app = await StartWrappedAsync(copies: false);
+        WebApplication app = await StartWrappedAsync();
         IOptionsMonitor<ShopOptions> shop = app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>();
         Assert.Equal(5, shop.CurrentValue.Limit);
 
-        Assert.Contains("between 1 and 100", await ChangeAsync(app, ("Shop/Limit", "500")), StringComparison.Ordinal);
-        Assert.Equal(HealthStatus.Degraded, (await HealthOfAsync(app)).Status);
-        Assert.Null(await ChangeAsync(app, ("Shop/Limit", "6"), ("Pool", "2")));
+        await PutAsync("Shop/Limit", "500");
+        await UntilAsync(async () => (await HealthOfAsync(app)).Description?.Contains("between 1 and 100", StringComparison.Ordinal) == true);
+        await PutTogetherAsync(("Shop/Limit", "6"), ("Pool", "2"));
 
-        Assert.Contains("\"Shop:Limit\":\"6\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
         await UntilAsync(async () => (await Store.GetEffectsAsync([Prefix + "Pool", Prefix + "Shop/Limit"], Token)).Select(static e => e.Effect)
-            .SequenceEqual([EtcdSettingEffect.NeedsRestart, EtcdSettingEffect.InEffect]));
-    }
-
-    [Fact]
-    public async Task A_source_that_hides_the_provider_is_named_in_the_log_and_the_health_check()
-    {
-        await PutAsync("Shop/Limit", "5");
-
-        HealthReportEntry health = await HealthOfAsync(await StartWrappedAsync(copies: true));
-
-        Assert.Equal((HealthStatus.Degraded, Assert.Single(Logged(72))), (health.Status, health.Description));
+            .SequenceEqual([EtcdSettingEffect.NeedsRestart, EtcdSettingEffect.Reloaded]));
+        Assert.Contains("\"Shop:Limit\":\"6\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -148,8 +123,9 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
         await PutTogetherAsync(("Shop/Limit", "5"), ("Shop/Name", "old"));
         IConfigurationRoot? early = null;
         using IHost host = new HostBuilder()
-            .ConfigureAppConfiguration(c => _ = (early = c.AddEtcd(Connect).Build())["Shop:Name"])
-            .ConfigureServices(static s => s.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations())
+            .AddEtcdConfiguration("etcd", null, Connect)
+            .ConfigureAppConfiguration(c => _ = (early = c.Build())["Shop:Name"])
+            .ConfigureServices(static s => s.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations())
             .Build();
         Keep(ProviderOf(early!));
         EtcdConfigurationProvider provider = Keep(host.Services.GetRequiredService<IConfiguration>().GetEtcdProviders().Single());
@@ -158,7 +134,7 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
         await UntilAsync(async () => await Store.GetInstancesAsync(Token) is [{ Rollout.Provider: var id }] && id == provider.Components.Reporter!.ProviderId);
 
         Assert.Null(await RollOutAsync("Shop:Limit", "6"));
-        Assert.Contains("keeps its old value", await RollOutAsync("Shop:Name", "new"), StringComparison.Ordinal);
+        Assert.Contains("still has its old value", await RollOutAsync("Shop:Name", "new"), StringComparison.Ordinal);
         await PutAsync("Shop/Limit", "500");
         Assert.Equal((true, false), (await ProviderOf(early!).ReloadAsync(Token), await provider.ReloadAsync(Token)));
         Assert.Contains("\"Shop:Limit\":\"6\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
@@ -214,7 +190,7 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
     public async Task An_unknown_name_that_fails_the_binding_is_rejected_by_running_and_starting_instances()
     {
         static void Bind(WebApplicationBuilder b) =>
-            b.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop", static o => o.ErrorOnUnknownConfiguration = true);
+            b.Services.AddOptions<ShopOptions>().BindConfiguration("Shop", static o => o.ErrorOnUnknownConfiguration = true);
         await PutAsync("Shop/Limit", "5");
 
         string? rejection = await ChangeAsync(Build(Bind), ("Shop/Limti", "6"), ("Shop/Name", "new"));
@@ -230,7 +206,7 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
     {
         int runs = 0;
         await PutAsync("Limit", "5");
-        WebApplication app = Build(b => b.Services.ValidateEtcdConfiguration().Configure<List<int>>(list =>
+        WebApplication app = Build(b => b.Services.Configure<List<int>>(list =>
         {
             list.Add(b.Configuration.GetValue<int>("Limit"));
             ArgumentOutOfRangeException.ThrowIfGreaterThan(++runs, isRepeatable ? int.MaxValue : 1);
@@ -274,15 +250,15 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
         return app;
     }
 
-    private Task<WebApplication> StartWrappedAsync(bool copies)
+    private Task<WebApplication> StartWrappedAsync()
     {
         WebApplicationBuilder builder = NewBuilder();
         builder.AddEtcdConfiguration("etcd", null, Connect);
-        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+        builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
         _ = builder.Configuration["Pool"];
 
         IConfigurationBuilder configuration = builder.Configuration;
-        var wrapper = new Wrapper([.. configuration.Sources], copies);
+        var wrapper = new Wrapper([.. configuration.Sources]);
         configuration.Sources.Clear();
         configuration.Add(wrapper);
         return StartAsync(builder);
@@ -296,32 +272,30 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
     }
 
     /// <summary>Takes over the earlier sources, as a placeholder resolver does.</summary>
-    private sealed class Wrapper(IConfigurationSource[] sources, bool copies) : IConfigurationSource, IConfigurationProvider, IDisposable
+    private sealed class Wrapper(IConfigurationSource[] sources) : IConfigurationSource, IConfigurationProvider, IDisposable
     {
         private IConfigurationRoot _inner = null!;
-        private IConfigurationRoot _shown = null!;
 
         public IConfigurationProvider Build(IConfigurationBuilder builder)
         {
             var inner = new ConfigurationBuilder();
             Array.ForEach(sources, source => inner.Add(source));
             _inner = inner.Build();
-            _shown = copies ? new ConfigurationBuilder().AddInMemoryCollection(_inner.AsEnumerable()).Build() : _inner;
             return this;
         }
 
-        public bool TryGet(string key, out string? value) => (value = _shown[key]) is not null;
+        public bool TryGet(string key, out string? value) => (value = _inner[key]) is not null;
 
-        public void Set(string key, string? value) => _shown[key] = value;
+        public void Set(string key, string? value) => _inner[key] = value;
 
-        public IChangeToken GetReloadToken() => _shown.GetReloadToken();
+        public IChangeToken GetReloadToken() => _inner.GetReloadToken();
 
         public void Load()
         {
         }
 
         public IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath) =>
-            (parentPath is null ? _shown : (IConfiguration)_shown.GetSection(parentPath)).GetChildren().Select(static child => child.Key).Concat(earlierKeys);
+            (parentPath is null ? _inner : (IConfiguration)_inner.GetSection(parentPath)).GetChildren().Select(static child => child.Key).Concat(earlierKeys);
 
         public void Dispose() => ((IDisposable)_inner).Dispose();
     }

@@ -2,117 +2,122 @@ using System.Text.Json;
 using Etcd.Client;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
-using Etcd.Configuration.Mapping;
-using Etcd.Configuration.Reporting;
-using Etcd.Configuration.Validation;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Configuration.Memory;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Microsoft.FeatureManagement;
 
 namespace Etcd.Configuration.Tests;
 
-/// <summary>Goal: for each way in which an application reads a setting, the store says what a change does.</summary>
+/// <summary>Goal: for each way in which an application reads a setting, the store reports the facts about a change.</summary>
 public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSuite(etcd)
 {
     private const string InEffect = "in effect";
-    private const string Kept = "waiting for a restart (IOptions<Shop>)";
-    private const string AtStartup = "waiting for a restart (read only at startup)";
-    private const string NotAgain = "unknown (not read since the change)";
+    private const string Kept = "IOptions<Shop> still has the old value";
+    private const string Rebuilt = "IOptionsMonitor<Shop> was built since the change";
+    private const string AtStartup = "startup code read the old value";
+    private const string Again = "read since the change";
+    private const string NotAgain = "not read directly since the change";
     private const string Misspelt = "not read (did you mean Shop:Limit?)";
 
     private EtcdSettingsStore Store => new(Client, Prefix);
 
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, true)]
-    public async Task IOptions_waits_for_a_restart_until_its_value_is_back(bool validates, bool hasMonitor)
+    [InlineData(false, InEffect)]
+    [InlineData(true, Kept)]
+    public async Task Making_a_list_whole_leaves_an_old_value_only_if_that_hides_an_item(bool hidesItem, string facts)
     {
-        await PutTogetherAsync(("Shop/Limit", "1"), ("Shop/Hosts/0", "a"), ("Shop/Quotas/ann", "1"));
-        WebApplication app = await StartAsync(b => _ = validates ? b.Services.ValidateEtcdConfiguration() : null);
+        await PutAsync("Shop/Hosts/0", "a");
+        WebApplication app = await StartAsync(b => b.Configuration.Sources.Insert(
+            0, new MemoryConfigurationSource { InitialData = [new(hidesItem ? "Shop:Hosts:1" : "Shop:Hosts:0", "b")] }));
         _ = app.Services.GetRequiredService<IOptions<Shop>>().Value;
-        _ = hasMonitor ? MonitorOf(app).CurrentValue : null;
 
-        EtcdRollout rollout = await ExpectAsync(
-            ("Shop:Limit", "2", Kept), ("Shop:Hosts:1", "b", Kept), ("Shop:Quotas:anne", "1", Kept), ("Shop:Quotas:ann", null, Kept),
-            ("Shop:Outlet:Limit", "1", Kept), ("Shop:Limti", "1", Misspelt));
-        Assert.Equal((0, 1, true), (rollout.Applied.Count, rollout.NeedsRestart.Count, rollout.IsComplete));
+        await ExpectAsync(("Shop:Hosts", "(whole list)", facts));
+    }
 
-        Assert.Single((await ExpectAsync(("Shop:Limit", "1", InEffect))).Applied);
-        Assert.Single((await Store.GetRolloutAsync(Token)).NeedsRestart);
+    [Fact]
+    public async Task A_higher_layer_that_only_shortens_a_list_is_not_in_effect()
+    {
+        await PutTogetherAsync(("low/Shop/Hosts", "(whole list)"), ("low/Shop/Hosts/0", "a"), ("low/Shop/Hosts/1", "b"));
+        WebApplication app = await StartAsync(configureSource: source => source.AddPrefix(Prefix + "low").AddPrefix(Prefix + "high").Selections.RemoveAt(0));
+        _ = app.Services.GetRequiredService<IOptions<Shop>>().Value;
+
+        await ExpectAsync(("high:Shop:Hosts", "(whole list)", Kept), ("high:Shop:Hosts:0", "a", InEffect));
     }
 
     [Theory]
-    [InlineData(false, false)]
-    [InlineData(false, true)]
-    [InlineData(true, false)]
-    [InlineData(true, true)]
-    [Trait("Category", "CI")]
-    public async Task Tracking_does_not_displace_an_open_generic_validator(bool validates, bool usesHostBuilder)
+    [InlineData(false, Kept)]
+    [InlineData(true, $"mixed: {Rebuilt}; {Kept}")]
+    public async Task IOptions_keeps_every_kind_of_old_value(bool hasMonitor, string facts)
+    {
+        await PutTogetherAsync(("Shop/Limit", "1"), ("Shop/Hosts/0", "a"), ("Shop/Quotas/ann", "1"));
+        WebApplication app = await StartAsync();
+        _ = app.Services.GetRequiredService<IOptions<Shop>>().Value;
+        _ = hasMonitor ? MonitorOf(app).CurrentValue : null;
+        await UntilEffectAsync("Shop/Limit", InEffect);
+
+        EtcdRollout rollout = await ExpectAsync(
+            ("Shop:Limit", "2", facts), ("Shop:Hosts:1", "b", facts), ("Shop:Quotas:anne", "1", facts), ("Shop:Quotas:ann", null, facts),
+            ("Shop:Outlet:Limit", "1", facts), ("Shop:Limti", "1", Misspelt));
+
+        Assert.Equal((hasMonitor ? 0 : 1, true), (rollout.NeedsRestart.Count, rollout.IsComplete));
+    }
+
+    [Theory]
+    [InlineData(false, InEffect)]
+    [InlineData(true, Rebuilt)]
+    public async Task A_value_that_is_back_is_in_effect_only_if_nothing_has_read_the_other(bool hasMonitor, string facts)
     {
         await PutAsync("Shop/Limit", "1");
-        IHost host = usesHostBuilder
-            ? new HostBuilder().ConfigureAppConfiguration(c => c.AddEtcd(Select)).ConfigureServices(Register).ConfigureContainer<IServiceCollection>(Isolate).Build()
-            : Build(static _ => { }, static source => source.ReportAs = "shop", b => Register(b.Services));
-        Keep((IAsyncDisposable)host);
-        await host.StartAsync(Token);
-        _ = host.Services.GetRequiredService<IOptions<Shop>>().Value;
-        IOptionsMonitor<Shop> monitor = host.Services.GetRequiredService<IOptionsMonitor<Shop>>();
-        await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 1);
+        WebApplication app = await StartAsync();
+        _ = app.Services.GetRequiredService<IOptions<Shop>>().Value;
+        _ = hasMonitor ? MonitorOf(app).CurrentValue : null;
+        await ChangeAsync(app, ("Shop/Limit", "2"));
 
-        Assert.Throws<OptionsValidationException>(() => monitor.Get("refused"));
-        bool isKnown = validates || !usesHostBuilder || typeof(Options).Assembly.GetName().Version!.Major < 11;
-        await ExpectAsync(("Shop:Limit", "2", isKnown ? Kept : "unknown (its options may not reload)"));
+        await ExpectAsync(("Shop:Limit", "1", facts));
+    }
 
-        // The providers of parallel tests observe every host of the process.
-        static void Isolate(IServiceCollection services) => services.Remove(OptionsBinding.EndHook);
+    [Fact]
+    public async Task An_open_generic_validator_of_the_application_still_runs()
+    {
+        WebApplication app = await StartAsync(static b => b.Services.TryAddSingleton(typeof(IValidateOptions<>), typeof(RefusesByName<>)));
 
-        void Select(EtcdConfigurationSource source)
-        {
-            (source.ConnectionString, source.ReloadOnChange, source.LoadTimeout, source.ReportAs) = (Url, true, Patience, "shop");
-            source.AddPrefix(Prefix);
-        }
-
-        void Register(IServiceCollection services)
-        {
-            (validates ? services.ValidateEtcdConfiguration() : services.AddEtcdConfiguration()).AddOptions<Shop>().BindConfiguration("Shop");
-            services.TryAddSingleton(typeof(IValidateOptions<>), typeof(RefusesByName<>));
-        }
+        Assert.Throws<OptionsValidationException>(() => MonitorOf(app).Get("refused"));
     }
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task Monitors_put_a_change_in_effect_with_one_report()
+    public async Task A_monitor_is_built_again_but_only_a_new_process_has_the_value_in_effect()
     {
         await PutTogetherAsync(("Shop/Limit", "1"), ("Shop/Hosts/0", "a"), ("Shop/Hosts/1", "b"));
         WebApplication app = await StartAsync();
         _ = MonitorOf(app).CurrentValue;
-        await ExpectAsync(("Shop:Hosts:1", null, InEffect), ("Logging:LogLevel:Shop", "Debug", InEffect), ("AllowedHosts", "hush", InEffect), ("Shop:Limt", "hush", Misspelt));
 
-        EtcdKeyValue before = await StoredReportAsync();
-        await ExpectAsync(("Shop:Limit", "2", InEffect));
-        await ExpectAsync(("Shop:Limit", "3", InEffect));
+        await ExpectAsync(("Shop:Limit", "2", Rebuilt), ("Shop:Hosts:1", null, Rebuilt), ("Shop:Limt", "hush", Misspelt));
 
-        Assert.Equal(before.Version + 2, (await StoredReportAsync()).Version);
-        Assert.DoesNotContain("hush", before.Value.ToString());
+        Assert.DoesNotContain("hush", (await StoredReportAsync()).Value.ToString());
+        await app.StopAsync(Token);
+        _ = MonitorOf(await StartAsync()).CurrentValue;
+        await UntilEffectAsync("Shop/Limit", InEffect);
+        await UntilEffectAsync("Shop/Limt", $"{InEffect}; {Misspelt}");
     }
 
     [Fact]
-    public async Task Snapshots_and_direct_reads_are_unknown_until_they_are_repeated()
+    public async Task Options_that_are_both_cached_and_built_for_each_request_are_mixed()
     {
         await PutAsync("Shop/Limit", "1");
         WebApplication app = await StartAsync();
+        _ = app.Services.GetRequiredService<IOptions<Shop>>().Value;
         Request();
-        await ExpectAsync(("Shop:Limit", "2", NotAgain), ("Color", "red", NotAgain));
+        await ExpectAsync(("Shop:Limit", "2", $"mixed: {Kept}; IOptionsSnapshot<Shop> was not built since the change"), ("Color", "red", NotAgain));
 
         Request();
 
-        await UntilEffectAsync("Shop/Limit", InEffect);
-        await UntilEffectAsync("Color", InEffect);
+        await UntilEffectAsync("Shop/Limit", $"mixed: IOptionsSnapshot<Shop> was built since the change; {Kept}");
+        await UntilEffectAsync("Color", Again);
 
         void Request()
         {
@@ -122,64 +127,32 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
     }
 
     [Fact]
-    public async Task Startup_code_waits_for_a_restart_even_beside_a_monitor()
+    public async Task What_startup_code_has_read_is_named_beside_later_reads()
     {
-        await PutTogetherAsync(("Shop/Limit", "1"), ("Gone", "1"));
+        await PutTogetherAsync(("Shop/Limit", "1"), ("Shop/Hosts/0", "a"), ("Gone", "1"));
         WebApplication app = await StartAsync(static b =>
         {
             _ = (b.Configuration["Pool"], b.Configuration["Gone"], b.Configuration["Inherited"]);
-            _ = (b.Configuration.GetSection("Shop").Get<Shop>(), b.Configuration.GetSection("Empty").Get<Shop>());
+            _ = b.Configuration.GetSection("Shop").Get<Shop>();
         });
         _ = MonitorOf(app).CurrentValue;
 
-        await ExpectAsync(("Pool", "2", AtStartup), ("Gone", null, AtStartup), ("Shop:Limit", "2", AtStartup), ("Empty:Limit", "2", AtStartup), ("Inherited", "same", InEffect));
+        const string Both = $"mixed: {Rebuilt}; {AtStartup}";
+        await ExpectAsync(("Pool", "2", AtStartup), ("Gone", null, AtStartup), ("Shop:Limit", "2", Both), ("Shop:Hosts:1", "b", Both), ("Inherited", "same", NotAgain));
         _ = app.Configuration["Pool"];
-        await UntilEffectAsync("Pool", "unknown (also read at startup, with another value)");
+        await UntilEffectAsync("Pool", $"mixed: {Again}; {AtStartup}");
     }
 
     [Fact]
-    public async Task A_method_that_reads_once_is_noticed_beside_a_busy_one()
+    public async Task Validation_is_not_a_read()
     {
-        await PutAsync("Color", "red");
-        WebApplication app = await StartAsync();
-        Busy();
-        Once();
-
-        await ExpectAsync(("Color", "blue", NotAgain));
-        Busy();
-        await UntilAsync(async () => await EffectAsync("Color") != NotAgain);
-        Assert.Contains("Once", await EffectAsync("Color"), StringComparison.Ordinal);
-
-        void Busy() => _ = Enumerable.Range(0, 2_000).Count(_ => app.Configuration["Color"] is null);
-        void Once() => _ = app.Configuration["Color"] is null ? "" : app.Configuration["Color"];
-    }
-
-    [Fact]
-    public async Task A_worker_that_polls_is_no_startup_code()
-    {
-        await PutAsync("Color", "red");
-        await StartAsync(static b => b.Services.AddHostedService<Poller>());
-
-        await PutAsync("Color", "blue");
-
-        await UntilEffectAsync("Color", InEffect);
-    }
-
-    [Fact]
-    public async Task Validation_and_enumeration_are_not_reads()
-    {
-        WebApplication app = await StartAsync(static b => b.Services.ValidateEtcdConfiguration("hook", static context =>
+        await StartAsync(static b => b.Services.ValidateEtcdConfiguration("hook", static context =>
         {
             _ = context.Configuration["Hooked"];
             return default;
         }));
-        await ExpectAsync(("Shop:Limit", "2", "not read"), ("Hooked", "1", "not read"), ("Kafka:Acks", "1", "not read"), ("Last", "1", "not read"));
 
-        _ = app.Configuration.GetSection("Kafka").AsEnumerable().ToList();
-        _ = (((IConfigurationRoot)app.Configuration).GetDebugView(), app.Configuration.AsEnumerable().ToList(), app.Configuration["Last"]);
-
-        await UntilEffectAsync("Last", InEffect);
-        Assert.Equal(("not read", "unknown (only enumerated)"), (await EffectAsync("Shop/Limit"), await EffectAsync("Kafka/Acks")));
+        await ExpectAsync(("Shop:Limit", "2", "not read"), ("Hooked", "1", "not read"));
     }
 
     [Fact]
@@ -198,7 +171,7 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
     }
 
     [Fact]
-    public async Task A_canary_names_untried_keys_and_options_that_keep_an_aborted_value()
+    public async Task A_canary_names_untried_keys_and_its_options_keep_no_aborted_value()
     {
         await PutAsync("Shop/Limit", "1");
         WebApplication app = await StartAsync(static b => _ = b.Configuration["Pool"]);
@@ -209,9 +182,11 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
         Assert.Equal([$"[{Prefix}Pool, NeedsRestart]", $"[{Prefix}Unused, NotRead]"], report.Untried!.Select(static pair => pair.ToString()));
         Assert.Equal("unknown (a rollout's candidate is in use)", await EffectAsync("Shop/Limit"));
 
-        _ = app.Services.GetRequiredService<IOptions<Shop>>().Value;
+        IOptions<Shop> cached = app.Services.GetRequiredService<IOptions<Shop>>();
+        Assert.Equal(2, cached.Value.Limit);
         await Client.Kv.DeleteAsync(RolloutKeys.Candidate(Prefix), null, Token);
-        await UntilEffectAsync("Shop/Limit", Kept);
+        await UntilAsync(async () => (await EffectAsync("Shop/Limit")).Contains(Rebuilt, StringComparison.Ordinal));
+        Assert.Equal(1, cached.Value.Limit);
     }
 
     [Fact]
@@ -233,15 +208,15 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
         await PutAsync("Shop", """{"Limit":1,"Unused":1}""");
         _ = MonitorOf(await StartAsync(null, source => source.Selections = [EtcdKeySelection.Prefix(Prefix, EtcdValueFormat.Json)])).CurrentValue;
 
-        await ExpectAsync(("Shop", """{"Limt":2,"Unused":1}""", "Shop:Limt is " + Misspelt));
-        await ExpectAsync(("Shop", """{"Limit":2,"Unused":1}""", InEffect));
+        await ExpectAsync(("Shop", """{"Limt":2,"Unused":1}""", $"mixed: {Rebuilt}; Shop:Limt: {Misspelt}"));
+        await ExpectAsync(("Shop", """{"Limit":2,"Unused":1}""", Rebuilt));
     }
 
     [Theory]
     [InlineData("FeatureManagement:Beta")]
     [InlineData("feature_management:feature_flags:Beta:enabled")]
     [Trait("Category", "CI")]
-    public async Task A_flag_is_in_effect_once_it_is_evaluated(string name)
+    public async Task A_flag_is_read_again_once_it_is_evaluated(string name)
     {
         await PutAsync(name.Replace(':', '/'), "false");
         IFeatureManager flags = (await StartAsync(static b => b.Services.AddFeatureManagement())).Services.GetRequiredService<IFeatureManager>();
@@ -250,7 +225,7 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
 
         Assert.True(await flags.IsEnabledAsync("Beta"));
 
-        await UntilEffectAsync(name.Replace(':', '/'), InEffect);
+        await UntilEffectAsync(name.Replace(':', '/'), Again);
     }
 
     [Theory]
@@ -272,18 +247,6 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
         Assert.Null((await rollout).AbortReason);
     }
 
-    // As under Native AOT without stack trace data, no cache is on the stack.
-    [Fact]
-    public async Task Options_of_an_unknown_caller_are_unknown_even_beside_a_monitor()
-    {
-        await PutTogetherAsync(("Shop/Limit", "1"), ("Shop/Hosts/0", "a"));
-        WebApplication app = await StartAsync();
-        _ = (app.Services.GetRequiredService<IOptionsFactory<Shop>>().Create(""), MonitorOf(app).CurrentValue);
-
-        const string Unknown = "unknown (its options may not reload)";
-        await ExpectAsync(("Shop:Limit", "2", Unknown), ("Shop:Hosts:1", "b", Unknown));
-    }
-
     [Fact]
     [Trait("Category", "CI")]
     public async Task Beyond_the_bounds_effects_are_unknown()
@@ -295,25 +258,6 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
             _ = app.Configuration[$"Tenant{i}"];
 
         await ExpectAsync(("Tenant9999", "1", "unknown (the application reads too many names)"));
-    }
-
-    [Fact]
-    public void Contents_share_unchanged_keys_and_forget_the_oldest_deletions()
-    {
-        KeyContents first = ContentsOf(1_100, "old", null), second = ContentsOf(1_100, "new", first);
-        Assert.Same(first["1"], second["1"]);
-        Assert.Equal((1, 0), (second.ChangedAt("0"), second.ChangedAt("1")));
-
-        KeyContents last = ContentsOf(1, "new", ContentsOf(1_025, "new", second));
-        Assert.Equal((true, 1_025, true), (last.OmitsDeletions, last.Keys.Count, Assert.Single(last["1024"]).IsDeleted));
-
-        static KeyContents ContentsOf(int count, string firstValue, KeyContents? before)
-        {
-            EtcdEffectiveSetting[] all = [.. from i in Enumerable.Range(0, count) select SettingOf($"{i}", i == 0 ? firstValue : "")];
-            return new(SettingsSnapshot.Empty() with { Stored = all, Winners = all.ToDictionary(static s => s.Name) }, 0, before);
-        }
-
-        static EtcdEffectiveSetting SettingOf(string name, string value) => new(name, value, "", new(name, value, 1, 1, 1));
     }
 
     [Fact]
@@ -390,21 +334,6 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
     private async Task<string> EffectAsync(string key) => Assert.Single(await Store.GetEffectsAsync([Prefix + key], Token)).Description;
 
     private Task UntilEffectAsync(string key, string effect) => UntilAsync(async () => await EffectAsync(key) == effect);
-
-    /// <summary>It holds up the host's start until it has read.</summary>
-    private sealed class Poller(IConfiguration configuration) : BackgroundService
-    {
-        private readonly TaskCompletionSource _hasRead = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public override Task StartAsync(CancellationToken cancellationToken) => Task.WhenAll(base.StartAsync(cancellationToken), _hasRead.Task);
-
-        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
-        {
-            using var ticks = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-            while (configuration["Color"] is not null && await ticks.WaitForNextTickAsync(stoppingToken))
-                _hasRead.TrySetResult();
-        }
-    }
 
     public sealed class RefusesByName<T> : IValidateOptions<T>
         where T : class

@@ -16,7 +16,7 @@ internal static class Examples
 {
     public static void Settings(WebApplicationBuilder builder)
     {
-        builder.Configuration.AddEtcd("http://localhost:2379", "config/", optional: true, reloadOnChange: true);
+        builder.AddEtcdConfiguration("etcd", settings => settings.ConnectionString = "http://localhost:2379");
         builder.Services.Configure<PageOptions>(builder.Configuration.GetSection("Page"));
     }
 
@@ -71,7 +71,7 @@ internal static class Examples
 
     public static void Validate(WebApplicationBuilder builder)
     {
-        builder.Services.ValidateEtcdConfiguration();
+        builder.AddEtcdConfiguration("etcd", settings => settings.UseLayers = true);
         builder.Services.AddOptions<PaintOptions>().BindConfiguration("Paint").ValidateDataAnnotations();
     }
 

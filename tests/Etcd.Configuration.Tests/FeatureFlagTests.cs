@@ -116,8 +116,8 @@ public sealed class FeatureFlagTests(ConfigurationServerFixture etcd) : Configur
         Assert.Null(ProviderOf(root).Status.Problem);
 
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddEtcd(Url, Prefix, reloadOnChange: true);
-        builder.Services.ValidateEtcdConfiguration();
+        builder.AddEtcdSource(source => (source.AddPrefix(Prefix).ConnectionString, source.ReloadOnChange) = (Url, true));
+        builder.Services.AddFeatureManagement();
         using IHost host = builder.Build();
         root = builder.Configuration;
 

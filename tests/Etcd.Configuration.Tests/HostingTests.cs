@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using Etcd.Configuration.Composition;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.TestKit;
 using Etcd.TestKit.Network;
@@ -65,26 +64,6 @@ public sealed class HostingTests(ConfigurationServerFixture etcd) : Configuratio
 
         Assert.Single(log.Messages, line => line.StartsWith("Loaded the configuration at revision", StringComparison.Ordinal));
         await host.StopAsync(Token);
-    }
-
-    /// <summary>Without a real host, to which the providers of parallel tests would add the registration.</summary>
-    [Theory]
-    [InlineData("shop", false, true)]
-    [InlineData("shop", true, false)]
-    [InlineData(null, false, false)]
-    public async Task Reporting_without_a_registration_warns_of_untracked_options(string? name, bool isRegistered, bool warns)
-    {
-        await PutAsync("Color", "blue");
-        var log = new FakeLogCollector();
-        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
-            (source.AddPrefix(Prefix).ConnectionString, source.LoadTimeout, source.ReloadOnChange, source.ReportAs) = (Url, Patience, true, name)).Build();
-        await using EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
-        IServiceCollection registrations = new ServiceCollection().AddSingleton<IConfiguration>(root).AddSingleton(log.Factory);
-        await using ServiceProvider services = (isRegistered ? registrations.ValidateEtcdConfiguration() : registrations).BuildServiceProvider();
-
-        HostConnection.ConnectAll(services);
-
-        Assert.Equal(warns, log.Warnings.Any(static w => w.Contains("not tracked", StringComparison.Ordinal)));
     }
 
     [Fact]

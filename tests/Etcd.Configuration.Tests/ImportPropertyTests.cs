@@ -55,7 +55,10 @@ public sealed class ImportPropertyTests(ConfigurationServerFixture etcd) : Confi
             foreach (EtcdSettingsFormat format in Enum.GetValues<EtcdSettingsFormat>().Where(f => fitsEnv || f != EtcdSettingsFormat.Env))
             {
                 byte[] export = Encoding.UTF8.GetBytes(EtcdSettingsFile.Format(exported, format));
-                Assert.Empty((await PlanAsync(export, format)).Changes.Select(change => (format, change.Key, change.OldValue, change.NewValue)));
+                // A .env file cannot tell a list from an object with indexes, so its import may add markers.
+                EtcdSettingChange[] changes =
+                    [.. (await PlanAsync(export, format)).Changes.Where(change => format != EtcdSettingsFormat.Env || change.NewValue != "(whole list)")];
+                Assert.True(changes is [], $"{string.Join('\n', changes)}\n{Encoding.UTF8.GetString(export)}");
                 if (format == EtcdSettingsFormat.Json)
                     Assert.Equal(ValuesOf(expected), ValuesOf(new ConfigurationBuilder().AddJsonStream(new MemoryStream(export)).Build()));
             }
@@ -99,7 +102,8 @@ public sealed class ImportPropertyTests(ConfigurationServerFixture etcd) : Confi
             }
 
             IReadOnlyDictionary<string, string?> after = await imported.ExportAsync(Token);
-            Assert.All(before.Keys.Where(name => !file.Mentions(name)), name => Assert.Equal(before[name], after.GetValueOrDefault(name)));
+            // An empty list has no value of its own once it has children.
+            Assert.All(before.Keys.Where(name => !file.Mentions(name) && !(before[name] is "" && expected.GetSection(name).Exists())), name => Assert.Equal(before[name], after.GetValueOrDefault(name)));
         }
 
         // The provider adds named entries to the list of flags, so that they win over other sources.

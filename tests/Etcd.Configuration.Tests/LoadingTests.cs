@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Etcd.Configuration.Tests.Suites;
 using Etcd.TestKit.Network;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace Etcd.Configuration.Tests;
@@ -57,7 +56,7 @@ public sealed class LoadingTests(ConfigurationServerFixture etcd) : Configuratio
         FaultProxy proxy = NewProxy();
         await proxy.RefuseAsync();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddEtcd(source =>
+        builder.AddEtcdSource(source =>
         {
             source.AddPrefix(Prefix).ConnectionString = proxy.Url;
             GiveUpSoon(source);
@@ -66,7 +65,6 @@ public sealed class LoadingTests(ConfigurationServerFixture etcd) : Configuratio
             source.Optional = source.ReloadOnChange = true;
             source.OnWatchException = _ => TimeSpan.Zero;
         });
-        builder.Services.ValidateEtcdConfiguration();
         EtcdConfigurationProvider provider = Keep(ProviderOf(builder.Configuration));
         proxy.Hold(ProxyDirection.ToServer);
         proxy.Accept();

@@ -26,7 +26,6 @@ public sealed class MissingConnectionTests
             [new("ConnectionStrings:etcd", connectionString), new("Aspire:Etcd:Configuration:Optional", "true"), new("Color", "blue")]);
 
         builder.AddEtcdConfiguration("etcd", settings => settings.ReportStatus = true);
-        builder.Services.ValidateEtcdConfiguration();
         using IHost host = builder.Build();
         await host.StartAsync(Token);
 

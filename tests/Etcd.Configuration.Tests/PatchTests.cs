@@ -30,7 +30,7 @@ public sealed class PatchTests(ConfigurationServerFixture etcd) : ConfigurationS
 
         EtcdSettingsPlan plan = await new EtcdSettingsStore(Client, Prefix).PlanImportAsync(Parse("Origins__0=a"), cancellationToken: Token);
 
-        Assert.Equal((Prefix + "Origins/2", null), plan.Changes.Select(static change => (change.Key, change.NewValue)).Single());
+        Assert.Equal([(Prefix + "Origins", "(whole list)"), (Prefix + "Origins/2", null)], plan.Changes.Select(static change => (change.Key, change.NewValue)));
     }
 
     private static IReadOnlyDictionary<string, string?> Parse(string text) =>

@@ -79,7 +79,7 @@ public sealed class RevocationTests : ConfigurationSuite, IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_restart_does_not_skip_a_layer_that_its_file_has_settings_from()
+    public async Task An_instance_that_may_not_read_a_layer_does_not_start_and_names_the_grant()
     {
         using var folder = new TempFolder();
         await PutTogetherAsync(("orders/Db", "test"), ("orders@Production/Db", "production"));
@@ -89,7 +89,8 @@ public sealed class RevocationTests : ConfigurationSuite, IAsyncLifetime
         foreach (string layer in (string[])["common/", "Production/", "orders/"])
             await Client.Auth.GrantPermissionAsync("orders", EtcdPermissionType.Read, EtcdRange.Prefix(Prefix + layer), null, Token);
 
-        Assert.Equal(("production", "test"), (Start(folder.File("good.json"))["Db"], Start(null)["Db"]));
+        Assert.All([folder.File("good.json"), null], file => Assert.EndsWith(
+            $"grant-permission ROLE read {Prefix}orders@Production/ --prefix", Assert.Throws<EtcdConfigurationException>(() => Start(file)).Message, StringComparison.Ordinal));
 
         IConfigurationRoot Start(string? file) => Build(
             source => source.AddLayers(Prefix, new HostingEnvironment { ApplicationName = "orders", EnvironmentName = "Production" }).LastKnownGoodFile = file,

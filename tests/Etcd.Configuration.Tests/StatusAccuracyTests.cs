@@ -10,42 +10,35 @@ namespace Etcd.Configuration.Tests;
 public sealed class StatusAccuracyTests(ConfigurationServerFixture etcd) : ApplicationSuite(etcd)
 {
     [Fact]
-    public async Task An_instance_without_validation_reports_that_it_runs_a_bad_revision()
+    public async Task Options_that_validation_cannot_cover_are_reported_as_failing()
     {
-        await PutAsync("Shop/Limit", "5");
-        WebApplication app = Build(Shop, static source => source.ReportAs = "orders");
-        Assert.Equal(5, app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue.Limit);
+        await PutAsync("Limit", "5");
+        WebApplication app = Build(static _ => { }, static source => source.ReportAs = "orders");
+        Record(app.Configuration, () => app.Configuration.GetValue<int>("Limit"));
         var store = new EtcdSettingsStore(Client, Prefix);
 
-        long bad = await PutAsync("Shop/Limit", "500");
+        await PutAsync("Limit", "hunter2");
         await UntilAsync(async () => (await store.GetRolloutAsync(Token)).Failing.Count == 1);
 
-        EtcdRollout rollout = await store.GetRolloutAsync(Token);
-        Assert.Equal((1, false, null), (rollout.Total, rollout.IsComplete, rollout.Failing[0].RejectedRevision));
-        Assert.True(rollout.Failing[0].Revision >= bad);
-        Assert.Equal(("500", EtcdConfigurationState.Failing), (app.Configuration["Shop:Limit"], StatusOf(app).State));
-
-        WebApplication started = Build(Shop, static source => source.ReportAs = "other");
-        Assert.Equal(EtcdConfigurationState.Failing, StatusOf(started).State);
-        await ChangeAsync(started, ("Color", "red"));
-        Assert.Equal(EtcdConfigurationState.Failing, StatusOf(started).State);
-        await ChangeAsync(started, ("Shop/Limit", "5"));
-        Assert.Equal(EtcdConfigurationState.Current, StatusOf(started).State);
+        Assert.Equal(EtcdConfigurationState.Failing, StatusOf(app).State);
+        Assert.DoesNotContain("hunter2", string.Concat(Log.GetSnapshot().Select(static r => r.Message + r.Exception)), StringComparison.Ordinal);
+        await ChangeAsync(app, ("Limit", "6"));
+        Assert.Equal(EtcdConfigurationState.Current, StatusOf(app).State);
     }
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_blocked_listener_is_named_and_does_not_hold_up_the_shutdown()
+    public async Task A_blocked_listener_is_named()
     {
         var clock = new FakeTimeProvider();
         using var entered = new SemaphoreSlim(0);
-        using var never = new ManualResetEventSlim();
-        WebApplication app = Build(static b => Shop(b.Services.AddEtcdConfiguration()), source => (source.TimeProvider, source.ReportAs) = (clock, "orders"));
+        var released = new ManualResetEventSlim();
+        WebApplication app = Build(Shop, source => (source.TimeProvider, source.ReportAs) = (clock, "orders"));
         await app.StartAsync(Token);
         app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().OnChange(_ =>
         {
             entered.Release();
-            never.Wait(Token);
+            released.Wait(Token);
         });
         await PutAsync("Shop/Limit", "5");
         await entered.WaitAsync(Token);
@@ -61,8 +54,7 @@ public sealed class StatusAccuracyTests(ConfigurationServerFixture etcd) : Appli
             clock.Advance(TimeSpan.FromSeconds(1));
             return (await store.GetRolloutAsync(Token)).Failing is [{ Problem: { } problem }] && problem.StartsWith("A change listener", StringComparison.Ordinal);
         });
-        await app.StopAsync(Token);
-        await Task.Run(() => app.DisposeAsync().AsTask(), Token).WaitAsync(Patience, Token);
+        released.Set();
         Assert.DoesNotContain(Log.GetSnapshot(), static r => r.Message.Contains("No contact", StringComparison.Ordinal));
     }
 
@@ -92,11 +84,7 @@ public sealed class StatusAccuracyTests(ConfigurationServerFixture etcd) : Appli
         Environment.SetEnvironmentVariable(prefix + "ConnectionStrings__db", "Host=apphost");
         await PutTogetherAsync(("ConnectionStrings/db", "Host=localhost"), ("ConnectionStrings/other", "Host=localhost"));
 
-        WebApplication app = Build(b =>
-        {
-            b.Configuration.AddEnvironmentVariables(prefix);
-            b.Services.AddEtcdConfiguration();
-        });
+        WebApplication app = Build(b => b.Configuration.AddEnvironmentVariables(prefix));
         if (followsAdvice)
             ((IConfigurationBuilder)app.Configuration).AddEnvironmentVariables(prefix);
 
@@ -116,43 +104,5 @@ public sealed class StatusAccuracyTests(ConfigurationServerFixture etcd) : Appli
         Assert.Contains("!secret", Assert.Single(Logged(52)), StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Only_validation_replaces_the_options_caches(bool validates)
-    {
-        WebApplication app = Build(b => Shop(validates ? b.Services.ValidateEtcdConfiguration() : b.Services), static source => source.ReportAs = "orders");
-
-        Assert.All<object>(
-            [app.Services.GetRequiredService<IOptions<ShopOptions>>(), app.Services.GetRequiredService<IOptionsMonitorCache<ShopOptions>>()],
-            service => Assert.Equal(!validates, service.GetType().Assembly == typeof(Options).Assembly));
-    }
-
-    [Fact]
-    public async Task The_check_before_a_save_leaves_nothing_of_the_saved_settings_in_the_caches()
-    {
-        string folder = Directory.CreateTempSubdirectory("etcd-truth-").FullName;
-        await PutTogetherAsync(("Shop/Limit", "5"), ("Net/Timeout", "1"));
-        await Start().DisposeAsync();
-        await PutTogetherAsync(("Shop/Limit", "0"), ("Net/Timeout", "2"));
-
-        WebApplication app = Start();
-
-        Assert.Equal(2, app.Services.GetRequiredService<IOptions<AdvisoryRuleTests.NetOptions>>().Value.Timeout);
-        Directory.Delete(folder, recursive: true);
-
-        // Only the saved settings let the validator get as far as the other options.
-        WebApplication Start() => Build(
-            static b =>
-            {
-                b.Services.Configure<AdvisoryRuleTests.NetOptions>(b.Configuration.GetSection("Net"));
-                b.Services.AddOptions<ShopOptions>().BindConfiguration("Shop")
-                    .Validate<IOptions<AdvisoryRuleTests.NetOptions>>(static (shop, net) => shop.Limit > 0 && net.Value.Timeout > 0);
-            },
-            source => source.LastKnownGoodFile = Path.Combine(folder, "settings.json"));
-    }
-
-    private static void Shop(WebApplicationBuilder builder) => Shop(builder.Services);
-
-    private static void Shop(IServiceCollection services) => services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
+    private static void Shop(WebApplicationBuilder builder) => builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
 }

@@ -24,7 +24,6 @@ public sealed class StatusReportTests(ConfigurationServerFixture etcd) : Configu
             "etcd",
             settings => (settings.ConnectionString, settings.Prefixes, settings.UseLayers, settings.ReportStatus) = (Url, [Prefix], true, true),
             source => source.InstanceName = "one");
-        builder.Services.ValidateEtcdConfiguration();
         builder.Services.AddOptions<ValidationTests.ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations().ValidateOnStart();
         using IHost host = builder.Build();
         await host.StartAsync(Token);

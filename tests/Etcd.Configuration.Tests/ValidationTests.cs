@@ -21,14 +21,6 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
     private readonly FakeLogCollector _log = new();
     private Exception? _original;
 
-    public enum Setup
-    {
-        Hosting,
-        OneLine,
-        None,
-        HostingOnly,
-    }
-
     protected override string Url => etcd.Url;
 
     private string GoodFile => Path.Combine(_folder, "settings.json");
@@ -40,23 +32,22 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
     }
 
     [Theory]
-    [InlineData(Setup.Hosting, "Shop/Limit", "-500", "between 1 and 100")]
-    [InlineData(Setup.OneLine, "Shop/Limit", "-500", "between 1 and 100")]
-    [InlineData(Setup.Hosting, "Shop/Limit", "hunter2", "System.Int32")]
-    [InlineData(Setup.Hosting, "Shop/Limit", "qq", "System.Int32")]
-    [InlineData(Setup.Hosting, "Shop/Name", "two words", "ShopOptions.Validate failed")]
-    [InlineData(Setup.Hosting, "Outlet/Limit", "-500", "too low")]
-    [InlineData(Setup.Hosting, "Logging/LogLevel/Default", "Verbose", "LoggerFilterOptions")]
-    public async Task An_invalid_revision_is_rejected_by_running_and_starting_instances(Setup setup, string key, string value, string rule)
+    [InlineData("Shop/Limit", "-500", "between 1 and 100")]
+    [InlineData("Shop/Limit", "hunter2", "System.Int32")]
+    [InlineData("Shop/Limit", "qq", "System.Int32")]
+    [InlineData("Shop/Name", "two words", "ShopOptions.Validate failed")]
+    [InlineData("Outlet/Limit", "-500", "too low")]
+    [InlineData("Logging/LogLevel/Default", "Verbose", "LoggerFilterOptions")]
+    public async Task An_invalid_revision_is_rejected_by_running_and_starting_instances(string key, string value, string rule)
     {
         await PutTogetherAsync(("Shop/Limit", "100"), ("Shop/Name", "old"), ("Color", "blue"));
-        WebApplication running = Start(setup);
+        WebApplication running = Start();
         ConcurrentQueue<string?> seen = Record(running.Configuration, () => running.Configuration["Color"]);
 
         await PutTogetherAsync((key, value), ("Color", "red"));
         await UntilAsync(() => StatusOf(running).Problem is not null);
         await PutAsync("Later", "change");
-        WebApplication started = Start(setup, hasFile: false);
+        WebApplication started = Start(hasFile: false);
 
         foreach (WebApplication app in new[] { running, started })
         {
@@ -142,18 +133,16 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
         Assert.Equal(["b"], OptionsOf(Start(configure: Require, hasFile: false)).Hosts);
     }
 
-    [Theory]
-    [InlineData(Setup.Hosting)]
-    [InlineData(Setup.OneLine)]
-    public async Task After_compaction_an_instance_starts_from_its_file_or_not_at_all(Setup setup)
+    [Fact]
+    public async Task After_compaction_an_instance_starts_from_its_file_or_not_at_all()
     {
         await PutAsync("Shop/Limit", "5");
-        await Start(setup).DisposeAsync();
+        await Start().DisposeAsync();
         await Client.Kv.CompactAsync(await PutAsync("Shop/Limit", "500"), cancellationToken: Token);
 
-        Assert.Equal(5, OptionsOf(Start(setup)).Limit);
-        Assert.Equal(EtcdConfigurationOrigin.LastKnownGoodFile, StatusOf(Start(setup)).Origin);
-        Assert.Equal(Prefix + "Shop/Limit", Assert.Throws<EtcdConfigurationException>(() => Start(setup, hasFile: false)).Key);
+        Assert.Equal(5, OptionsOf(Start()).Limit);
+        Assert.Equal(EtcdConfigurationOrigin.LastKnownGoodFile, StatusOf(Start()).Origin);
+        Assert.Equal(Prefix + "Shop/Limit", Assert.Throws<EtcdConfigurationException>(() => Start(hasFile: false)).Key);
     }
 
     [Fact]
@@ -191,22 +180,18 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
     }
 
     [Theory]
-    [InlineData(Setup.None, "500", typeof(OptionsValidationException))]
-    [InlineData(Setup.HostingOnly, "hunter2", typeof(InvalidOperationException))]
-    public async Task Without_validation_a_revision_that_made_the_options_throw_is_not_saved(Setup setup, string value, Type failure)
+    [InlineData("500")]
+    [InlineData("hunter2")]
+    public async Task A_plain_provider_does_not_save_a_revision_that_made_the_options_throw(string value)
     {
         await PutAsync("Shop/Limit", "5");
-        WebApplication running = Start(setup);
+        WebApplication running = Start(isRegistered: false);
         Assert.Equal(5, OptionsOf(running).Limit);
 
-        await PutAsync("Shop/Limit", value);
-        await running.Configuration.GetEtcdProviders().Single().ReloadAsync(Token);
-        Assert.Equal(Prefix + "Shop/Limit", Assert.IsType<EtcdConfigurationException>(StatusOf(running).Problem).Key);
-        Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
+        await ChangeAsync(running, ("Shop/Limit", value));
 
-        WebApplication restarted = Start(setup);
-        Assert.Contains("Limit", Assert.Throws(failure, () => OptionsOf(restarted)).Message, StringComparison.Ordinal);
-        Assert.Contains("\"Shop:Limit\":\"5\"", await File.ReadAllTextAsync(GoodFile, Token), StringComparison.Ordinal);
+        Assert.Equal(Prefix + "Shop/Limit", Assert.IsType<EtcdConfigurationException>(StatusOf(running).Problem).Key);
+        AssertSaved("Shop:Limit", "5");
     }
 
     [Fact]
@@ -236,51 +221,55 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
         AssertSaved("Shop:Limit", "6");
     }
 
-    [Theory]
-    [InlineData(Setup.None)]
-    [InlineData(Setup.HostingOnly)]
-    public async Task Without_validation_options_that_are_not_yet_resolved_protect_only_the_file(Setup setup)
-    {
-        await PutAsync("Shop/Limit", "5");
-        WebApplication running = Start(setup);
-
-        await ChangeAsync(running, ("Shop/Limit", "500"));
-        await ChangeAsync(running, ("Color", "red"));
-
-        AssertSaved("Shop:Limit", "5");
-        Assert.All([running, Start(setup)], app => Assert.Equal(("500", null), (app.Configuration["Shop:Limit"], StatusOf(app).Problem)));
-        AssertSaved("Shop:Limit", "5");
-        await ChangeAsync(running, ("Shop/Limit", "6"));
-        AssertSaved("Shop:Limit", "6");
-    }
-
-    [Theory]
-    [InlineData(Setup.None)]
-    [InlineData(Setup.HostingOnly)]
-    public async Task Without_validation_options_that_always_fail_affect_nothing(Setup setup)
-    {
-        await PutAsync("Shop/Limit", "5");
-        WebApplication app = Start(setup, builder => builder.Services.AddOptions<ShopOptions>().Validate(_ => false));
-
-        await ChangeAsync(app, ("Shop/Limit", "6"));
-
-        Assert.Equal("6", app.Configuration["Shop:Limit"]);
-        AssertSaved("Shop:Limit", "6");
-    }
-
     [Fact]
-    public async Task A_callback_based_host_protects_its_file()
+    public async Task The_classic_builder_validates_with_one_call()
     {
         await PutAsync("Shop/Limit", "5");
         using IHost host = new HostBuilder()
-            .ConfigureAppConfiguration(configuration => configuration.AddEtcd(source =>
-                (source.AddPrefix(Prefix).ConnectionString, source.LastKnownGoodFile) = (Url, GoodFile)))
-            .ConfigureServices(s => s.AddEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations())
+            .ConfigureAppConfiguration(configuration => configuration.AddInMemoryCollection([new("ConnectionStrings:etcd", Url)]))
+            .AddEtcdConfiguration("etcd", settings => (settings.Prefixes, settings.LastKnownGoodFile, settings.LoadTimeout) = ([Prefix], GoodFile, Patience))
+            .ConfigureServices(static s => s.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations())
             .Build();
 
         await ChangeAsync(host, ("Shop/Limit", "500"));
 
+        Assert.Equal("5", host.Services.GetRequiredService<IConfiguration>()["Shop:Limit"]);
+        Assert.Equal(HealthStatus.Degraded, (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Token)).Status);
         AssertSaved("Shop:Limit", "5");
+    }
+
+    [Fact]
+    public void Asking_a_plain_provider_for_validation_or_reports_fails_with_the_line_to_add()
+    {
+        string line = $$"""builder.AddEtcdConfiguration("etcd", settings => { settings.Prefixes = ["{{Prefix}}"];""";
+
+        Assert.Contains(line + " });", Assert.Throws<InvalidOperationException>(
+            () => Start(static builder => builder.Services.ValidateEtcdConfiguration(), isRegistered: false)).Message, StringComparison.Ordinal);
+        Assert.Contains(line + " settings.ReportStatus = true;", Assert.Throws<InvalidOperationException>(() => new ConfigurationBuilder()
+            .AddEtcd(source => (source.AddPrefix(Prefix).ConnectionString, source.ReportAs) = (Url, "shop")).Build()).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Options_are_bound_at_one_revision_although_a_change_arrives_meanwhile()
+    {
+        await PutTogetherAsync(("User", "ann"), ("Password", "ann's"));
+        Action? meanwhile = null;
+        WebApplication app = Start(builder => builder.Services.Configure<List<string?>>(login =>
+        {
+            login.Add(builder.Configuration["User"]);
+            Interlocked.Exchange(ref meanwhile, null)?.Invoke();
+            login.Add(builder.Configuration["Password"]);
+        }));
+        meanwhile = () => Task.Run(() => ChangeAsync(app, ("User", "bob"), ("Password", "bob's"))).Wait();
+
+        Assert.Equal(["ann", "ann's"], Request());
+        Assert.Equal(["bob", "bob's"], Request());
+
+        List<string?> Request()
+        {
+            using IServiceScope scope = app.Services.CreateScope();
+            return scope.ServiceProvider.GetRequiredService<IOptionsSnapshot<List<string?>>>().Value;
+        }
     }
 
     [Fact]
@@ -306,33 +295,30 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
         }
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task ValidateOnStart_works_and_only_an_asynchronous_validator_causes_a_warning(bool isAsync)
+    [Fact]
+    public async Task An_asynchronous_validator_runs_at_the_start_and_rejects_a_change()
     {
         await PutAsync("Shop/Limit", "5");
-        WebApplication app = Start(configure: builder =>
+        WebApplication app = Start(builder =>
         {
             builder.Configuration["urls"] = "http://127.0.0.1:0";
-            builder.Services.AddSingleton<ILoggerFactory>(_log.Factory).AddOptions<ShopOptions>().ValidateOnStart();
-            if (isAsync)
-                builder.Services.AddSingleton<IValidateOptions<ShopOptions>>(new AsyncValidator());
+            builder.Services.AddOptions<ShopOptions>().ValidateOnStart().Validate(IsOddAsync, "must be odd");
         });
-
         await app.StartAsync(Token);
+
+        await ChangeAsync(app, ("Shop/Limit", "6"));
+
+        Assert.EndsWith("must be odd", StatusOf(app).Problem?.Message, StringComparison.Ordinal);
+        Assert.Equal(5, app.Services.GetRequiredService<IOptions<ShopOptions>>().Value.Limit);
+        await ChangeAsync(app, ("Shop/Limit", "7"));
+        Assert.Equal(7, OptionsOf(app).Limit);
         await app.StopAsync(Token);
 
-        Assert.Equal(isAsync ? 1 : 0, _log.Messages.Count(static m => m.StartsWith("ShopOptions has an asynchronous validator", StringComparison.Ordinal)));
-    }
-
-    /// <summary>Stands in for .NET 11's interface of this name.</summary>
-    private interface IAsyncValidateOptions<T> : IValidateOptions<T>
-        where T : class;
-
-    private sealed class AsyncValidator : IAsyncValidateOptions<ShopOptions>
-    {
-        public ValidateOptionsResult Validate(string? name, ShopOptions options) => ValidateOptionsResult.Skip;
+        static async Task<bool> IsOddAsync(ShopOptions shop, CancellationToken cancellation)
+        {
+            await Task.Yield();
+            return shop.Limit % 2 == 1;
+        }
     }
 
     private static ShopOptions OptionsOf(WebApplication app) => app.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue;
@@ -348,7 +334,7 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
 
     private static EtcdConfigurationStatus StatusOf(WebApplication app) => app.Configuration.GetEtcdProviders().Single().Status;
 
-    private WebApplication Start(Setup setup = Setup.Hosting, Action<WebApplicationBuilder>? configure = null, bool hasFile = true)
+    private WebApplication Start(Action<WebApplicationBuilder>? configure = null, bool hasFile = true, bool isRegistered = true)
     {
         void Connect(EtcdConfigurationSource source)
         {
@@ -364,14 +350,10 @@ public sealed class ValidationTests(ConfigurationServerFixture etcd) : Configura
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
         builder.Logging.ClearProviders();
         builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").ValidateDataAnnotations();
-        if (setup is Setup.Hosting or Setup.HostingOnly)
+        if (isRegistered)
             builder.AddEtcdConfiguration("etcd", null, Connect);
         else
             builder.Configuration.AddEtcd(Connect);
-        if (setup == Setup.OneLine)
-            builder.Services.AddHealthChecks().AddEtcdConfiguration();
-        if (setup is Setup.Hosting or Setup.OneLine)
-            builder.Services.ValidateEtcdConfiguration();
         builder.Services.AddOptions<ShopOptions>("outlet").BindConfiguration("Outlet").Validate(options => options.Limit > 0, "too low");
         configure?.Invoke(builder);
         Keep(builder.Configuration.GetEtcdProviders().Single());

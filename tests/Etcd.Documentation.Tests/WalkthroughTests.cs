@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
-using Etcd.Configuration;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
 
@@ -31,10 +30,10 @@ public sealed class WalkthroughTests
         await using var page = new Walkthrough("docs/settings.md");
         page.Folder.Write("appsettings.json", """{ "Shop": { "Limit": 50 } }""");
         await StartWithKeyAsync(page);
-        var source = new EtcdConfigurationSource { ConnectionString = page.Endpoint, ReloadOnChange = true, ReportAs = "orders" };
-        source.AddPrefix("config/Orders/");
         await page.RunAsync("etcdctl put config/Orders/Shop/Limit 10");
-        using var application = (ConfigurationRoot)new ConfigurationBuilder().Add(source).Build();
+        await using var host = new RegisteredSource(source =>
+            (source.AddPrefix("config/Orders/").ConnectionString, source.ReloadOnChange, source.ReportAs) = (page.Endpoint, true, "orders"));
+        IConfigurationRoot application = host.Root;
         await page.RetryAsync("etcdctl get --prefix config-status/", output: "orders");
 
         Assert.Contains("1 of 1", await page.FollowAsync(until: "revert"), StringComparison.Ordinal);

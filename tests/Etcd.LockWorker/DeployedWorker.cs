@@ -1,6 +1,5 @@
 using Etcd.Client;
 using Etcd.Client.Hosting;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -17,11 +16,10 @@ internal sealed class DeployedWorker(IEtcdLocks locks) : BackgroundService, ISch
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.SetMinimumLevel(LogLevel.Error).AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
-        builder.Configuration.AddEtcd(source =>
-        {
-            source.AddLayers("config/", builder.Environment, service: "Orders");
-            (source.ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (url, true, "Orders", name);
-        });
+        builder.AddEtcdConfiguration(
+            "etcd",
+            settings => (settings.ConnectionString, settings.ServiceName, settings.UseLayers, settings.ReportStatus) = (url, "Orders", true, true),
+            source => source.InstanceName = name);
         builder.Services.AddEtcdClient(url);
         builder.Services.AddEtcdSchedule<DeployedWorker>("billing", "* * * * * *", TimeZoneInfo.FindSystemTimeZoneById("Europe/Berlin"), options =>
             (options.Instance, options.Overlap, options.Interruption) = (name, EtcdOverlapPolicy.Wait, EtcdInterruptionPolicy.RunAgain));

@@ -80,7 +80,7 @@ public sealed class EtcdTestClockTests
         await using EtcdClient client = etcd.CreateClient();
         var events = new ConcurrentQueue<string>();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddEtcd(source =>
+        builder.AddEtcdSource(source =>
         {
             (source.AddPrefix("config/").ConnectionString, source.TimeProvider) = (etcd.ConnectionString, _clock);
             (source.Optional, source.ReloadOnChange, source.ReportAs) = (true, true, "orders");

@@ -85,7 +85,7 @@ public sealed class MockLibraryTests
         builder.AddEtcdClient("etcd");
         builder.AddKeyedEtcdClient("etcd");
         builder.Services.AddEtcdDistributedLock().AddServiceDiscovery().AddEtcdServiceEndpointProvider().AddEtcdServiceRegistration("orders");
-        builder.Services.AddEtcdConfiguration().ValidateEtcdConfiguration();
+        builder.AddEtcdConfiguration("absent", static settings => settings.Optional = true);
         builder.Services.AddEtcdSchedule<Job>("job", "@daily").AddEtcdPartitions("parts", 2).AddPartitionService<Job>();
         builder.Services.AddEtcdLeaderElection("leader");
         using IHost host = builder.Build();

@@ -14,10 +14,7 @@ namespace Etcd.Configuration;
 public sealed record EtcdInstanceReport(
     string Service, string Instance, IReadOnlyList<string> Layers, long Revision, long? RejectedRevision = null, string? Reason = null)
 {
-    /// <summary>
-    /// Why the instance's options fail with <see cref="Revision"/>, which it uses anyway because it does not validate revisions;
-    /// null if they work.
-    /// </summary>
+    /// <summary>Why the instance fails with <see cref="Revision"/>: options that validation does not cover have thrown, or a listener is blocked.</summary>
     public string? Problem { get; init; }
 
     [JsonInclude]
@@ -29,7 +26,7 @@ public sealed record EtcdInstanceReport(
 
     /// <summary>Null if the provider cannot tell.</summary>
     [JsonInclude]
-    internal EffectsReport? Effects { get; init; }
+    internal FactsReport? Facts { get; init; }
 
     /// <summary>Every provider writes it. A report without it counts as having no private key.</summary>
     [JsonInclude]
@@ -54,14 +51,6 @@ public sealed record EtcdInstanceReport(
 
     internal bool Claims(string key) =>
         Layers.Any(layer => layer is "" or [.., '/'] ? key.StartsWith(layer, StringComparison.Ordinal) : key == layer);
-
-    /// <summary>The service's environment-specific layer, derived from its other layers, whether or not the instance reads it.</summary>
-    internal IEnumerable<string> EnvironmentLayers() =>
-        from layers in Layers.Zip(Layers.Skip(1), Layers.Skip(2))
-        where layers.First.EndsWith("common/", StringComparison.Ordinal)
-        let above = layers.First[..^"common/".Length]
-        where layers.Second.Length > above.Length && layers.Second.StartsWith(above, StringComparison.Ordinal)
-        select $"{layers.Third.TrimEnd('/')}@{layers.Second[above.Length..]}";
 
     internal bool Overlaps(string prefix) => ClaimsPartOf(prefix) && OtherOwnerOf(prefix) is null;
 

@@ -2,14 +2,14 @@ using System.Text.Json.Serialization;
 
 namespace Etcd.Configuration;
 
-/// <summary>The effect of a stored value in an instance.</summary>
+/// <summary>A summary of the <see cref="EtcdSettingFact">facts</see> about a stored value in an instance.</summary>
 [JsonConverter(typeof(JsonStringEnumConverter<EtcdSettingEffect>))]
 public enum EtcdSettingEffect
 {
-    /// <summary>The instance cannot tell.</summary>
+    /// <summary>There are no facts, or its readers have not read it since the change.</summary>
     Unknown,
 
-    /// <summary>The application has read the value.</summary>
+    /// <summary>The process started with the value.</summary>
     InEffect,
 
     /// <summary>Another key or configuration source hides it.</summary>
@@ -18,6 +18,12 @@ public enum EtcdSettingEffect
     /// <summary>The application has never read the setting.</summary>
     NotRead,
 
-    /// <summary>The application has read the setting once, and keeps the earlier value.</summary>
+    /// <summary>All its readers are startup code, or options that still have an earlier value.</summary>
     NeedsRestart,
+
+    /// <summary>All its readers have got the value since the change. Code may still have a copy of the earlier one.</summary>
+    Reloaded,
+
+    /// <summary>Its readers differ.</summary>
+    Mixed,
 }

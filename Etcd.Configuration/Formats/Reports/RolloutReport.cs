@@ -28,9 +28,6 @@ internal sealed record RolloutReport(string Provider)
     /// <summary>Why it cannot take part; null if it can.</summary>
     public string? Obstacle { get; init; }
 
-    /// <summary>The layers whose candidates the provider may not read. That excludes it only from rollouts in those layers.</summary>
-    public IReadOnlyList<string>? DeniedLayers { get; init; }
-
     /// <summary>The rollout that it has validated, if any.</summary>
     public string? Id { get; init; }
 
@@ -43,7 +40,7 @@ internal sealed record RolloutReport(string Provider)
     public bool IsUnaffected { get; init; }
 
     /// <summary>
-    /// The candidate's keys that this provider selects but that are not in effect; null if the provider cannot tell. Until the
+    /// The candidate's keys that this provider selects but has not tried; null if the provider cannot tell. Until the
     /// candidate runs, only overridden keys are listed. A report's size is bounded: if there are too many keys, the empty key
     /// stands for all that are not listed.
     /// </summary>

@@ -13,8 +13,13 @@ namespace Etcd.Configuration.Management;
 /// Writes settings as a nested document. Uses numbers and booleans only where other readers would print the same text again: <c>1.10</c>,
 /// <c>NO</c> and a 20-digit id are quoted.
 /// </summary>
-internal static partial class DocumentWriter
+/// <param name="file">Tells which sections are lists. A list replaces others, whereas an object with indexes changes single items.</param>
+internal sealed partial class DocumentWriter(IReadOnlyDictionary<string, string?> file)
 {
+    private const int GapsMax = 100;
+
+    private readonly HashSet<string> _lists = new(ListSections.Of(file), StringComparer.OrdinalIgnoreCase);
+
     private static readonly JsonSerializerOptions Readable =
         new() { WriteIndented = true, NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
@@ -25,42 +30,52 @@ internal static partial class DocumentWriter
     [GeneratedRegex(@"\A(?!(?i:null|true|false|yes|no|on|off|y|n)\z)[A-Za-z][A-Za-z0-9_./-]*\z", RegexOptions.CultureInvariant)]
     private static partial Regex PlainText { get; }
 
-    public static string Json(IEnumerable<(string Name, string? Value)> settings) => Section(settings, 1).ToJsonString(Readable) + "\n";
+    public string Json(IEnumerable<(string Name, string? Value)> settings) => Section(settings, "", 1).ToJsonString(Readable) + "\n";
 
-    public static string Yaml(IEnumerable<(string Name, string? Value)> settings)
+    public string Yaml(IEnumerable<(string Name, string? Value)> settings)
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture);
         var emitter = new Emitter(text, EmitterSettings.Default.WithNewLine("\n"));
-        ParsingEvent[] events = [new StreamStart(), new DocumentStart(), .. EventsOf(Section(settings, 1)), new DocumentEnd(true), new StreamEnd()];
+        ParsingEvent[] events = [new StreamStart(), new DocumentStart(), .. EventsOf(Section(settings, "", 1)), new DocumentEnd(true), new StreamEnd()];
         foreach (ParsingEvent next in events)
             emitter.Emit(next);
         return text.ToString();
     }
 
-    private static JsonObject Section(IEnumerable<(string Name, string? Value)> settings, int depth)
+    private JsonObject Section(IEnumerable<(string Name, string? Value)> settings, string prefix, int depth)
     {
         var section = new JsonObject();
         foreach (IGrouping<string, (string Name, string? Value)> group in settings.GroupBy(setting => setting.Name.Split(':')[0]))
         {
-            // A property cannot have both a value and children, but its siblings can have ':' in their names.
-            if (group.Key.Length == 0 || depth == DocumentSettings.DepthMax || group.Any(setting => setting.Name == group.Key))
+            // A property cannot have both a value and children, but its siblings can have ':' in their names. A list still needs its own.
+            HashSet<string> names = [.. group.Select(static setting => setting.Name)];
+            bool isFlat = group.Key.Length == 0 || names.Contains(group.Key);
+            foreach (IGrouping<string?, (string Name, string? Value)> part in group.GroupBy(setting => depth == DocumentSettings.DepthMax ? null
+                : isFlat ? SectionSet.ParentsOf(setting.Name).FirstOrDefault(parent => _lists.Contains(prefix + parent) && !names.Contains(parent))
+                : group.Key))
             {
-                foreach ((string name, string? value) in group)
-                    section[name] = Leaf(value);
-            }
-            else
-            {
-                section[group.Key] = ListIfIndexed(Section(group.Select(s => (s.Name[(group.Key.Length + 1)..], s.Value)), depth + 1));
+                if (part.Key is { } parent)
+                {
+                    JsonObject inner = Section(part.Select(s => (s.Name[(parent.Length + 1)..], s.Value)), $"{prefix}{parent}:", depth + 1);
+                    section[parent] = _lists.Contains(prefix + parent) ? ListIfIndexed(inner) : inner;
+                    continue;
+                }
+
+                foreach ((string name, string? value) in part)
+                    section[name] = value is "" && _lists.Contains(prefix + name) ? new JsonArray() : Leaf(value);
             }
         }
 
         return section;
     }
 
+    // Null stands for an item that was deleted.
     private static JsonNode ListIfIndexed(JsonObject section)
     {
-        string[] indexes = [.. Enumerable.Range(0, section.Count).Select(index => index.ToString(CultureInfo.InvariantCulture))];
-        return indexes.All(section.ContainsKey) ? new JsonArray([.. indexes.Select(index => section[index]?.DeepClone())]) : section;
+        string[] indexes = [.. Enumerable.Range(0, section.Count + GapsMax).Select(index => index.ToString(CultureInfo.InvariantCulture))];
+        return indexes.Count(section.ContainsKey) == section.Count
+            ? new JsonArray([.. indexes[..(Array.FindLastIndex(indexes, section.ContainsKey) + 1)].Select(index => section[index]?.DeepClone())])
+            : section;
     }
 
     // .NET reads JSON's true as "True", so "true" must stay a string.

@@ -53,8 +53,8 @@ public static class EtcdSettingsFile
         (string, string?)[] sorted = [.. settings.OrderBy(pair => pair.Key, StringComparer.Ordinal).Select(pair => (pair.Key, pair.Value))];
         return format switch
         {
-            EtcdSettingsFormat.Json => DocumentWriter.Json(sorted),
-            EtcdSettingsFormat.Yaml => DocumentWriter.Yaml(sorted),
+            EtcdSettingsFormat.Json => new DocumentWriter(settings).Json(sorted),
+            EtcdSettingsFormat.Yaml => new DocumentWriter(settings).Yaml(sorted),
             EtcdSettingsFormat.Env => EnvFile.Write(sorted),
             _ => throw new ArgumentOutOfRangeException(nameof(format)),
         };

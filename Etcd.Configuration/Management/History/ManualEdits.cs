@@ -68,6 +68,9 @@ internal static class ManualEdits
             EtcdSettingsHistoryEntry? last = edits[change.Key].FirstOrDefault();
             if (last is not null && IsFromFile(last))
                 return false;
+            // .NET reads JSON's false as "False", which adopts a put of "false".
+            if (bool.TryParse(change.OldValue, out bool before) && bool.TryParse(change.NewValue, out bool after) && before == after)
+                return false;
             // The hashes do not cover seeds, imports of other prefixes, or entries without IsFromFile.
             if (imported is null || edits[change.Key].Any(edit => edit.Revision > importedAt && IsFromFile(edit)))
                 return last is not null;

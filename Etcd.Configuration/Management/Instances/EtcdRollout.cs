@@ -10,7 +10,7 @@ public sealed record EtcdRollout(
     /// <summary>The instances that use the settings although their options fail with them; see <see cref="EtcdInstanceReport.Problem"/>.</summary>
     public IReadOnlyList<EtcdInstanceReport> Failing { get; init; } = [];
 
-    /// <summary>The instances that have accepted the settings, but keep an earlier value until they restart.</summary>
+    /// <summary>The instances that have accepted the settings, but in which only startup code or cached options have read a changed key.</summary>
     public IReadOnlyList<EtcdInstanceReport> NeedsRestart { get; init; } = [];
 
     /// <summary>
@@ -22,12 +22,6 @@ public sealed record EtcdRollout(
     /// <summary>The instances whose reports expired during a wait. They may be frozen or cut off, and still use the earlier settings.</summary>
     public IReadOnlyList<EtcdInstanceReport> Vanished { get; init; } = [];
 
-    /// <summary>
-    /// The instances that do not get the settings in their environment-specific layer, such as <c>config/Orders@Production/</c>,
-    /// for example because they may not read it.
-    /// </summary>
-    public IReadOnlyList<EtcdInstanceReport> WithoutLayer { get; init; } = [];
-
     /// <summary>The instances that shut down during a wait, before they applied the settings. They do not count.</summary>
     public IReadOnlyList<EtcdInstanceReport> Stopped { get; init; } = [];
 
@@ -38,15 +32,14 @@ public sealed record EtcdRollout(
     public IReadOnlyList<EtcdInstanceReport> OtherReaders { get; init; } = [];
 
     /// <summary>
-    /// The effects of the changed keys. Without a change, the effects of the most recently written keys and of all keys that are
-    /// reported as not in effect.
+    /// The effects of the changed keys. Without a change, the effects of the most recently written keys and of all others that an
+    /// instance did not start with, or does not read.
     /// </summary>
     public IReadOnlyList<EtcdKeyEffect> Effects { get; init; } = [];
 
     /// <summary>The number of instances.</summary>
-    public int Total =>
-        Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Canaries.Count + Vanished.Count + WithoutLayer.Count;
+    public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Canaries.Count + Vanished.Count;
 
-    /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still need a restart, or be canaries.</summary>
+    /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still have an old value, or be canaries.</summary>
     public bool IsComplete => Total > 0 && Applied.Count + NeedsRestart.Count + Canaries.Count == Total;
 }

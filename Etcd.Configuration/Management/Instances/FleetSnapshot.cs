@@ -12,20 +12,18 @@ internal sealed class FleetSnapshot(
 {
     public IReadOnlyList<EtcdInstanceReport> Reports => reports;
 
-    public IEnumerable<string> Keys => now.Items.Keys;
-
     public bool IsBehind(EtcdInstanceReport report) => changedSince[report.Revision].Any(report.Reads);
 
-    /// <summary>The keys that were written last, and all that an instance reports as not in effect.</summary>
+    /// <summary>The keys that were written last, and all that an instance reports as not simply in effect.</summary>
     public IEnumerable<string> NotableKeys()
     {
         long newest = now.Items.Values.Select(static item => item.ModRevision).DefaultIfEmpty().Max();
         return now.Items.Keys.Where(key => now.ModRevisionOf(key) == newest).Concat(
             from report in reports
-            where report.Effects is not null
-            from pair in report.Effects!.Keys
+            where report.Facts is not null
+            from pair in report.Facts!.Keys
             where pair.Key.StartsWith(now.Prefix, StringComparison.Ordinal)
-            where now.Items.ContainsKey(pair.Key) || pair.Value?.Effect is EtcdSettingEffect.NeedsRestart or EtcdSettingEffect.Unknown
+            where now.Items.ContainsKey(pair.Key) || report.Facts!.Of(pair.Key, 0).Effect is EtcdSettingEffect.NeedsRestart or EtcdSettingEffect.Mixed or EtcdSettingEffect.Unknown
             select pair.Key);
     }
 
@@ -33,14 +31,20 @@ internal sealed class FleetSnapshot(
 
     private IEnumerable<EtcdKeyEffect> EffectsOf(string key) => reports.Where(report => report.Reads(key))
         .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
-        .GroupBy(providers => providers.Select(report => FindingOf(report, key)).MaxBy(static f => EffectFinding.Precedence(f.Effect))!, static providers => providers.First())
-        .OrderByDescending(static same => same.Key.Severity)
-        .Select(same => new EtcdKeyEffect { Key = key, Effect = same.Key.Effect, Detail = same.Key.Detail, Setting = same.Key.Setting, Instances = [.. same] })
-        .DefaultIfEmpty(new EtcdKeyEffect { Key = key, Effect = EtcdSettingEffect.Unknown, Detail = $"no instance{ofServices} reports this key" });
+        .GroupBy(providers => providers.Select(report => FactsOf(report, key)).MaxBy(static f => KeyFacts.Precedence(f.Effect))!, static providers => providers.First())
+        .OrderByDescending(static same => KeyFacts.Severity(same.Key.Effect))
+        .Select(same => EffectOf(key, same.Key, [.. same]))
+        .DefaultIfEmpty(EffectOf(key, KeyFacts.Unknown($"no instance{ofServices} reports this key"), []));
 
-    private EffectFinding FindingOf(EtcdInstanceReport report, string key) =>
+    private static EtcdKeyEffect EffectOf(string key, KeyFacts facts, EtcdInstanceReport[] instances)
+    {
+        EtcdSettingFact? leading = facts.All.MaxBy(static fact => KeyFacts.Severity(new KeyFacts([fact]).Effect));
+        return new() { Key = key, Effect = facts.Effect, Facts = facts.All, Detail = leading?.Detail, Setting = leading?.Setting, Instances = instances };
+    }
+
+    private KeyFacts FactsOf(EtcdInstanceReport report, string key) =>
         changedSince[report.Revision].Contains(key) || report.RejectedRevision <= report.Revision
-            ? EffectFinding.Unknown(report.Reason is null ? "the change is pending" : "the change was rejected")
-            : report.Problem is not null ? EffectFinding.Unknown("the instance fails with its settings")
-            : report.Effects?.Of(key, now.ModRevisionOf(key)) ?? EffectFinding.Unknown("the instance does not report effects");
+            ? KeyFacts.Unknown(report.Reason is null ? "the change is pending" : "the change was rejected")
+            : report.Problem is not null ? KeyFacts.Unknown("the instance fails with its settings")
+            : report.Facts?.Of(key, now.ModRevisionOf(key)) ?? KeyFacts.Unknown("the instance reports no facts");
 }

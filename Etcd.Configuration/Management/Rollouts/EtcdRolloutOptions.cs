@@ -26,7 +26,7 @@ public sealed record EtcdRolloutOptions
     public IReadOnlyList<string> ExpectedEffects { get; init => field = [.. value ?? throw new ArgumentNullException(nameof(ExpectedEffects))]; } = [];
 
     /// <summary>
-    /// Whether to abort instead of warning if a key took effect in no stage, for example because it is read only at startup.
+    /// Whether to abort instead of warning if no canary has read a key again, or one still has its old value.
     /// </summary>
     public bool RequiresAllKeysTried { get; init; }
 

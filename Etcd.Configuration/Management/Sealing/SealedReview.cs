@@ -13,32 +13,37 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
 {
     private readonly Dictionary<EtcdRange, List<EtcdKeyValue>> _layers = [];
 
+    // A key whose sealed value takes effect in a reporting instance.
+    private string? _toOpen;
+
     /// <summary>The changes that store a new sealed value.</summary>
     public EtcdSettingChange[] Sealing { get; } = [.. plan.Changes.Where(static change => NewValuesOf(change).Any())];
-
-    /// <summary>The keys whose sealed values take effect in a reporting instance.</summary>
-    public HashSet<string> KeysToOpen { get; } = [];
 
     public List<string> Warnings { get; } = [];
 
     /// <summary>
-    /// Whether the review must read the reports. Deleting a setting, also from a document, may expose a sealed value in a lower
-    /// layer. Feature flags are exempt, because a kill switch must not wait for the review.
+    /// Whether the review must read the reports, because a new key may override a sealed value. Feature flags are exempt, because a
+    /// kill switch must not wait for the review.
     /// </summary>
-    public bool NeedsReports => Sealing.Length > 0 || plan.Changes.Any(change =>
-        change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && !IsFlag(change));
+    public bool NeedsReports => MayOpen || plan.Changes.Any(change => change.OldValue is null or "" && !IsFlag(change));
 
-    /// <summary>
-    /// Whether a new key may override a sealed value. That causes only a warning, so a write does not read the reports for it.
-    /// </summary>
-    public bool MayOverride => plan.Changes.Any(change => change.OldValue is null && !IsFlag(change));
+    // Deleting a setting, also from a document, may expose a sealed value in a lower layer.
+    private bool MayOpen => Sealing.Length > 0 || plan.Changes.Any(change =>
+        change.OldValue is not null && (change.NewValue is null || IsDocument(change)) && !IsFlag(change));
 
     public static EtcdConfigurationException Refusal(string reason) => new($"Nothing was written. {reason}") { Failure = EtcdSettingsFailure.Rejected };
 
-    /// <exception cref="EtcdConfigurationException">An instance could not open a value.</exception>
+    /// <summary>Refuses a plan with sealed values that an instance has not opened, because only the private key can reveal a corrupt one.</summary>
+    public void RequireConfirmed(string gap, EtcdSettingsFailure failure)
+    {
+        if (_toOpen is not null && !plan.Waivers.HasFlag(EtcdSettingsWaivers.Check))
+            throw new EtcdConfigurationException($"Nothing was written. Not all instances have confirmed that the sealed value in '{_toOpen}' opens. {gap}") { Failure = failure };
+    }
+
+    /// <exception cref="EtcdConfigurationException">An instance could not open a value, or plaintext takes the place of a sealed one.</exception>
     public async Task RequireOpenableAsync(IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
-        IEnumerable<EtcdInstanceReport> concerned = NeedsReports ? reports : reports.Where(static report => report.Sealing is { Used: [_, ..] });
+        IEnumerable<EtcdInstanceReport> concerned = MayOpen ? reports : reports.Where(static report => report.Sealing is { Used: [_, ..] });
         // Thousands of instances share a few configurations.
         foreach (EtcdInstanceReport report in concerned.DistinctBy(ConfigurationOf).Where(report => plan.Changes.Any(change => report.Reads(change.Key))))
         {
@@ -49,7 +54,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
             foreach (EtcdEffectiveSetting setting in await NewSettingsOfAsync(report, cancellation).ConfigureAwait(false))
             {
                 string key = setting.Item.Key.ToString();
-                if (isExact && setting is { Value: null, Problem: { } problem } && Sealing.Any(change => change.Key == key))
+                if (isExact && !plan.Waivers.HasFlag(EtcdSettingsWaivers.Check) && setting is { Value: null, Problem: { } problem } && Sealing.Any(change => change.Key == key))
                     throw Refusal($"{report.Service} {report.Instance} would reject the change. {problem}");
                 if (setting.SealedNames is not { } names)
                     continue;
@@ -71,19 +76,53 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
             Require(null, change.Key, NewValuesOf(change), IsDocument(change) ? null : names);
         }
 
+        foreach (EtcdSettingChange change in plan.Changes.Where(static c => c.NewValue is not null))
+        {
+            string[] lost = [.. NamesIn(change.OldValue).Except(NamesIn(change.NewValue), StringComparer.OrdinalIgnoreCase)];
+            if (EtcdSealingKey.IsSealed(change.OldValue) && !SealedValue.OccursIn(change.NewValue))
+                OnPlaintext($"{change.Key} was sealed, but its new value is not.");
+            else if (lost.Length > 0 && HasPlaintextFor(change, lost))
+                OnPlaintext($"{change.Key} had a sealed value for {string.Join(", ", lost)}, but its new value is not sealed.");
+        }
+
+        await RequireNoPlaintextOverLayersAsync(reports, cancellation).ConfigureAwait(false);
         Warnings.AddRange(WarningsOfChanges(reports));
     }
 
+    // Without a report, the layers below the prefix are those of UseLayers.
+    private async Task RequireNoPlaintextOverLayersAsync(IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
+    {
+        EtcdSettingChange[] added =
+        [
+            .. plan.Changes.Where(change => change is { OldValue: null or "", NewValue: not null } && !SealedValue.OccursIn(change.NewValue)
+                && !IsFlag(change) && !reports.Any(report => report.Reads(change.Key))),
+        ];
+        if (added is [] || plan.Prefix.Split('/') is not [.. { Length: > 0 } root, var own, ""])
+            return;
+
+        IEnumerable<string> lower = own.Split('@') is [var service, var environment] ? ["common", environment, service]
+            : own == "common" ? [] : LayerOwners.Shared.Contains(own) ? ["common"] : LayerOwners.Shared;
+        ILookup<string, string> keys = added.ToLookup(change => plan.Basis.NameOf(change.Key), static change => change.Key, StringComparer.OrdinalIgnoreCase);
+        foreach (string layer in lower.Select(name => $"{string.Join('/', root)}/{name}/"))
+        {
+            foreach (EtcdKeyValue item in await ReadAsync(EtcdRange.Prefix(layer), cancellation).ConfigureAwait(false))
+            {
+                if (EtcdSealingKey.IsSealed(SettingText.Decode(item.Value)) && keys[KeyPath.ToName(item.Key.ToString()[layer.Length..])].FirstOrDefault() is { } key)
+                    OnPlaintext($"{key} is not sealed, and takes the place of the sealed value in {item.Key}.");
+            }
+        }
+    }
+
+    // A document may drop a sealed setting, but not keep its name with another value.
+    private static bool HasPlaintextFor(EtcdSettingChange document, string[] settings) =>
+        settings.Any(name => document.NewValue!.Contains(name.Split(':')[^1], StringComparison.OrdinalIgnoreCase));
+
+    private void OnPlaintext(string finding) => Warnings.Add(plan.Waivers.HasFlag(EtcdSettingsWaivers.Plaintext)
+        ? finding
+        : throw new EtcdConfigurationException($"Nothing was written. {finding} Seal it.") { Failure = EtcdSettingsFailure.Plaintext });
+
     private IEnumerable<string> WarningsOfChanges(IReadOnlyList<EtcdInstanceReport> reports)
     {
-        foreach (EtcdSettingChange change in plan.Changes.Where(static c => c.NewValue is [_, ..]))
-        {
-            if (EtcdSealingKey.IsSealed(change.OldValue) && !SealedValue.OccursIn(change.NewValue))
-                yield return $"{change.Key} was sealed, but its new value is not.";
-            else if (NamesIn(change.OldValue).Except(NamesIn(change.NewValue), StringComparer.OrdinalIgnoreCase).ToArray() is [_, ..] lost)
-                yield return $"{change.Key} no longer has a sealed value for {string.Join(", ", lost)}. Check that no secret is in clear.";
-        }
-
         foreach (EtcdSettingChange change in Sealing)
         {
             if (change.OldValue is [_, ..] && SealedValue.AllIn(change.OldValue).Count() < SealedValue.AllIn(change.NewValue).Count())
@@ -150,12 +189,12 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         {
             foreach (SealedValue value in values.Select(text => SealedValue.Parse(text, names)))
             {
-                if (reader is null)
+                if (reader is null || plan.Waivers.HasFlag(EtcdSettingsWaivers.Check))
                     continue;
                 string[] held = reader.Sealing?.Keys ?? [];
                 if (!held.Contains(value.KeyId))
                     throw new FormatException(value.DescribeMissingKey(held, reader.Sealing?.Problem));
-                KeysToOpen.Add(key);
+                _toOpen ??= key;
             }
         }
         catch (FormatException e)
@@ -182,13 +221,22 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         var builder = new SettingsBuilder(selections, null, NullLogger.Instance);
         IReadOnlyList<EtcdEffectiveSetting> current = builder.Explain(before, new());
         EtcdEffectiveSetting[] changed = [.. builder.Explain(after, new()).ExceptBy(current.Select(Identity), Identity)];
-        Warnings.AddRange(
+        IEnumerable<(EtcdKey Plain, EtcdKey Sealed)> overriding =
             from old in current
             where old.SealedNames is not null
             from setting in changed
-            where setting.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase) && setting.Item.Key != old.Item.Key
-            where setting.SealedNames is null && !string.IsNullOrEmpty(setting.Value)
-            select $"{setting.Item.Key} is not sealed, and takes the place of the sealed value in {old.Item.Key}.");
+            where setting.Name.Equals(old.Name, StringComparison.OrdinalIgnoreCase) && setting.Item.Key != old.Item.Key && setting.SealedNames is null
+            select (Plain: setting.Item.Key, Sealed: old.Item.Key);
+        foreach ((EtcdKey plain, EtcdKey hidden) in overriding)
+        {
+            // A deletion writes no plaintext, although it may uncover some.
+            string finding = $"{plain} is not sealed, and takes the place of the sealed value in {hidden}.";
+            if (plan.Changes.Any(change => plain == change.Key))
+                OnPlaintext(finding);
+            else
+                Warnings.Add(finding);
+        }
+
         return changed;
 
         static (string, string?, string?) Identity(EtcdEffectiveSetting setting) => (setting.Name, setting.Value, setting.Problem);

@@ -30,7 +30,7 @@ public static class EtcdSecrets
     [return: NotNullIfNotNull(nameof(value))]
     internal static string? Mask(string name, string? value, bool? isLabeledSecret)
     {
-        if (value is null or SettingText.PurgedOld or SettingText.PurgedNew)
+        if (value is null or SettingText.PurgedOld or SettingText.PurgedNew || WholeList.IsMarker(value))
             return value;
 
         // The history's copy of a setting is as secret as the setting.

@@ -17,6 +17,9 @@ internal static class ListSections
         where Enumerable.Range(0, items.Count).All(index => items.Contains($"{children.Key}:{index.ToString(CultureInfo.InvariantCulture)}"))
         select children.Key;
 
+    /// <summary>The sections that a file has as lists.</summary>
+    public static IEnumerable<string> Of(IReadOnlyDictionary<string, string?> file) => FlatListsIn(file).Concat((file as FileSettings)?.Lists ?? []);
+
     /// <summary>The lists that a file defines whole.</summary>
     public static IEnumerable<string> DefinedBy(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored) =>
         FlatListsIn(file).Except(PatchedBy(file, stored), Names).Concat((file as FileSettings)?.Lists ?? []);

@@ -1,3 +1,4 @@
+using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
 
 namespace Etcd.Configuration.Management;
@@ -29,7 +30,7 @@ internal static class ReplacedSections
     /// <summary>The stored settings that would contradict an edit. An edit of one item or property leaves its siblings alone.</summary>
     public static SectionSet OfEdit(string prefix, IReadOnlyDictionary<string, string?> edit, IReadOnlyDictionary<string, string?> stored) => new(
     [
-        .. ListSections.In(stored.Keys).Where(list => edit.GetValueOrDefault(list) is ""),
+        .. ListSections.In(stored.Keys).Where(list => edit.GetValueOrDefault(list) is "" or WholeList.Empty),
         .. UnmarkedFlagsIn(stored.Keys).Where(flag => edit.GetValueOrDefault(flag) is not null),
         .. from setting in edit
            where setting.Value is not null

@@ -16,7 +16,7 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
 {
     private const string Named = "etcd-";
 
-    // An entry that is needed only if an earlier source turns out to have a list; see Children.
+    // An entry that is needed only if an earlier source turns out to have a list; see Merge.
     private const string Tentative = "etcd?";
 
     private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
@@ -25,6 +25,8 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
 
     // Lets a higher layer change one property of an entry by its original index.
     private readonly Dictionary<string, string> _moved = new(Names);
+
+    public IReadOnlySet<string>? EarlierIds => earlierIds;
 
     /// <summary>Inspects the sources before a provider. Only a <see cref="ConfigurationManager"/> exposes them.</summary>
     public static FlagOverrides For(IConfigurationProvider provider, IConfigurationBuilder builder)
@@ -44,16 +46,16 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
         return new(ids);
     }
 
-    /// <summary>Merges the children of a section with those of earlier sources.</summary>
-    public static IEnumerable<string> Children(
-        string? section, string[] earlier, IDictionary<string, string?> settings, Func<string[], string?, IEnumerable<string>> merge)
+    /// <summary>Adds the children that earlier sources have in a section to those of the settings.</summary>
+    public static void Merge(List<string> children, string[] earlier, string? section, IDictionary<string, string?> settings)
     {
         if (Names.Equals(section, MicrosoftSection) && earlier.Length == 0)
-            return merge(earlier, section).Where(entry => !entry.StartsWith(Tentative, StringComparison.Ordinal));
+            children.RemoveAll(static entry => entry.StartsWith(Tentative, StringComparison.Ordinal));
         // The library would evaluate inherited filters even if the flag itself is false.
         bool replacesFilters = SettingName.Below(DotnetSection, section ?? "")?.Split(':') is [string flag, string property]
             && Names.Equals(property, "EnabledFor") && settings.ContainsKey($"{DotnetSection}:{flag}");
-        return merge(replacesFilters ? [] : earlier, section);
+        if (!replacesFilters)
+            children.AddRange(earlier);
     }
 
     /// <summary>
@@ -68,6 +70,8 @@ internal sealed class FlagOverrides(IReadOnlySet<string>? earlierIds)
             ? [$"{MicrosoftSection}:{Named}{id}:enabled", $"{DotnetSection}:{id}"]
             : [];
     }
+
+    public bool HasEarlier(IReadOnlySet<string>? ids) => ids is null ? earlierIds is null : earlierIds?.SetEquals(ids) == true;
 
     /// <summary>
     /// Rewrites the flags of a layer, and removes the entries that they replace from the layers below it. A setting that is moved or added keeps

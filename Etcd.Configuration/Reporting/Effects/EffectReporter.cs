@@ -3,13 +3,12 @@ using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
 using Etcd.Configuration.Reloading;
+using Etcd.Configuration.Tracking;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Configuration.Reporting;
 
-/// <summary>
-/// Computes a provider's effects when a status report is due, so that reloads do not pay for them. Safe for concurrent use.
-/// </summary>
+/// <summary>Computes a provider's facts when a status report is due, so that reloads do not pay for them. Safe for concurrent use.</summary>
 internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> findNeighbors, ILogger log) : IStateObserver
 {
     private const int KeysMax = 100;
@@ -18,27 +17,28 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
     private const int UnchangedKeysMax = 8;
 
     private readonly Lock _gate = new();
+
+    // A later source may reload too, and stop overriding a key whose value the process did not start with.
+    private readonly HashSet<EtcdKey> _overridden = [];
     private volatile ReloadState? _state;
-    private KeyContents? _contents;
 
     public void OnState(ReloadState state) => _state = state;
 
     /// <returns>Null if the provider cannot tell.</returns>
-    public EffectsReport? DescribeStored() => Describe(fallback: (EffectsReport?)null, (state, contents, neighborProviders) =>
+    public FactsReport? DescribeStored() => Describe(fallback: (FactsReport?)null, (state, neighbors) =>
     {
-        var judge = new EffectEvaluator(contents, reads, neighborProviders);
-        Dictionary<string, EffectFinding> listed = [];
-        (long completeAfter, bool omitsDeletions, int unchanged) = (0, contents.OmitsDeletions, 0);
-        foreach ((EtcdKey key, EffectFinding effectFinding, long changedAt, long revision) in FindNotInEffect(state, contents, judge))
+        var keys = new KeySettings(state.Visible, reads, neighbors);
+        Dictionary<string, EtcdSettingFact[]> listed = [];
+        (long completeAfter, bool omitsDeletions, int unchanged) = (0, reads.Changes.OmitsDeletions, 0);
+        foreach (NotableKey found in FindNotable(state, keys))
         {
-            bool isOld = changedAt == 0 && effectFinding.Effect != EtcdSettingEffect.NeedsRestart;
-            if (listed.Count < KeysMax && (!isOld || ++unchanged <= UnchangedKeysMax))
-                listed[key.ToString()] = judge.WithNearestName(key, effectFinding);
+            if (listed.Count < KeysMax && (found.ChangedAt > 0 || ++unchanged <= UnchangedKeysMax))
+                listed[found.Key.ToString()] = [.. keys.WithSuggestions(found.Key, found.Facts).All];
             else
-                (completeAfter, omitsDeletions) = (Math.Max(completeAfter, revision), omitsDeletions || revision == 0);
+                (completeAfter, omitsDeletions) = (Math.Max(completeAfter, found.Revision), omitsDeletions || found.Revision == 0);
         }
 
-        return new EffectsReport(listed, completeAfter, omitsDeletions);
+        return new FactsReport(listed, completeAfter, omitsDeletions);
     });
 
     /// <summary>Adds what a candidate does here.</summary>
@@ -46,66 +46,57 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
     /// <param name="keys">The candidate's keys.</param>
     /// <param name="unused">Its settings; null if it is visible.</param>
     public RolloutReport DescribeCandidate(RolloutReport report, IEnumerable<string> keys, SettingsSnapshot? unused) =>
-        Describe(report with { Untried = null }, (state, contents, neighborProviders) =>
+        Describe(report with { Untried = null }, (state, neighbors) =>
         {
             if ((unused ?? state.Overlay?.Settings) is not { } next)
                 return report with { Untried = null };
 
-            var judge = new EffectEvaluator(unused is null ? contents : new KeyContents(next, long.MaxValue, contents), reads, neighborProviders);
+            List<string> changed = next.ChangedSince(state.Settings).FindAll(name => neighbors.OverriderOf(name) is null);
+            HashSet<string?> visible = [.. next.Winners.Concat(state.Settings.Winners).Where(pair => neighbors.OverriderOf(pair.Key) is null)
+                .Select(static pair => pair.Value.Item.Key.ToString())];
+            KeySettings? running = unused is null ? new(next, reads, neighbors) : null;
             KeyValuePair<string, EtcdSettingEffect>[] untried =
             [
                 .. from key in keys
-                   where unused is null || judge.IsOverridden(key)
-                   let effect = unused is null ? judge.Of(key).Effect : EtcdSettingEffect.Overridden
+                   let effect = !visible.Contains(key) ? EtcdSettingEffect.Overridden : running?.TrialOf(key) ?? EtcdSettingEffect.InEffect
                    where effect != EtcdSettingEffect.InEffect
                    select KeyValuePair.Create(key, effect),
             ];
             return report with
             {
-                IsUnaffected = next.ChangedSince(state.Settings)
-                    .All(name => neighborProviders.OverriderOf(name) is not null
-                        || (neighborProviders.ValueOf(name, next) is { } value && value == neighborProviders.ValueOf(name, state.Settings))),
+                IsUnaffected = changed.TrueForAll(name => neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings)),
                 Untried = (untried.Length <= KeysMax ? untried : untried.Take(KeysMax).Append(new("", EtcdSettingEffect.Unknown))).ToDictionary(),
             };
         });
 
-    /// <summary>Lists the keys that are not in effect: first those that need a restart, then the most recently changed.</summary>
-    private static List<KeyFinding> FindNotInEffect(ReloadState state, KeyContents contents, EffectEvaluator judge)
+    /// <summary>Lists the keys that are not simply in effect: first those whose old value is still held, then the most recently changed.</summary>
+    private List<NotableKey> FindNotable(ReloadState state, KeySettings keys)
     {
-        var tried = state.Overlay?.Source.Keys.Select(static key => new EtcdKey(key)).ToHashSet();
-        var revisions = new Dictionary<EtcdKey, long>(contents.Keys.Count);
-        foreach (EtcdKey key in contents.Keys)
-            revisions[key] = 0;
-        foreach (EtcdKeyValue item in state.Settings.View!.Items.Where(static item => !BookkeepingKeys.Contains(item.Key)))
-            revisions[item.Key] = item.ModRevision;
-
-        List<KeyFinding> found = [];
-        foreach ((EtcdKey key, long revision) in revisions)
+        HashSet<EtcdKey> tried = [.. state.Overlay?.Source.Keys ?? []];
+        List<NotableKey> found = [];
+        foreach (EtcdKey key in keys.Keys.Union(tried))
         {
-            EffectFinding effectFinding = tried?.Contains(key) == true ? EffectFinding.Unknown("a rollout's candidate is in use") : judge.Of(key);
-            if (effectFinding == EffectFinding.InEffect && state.HasFailedListener && contents.ChangedAt(key) > 0)
-                effectFinding = EffectFinding.Unknown("a change listener has failed");
-            if (effectFinding != EffectFinding.InEffect)
-                found.Add(new(key, effectFinding, contents.ChangedAt(key), revision));
+            KeyFacts facts = tried.Contains(key) ? KeyFacts.Unknown("a rollout's candidate is in use") : keys.Of(key);
+            if (facts.Effect == EtcdSettingEffect.Overridden)
+                _overridden.Add(key);
+            else if (facts.Has(EtcdSettingFactKind.StartedWith) && keys.ChangedAt(key) == 0 && _overridden.Contains(key))
+                facts = KeyFacts.Unknown("it was overridden earlier");
+            if (facts != KeyFacts.InEffect)
+                found.Add(new(key, facts, tried.Contains(key) ? long.MaxValue : keys.ChangedAt(key), state.Settings.View!.Find(key)?.ModRevision ?? 0));
         }
 
+        _overridden.IntersectWith(keys.Keys);
         found.Sort(static (a, b) => b.Rank.CompareTo(a.Rank) is not 0 and int order ? order : a.Key.CompareTo(b.Key));
         return found;
     }
 
-    private T Describe<T>(T fallback, Func<ReloadState, KeyContents, NeighborProviders, T> describe)
+    private T Describe<T>(T fallback, Func<ReloadState, NeighborProviders, T> describe)
     {
-        using var own = InternalReadScope.Begin();
+        using var own = new ReadScope(SettingReader.Provider);
         try
         {
             lock (_gate)
-            {
-                if (_state is not { Settings.View: not null } state)
-                    return fallback;
-                if (!ReferenceEquals(_contents?.Settings, state.Visible))
-                    _contents = new KeyContents(state.Visible, state.Version, _contents);
-                return describe(state, _contents, findNeighbors());
-            }
+                return _state is { Settings.View: not null } state ? describe(state, findNeighbors()) : fallback;
         }
         catch (Exception e)
         {
@@ -115,8 +106,8 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
         }
     }
 
-    private sealed record KeyFinding(EtcdKey Key, EffectFinding EffectFinding, long ChangedAt, long Revision)
+    private sealed record NotableKey(EtcdKey Key, KeyFacts Facts, long ChangedAt, long Revision)
     {
-        public (bool, long, long) Rank => (EffectFinding.Effect == EtcdSettingEffect.NeedsRestart, ChangedAt, Revision);
+        public (bool, long, long) Rank { get; } = (Facts.Has(EtcdSettingFactKind.OldValue), ChangedAt, Revision);
     }
 }

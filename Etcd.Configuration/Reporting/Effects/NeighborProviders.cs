@@ -1,18 +1,17 @@
 using Etcd.Configuration.Mapping;
-using Etcd.Configuration.Reloading;
 using Microsoft.Extensions.Configuration;
 
 namespace Etcd.Configuration.Reporting;
 
 /// <summary>
-/// The other configuration providers around an etcd provider, highest precedence first. Use it within <see cref="InternalReadScope"/>.
+/// The other configuration providers around an etcd provider, highest precedence first. Use it within the provider's own read scope.
 /// </summary>
 /// <param name="Earlier">The providers that the etcd provider overrides.</param>
-/// <param name="Later">The providers that override the etcd provider; null if they are unknown.</param>
-internal sealed record NeighborProviders(IConfigurationProvider[] Earlier, IConfigurationProvider[]? Later)
+/// <param name="Later">The providers that override the etcd provider.</param>
+internal sealed record NeighborProviders(IConfigurationProvider[] Earlier, IConfigurationProvider[] Later)
 {
     /// <summary>Names the later source that has a setting; null if none is known to.</summary>
-    public string? OverriderOf(string name) => Find(Later ?? [], name).Provider switch
+    public string? OverriderOf(string name) => Find(Later, name).Provider switch
     {
         null => null,
         IKeySource etcd => etcd.KeyOf(name),
@@ -26,6 +25,13 @@ internal sealed record NeighborProviders(IConfigurationProvider[] Earlier, IConf
     public string? ValueOf(string name, SettingsSnapshot settings) => settings.Values.TryGetValue(name, out string? own) ? own : Inherited(name);
 
     public string? Inherited(string name) => Find(Earlier, name).Value;
+
+    /// <summary>The names with a value that earlier sources have below a section.</summary>
+    public IEnumerable<string> InheritedBelow(string section) =>
+        from child in Earlier.SelectMany(provider => provider.GetChildKeys([], section)).Distinct(StringComparer.OrdinalIgnoreCase)
+        let path = ConfigurationPath.Combine(section, child)
+        from name in InheritedBelow(path).DefaultIfEmpty(path)
+        select name;
 
     private static (IConfigurationProvider? Provider, string? Value) Find(IConfigurationProvider[] providers, string name)
     {

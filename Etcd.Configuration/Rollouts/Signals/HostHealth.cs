@@ -27,7 +27,10 @@ internal sealed class HostHealth : IDisposable
     {
         (_services, Signals, _lifetime) = (services, signals, services.GetService<IHostApplicationLifetime>());
         Work = services.GetService<IWorkObserver>() as WorkSignals ?? new();
-        Errors = services.GetService<LoggedErrors>() ?? new(services.DeadlineClock);
+        Errors = new(services.DeadlineClock);
+
+        // Not a registered provider, which the application's ClearProviders would remove.
+        services.GetService<ILoggerFactory>()?.AddProvider(Errors);
         _time = signals.Time = Details.Time = services.DeadlineClock;
         _requests = new RequestSignals(services, signals, Details, _time);
     }
@@ -57,13 +60,10 @@ internal sealed class HostHealth : IDisposable
         }
     }
 
-    /// <summary>May be called again, for example after the application has cleared its logging providers.</summary>
     public static void AddSignalsTo(IServiceCollection registrations)
     {
         registrations.TryAddSingleton<IWorkObserver, WorkSignals>();
         registrations.TryAddSingleton<IOptions<HealthCheckServiceOptions>, HealthProbeDetector>();
-        registrations.TryAddSingleton(static services => new LoggedErrors(services.DeadlineClock));
-        registrations.TryAddEnumerable(ServiceDescriptor.Singleton<ILoggerProvider, LoggedErrors>(static services => services.GetRequiredService<LoggedErrors>()));
     }
 
     /// <summary>Counts the requests that have become slow.</summary>

@@ -44,7 +44,10 @@ internal sealed partial class SettingsSeed
                 IReadOnlyDictionary<string, string?> all = _sealed.TryGetValue(prefix, out SealedSettings? secrets)
                     ? EtcdSettingsFile.Merge([settings, await secrets.SealAsync(store, cancellationToken)])
                     : settings;
-                foreach (string warning in (await store.SeedAsync(all, Author, $"Seed from {names}", cancellationToken)).Warnings)
+
+                // The services start after this, so any report is from an earlier run. The AppHost alone decides what is sealed.
+                const EtcdSettingsWaivers Waivers = EtcdSettingsWaivers.Check | EtcdSettingsWaivers.Plaintext;
+                foreach (string warning in (await store.SeedWithAsync(all, Waivers, Author, $"Seed from {names}", cancellationToken)).Warnings)
                     LogWarning(logger, prefix, names, warning);
             }
             catch (Exception e) when (e is EtcdException { IsTransient: false } or EtcdConfigurationException or EtcdSettingsConflictException

@@ -3,7 +3,7 @@ using Etcd.Configuration;
 
 namespace Etcd.Browser.Settings;
 
-/// <summary>The effects of the latest change's keys, and of all keys that an instance reports as not in effect.</summary>
+/// <summary>The effects of the latest change's keys, and of all keys that an instance reports on.</summary>
 public sealed class KeyEffects(IEnumerable<EtcdKeyEffect> effects)
 {
     private readonly ILookup<string, EtcdKeyEffect> _byKey = effects.ToLookup(static effect => effect.Key);
@@ -15,7 +15,7 @@ public sealed class KeyEffects(IEnumerable<EtcdKeyEffect> effects)
     {
         EtcdKeyEffect[] all = [.. changes.SelectMany(change => _byKey[change.Key])];
         HashSet<(string, string)> readers =
-            [.. from effect in all where effect.Effect == EtcdSettingEffect.InEffect from r in effect.Instances select (r.Service, r.Instance)];
+            [.. from effect in all where effect.Effect is EtcdSettingEffect.InEffect or EtcdSettingEffect.Reloaded from r in effect.Instances select (r.Service, r.Instance)];
         return all.Where(e => e.Effect != EtcdSettingEffect.NotRead || !e.Instances.All(r => readers.Contains((r.Service, r.Instance))));
     }
 
@@ -30,10 +30,11 @@ public sealed class KeyEffects(IEnumerable<EtcdKeyEffect> effects)
     public IEnumerable<EtcdKeyEffect> ProblemsOf(EtcdEffectiveSetting setting)
     {
         IEnumerable<EtcdKeyEffect> all = _byKey[setting.Item.Key.ToString()];
-        bool isRead = all.Any(static effect => effect.Effect is EtcdSettingEffect.InEffect or EtcdSettingEffect.NeedsRestart);
+        bool isRead = all.Any(static effect => effect.Effect is not (EtcdSettingEffect.NotRead or EtcdSettingEffect.Overridden or EtcdSettingEffect.Unknown));
         return
             from effect in all
-            where effect.Effect is EtcdSettingEffect.Overridden or EtcdSettingEffect.NeedsRestart || (effect.Effect == EtcdSettingEffect.NotRead && !isRead)
+            where effect.Effect is EtcdSettingEffect.Overridden or EtcdSettingEffect.NeedsRestart or EtcdSettingEffect.Mixed
+                || (effect.Effect == EtcdSettingEffect.NotRead && !isRead)
             // An application may mount the layer in a section.
             where effect.Setting is null || $":{effect.Setting}".EndsWith($":{setting.Name}", StringComparison.OrdinalIgnoreCase)
             select effect;

@@ -94,7 +94,6 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             [
                 .. rollout.Failing.Select(static report => new Instance(report, InstanceState.Failing)),
                 .. rollout.Rejected.Select(static report => new Instance(report, InstanceState.Rejected)),
-                .. rollout.WithoutLayer.Select(static report => new Instance(report, InstanceState.WithoutLayer)),
                 .. rollout.Pending.Select(static report => new Instance(report, InstanceState.Pending)),
                 .. rollout.Canaries.Select(static report => new Instance(report, InstanceState.Canary)),
                 .. rollout.NeedsRestart.Select(static report => new Instance(report, InstanceState.NeedsRestart)),
@@ -103,8 +102,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             ];
         }, cancellationToken);
         IEnumerable<Instance> worst = found.Items
-            .Where(i => i.State == InstanceState.WithoutLayer
-                || i.Report.Layers.Any(read => read == "" || layers.Any(l => Layers.Contains(l, read) || Layers.Contains(read, l))))
+            .Where(i => i.Report.Layers.Any(read => read == "" || layers.Any(l => Layers.Contains(l, read) || Layers.Contains(read, l))))
             .OrderBy(static i => i.State)
             .DistinctBy(static i => (i.Report.Service, i.Report.Instance));
         string? hidden = Access.ReportingServices switch

@@ -8,7 +8,6 @@ public enum InstanceState
 {
     Failing,
     Rejected,
-    WithoutLayer,
     Pending,
     Canary,
     NeedsRestart,
@@ -33,9 +32,6 @@ public sealed record HistoryItem(string Folder, EtcdSettingsHistoryEntry Entry)
 /// <param name="IsKnown">Whether etcd still has the revision that they run.</param>
 /// <param name="Instances">How many instances this applies to.</param>
 public sealed record RejectedSetting(EtcdEffectiveSetting? Stored, EtcdEffectiveSetting? InUse, bool IsKnown, int Instances);
-
-/// <summary>A change that this page has saved, and why not all instances checked it first, if they did not.</summary>
-internal sealed record SavedChange(EtcdSettingsResult Result, string? CheckGap);
 
 /// <summary>A list that needs its own permissions, and why it is incomplete if it is.</summary>
 public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem)

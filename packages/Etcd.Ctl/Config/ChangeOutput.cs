@@ -61,6 +61,8 @@ internal sealed class ChangeOutput(bool showsSecrets)
                 Print(output, rollout, review!.Plan.Ends(rollout) ? "and storing these settings would end it" : "not committed yet");
             foreach (EtcdSettingChange change in changes)
                 output.WriteLine(LineOf(change));
+            if (result.Unchecked is { } gap)
+                output.WriteLine($"Stored unchecked. {ProgressOutput.Plain(gap)}");
             output.WriteLine($"{changes.Count} {(changes.Count == 1 ? "setting" : "settings")} {verb} revision {revision}");
         },
         Json = json => json.Object(null, () =>
@@ -70,6 +72,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
             json.List("manual_edits", review?.Overwritten ?? [], WriteEntry);
             json.List("running_rollouts", review?.Running ?? [], WriteRollout);
             json.Texts("ended_rollouts", result.EndedRollouts);
+            json.Text("unchecked", result.Unchecked ?? "");
         }),
     };
 

@@ -50,7 +50,7 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
             if (this is not ConfigExportCommand)
                 server.Print(FailureOutput.Of(e));
             if (e is EtcdConfigurationException or EtcdSettingsConflictException)
-                throw new CommandFailedException(ExitCodes.Error, e.Message, e);
+                throw new CommandFailedException(ExitCodes.Error, e.Message + WaiverFlags.HintFor(e), e);
             throw;
         }
     }

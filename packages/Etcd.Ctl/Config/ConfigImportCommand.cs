@@ -11,7 +11,8 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     private readonly Flag<string> _format = SettingsFiles.NewFormatFlag();
     private readonly Flag<bool> _prune = Flag.Switch("prune", "delete the settings below <prefix> that are not in the file");
     private readonly Flag<long> _unchangedSince = Flag.Number("if-unchanged-since", "fail if a setting changed after this revision");
-    private readonly Flag<bool> _noManualEdits = Flag.Switch("if-no-manual-edits", "fail if the import would overwrite a manual edit");
+    private readonly Flag<bool> _noManualEdits = Flag.Switch("if-no-manual-edits", "with --dry-run or --check: also fail if the import would overwrite a manual edit");
+    private readonly Flag<bool> _overwrite = Flag.Switch("overwrite-manual-edits", "overwrite what someone has edited since the last import");
 
     public ConfigImportCommand()
         : base("import [options] <prefix> <file>", "Imports a JSON, YAML or .env file in one transaction")
@@ -20,16 +21,19 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         Add(_prune);
         Add(_unchangedSince);
         Add(_noManualEdits);
+        Add(_overwrite);
     }
 
     public override string Details => """
         Imports a JSON, YAML or .env file in one transaction, one key per setting. The file "-" is standard input.
-        A list or a feature flag in the file replaces the stored one whole. Other settings stay, unless you pass --prune.
+        A list or a feature flag in the file replaces the stored one whole, and that of any lower layer.
+        Other settings stay, unless you pass --prune.
 
         A concurrent change below the prefix fails the import. To cover a review too, pass the revision that --dry-run
         printed to --if-unchanged-since.
 
-        It names the manual edits that it overwrites. It ends a running rollout of the same settings, even if it changes nothing.
+        Nothing is stored if a running instance rejects the change, or if it would overwrite a manual edit.
+        It ends a running rollout of the same settings, even if it changes nothing.
 
         With --stages, all instances validate the change, and then more and more of them run it. It is committed only if they stay
         healthy. Otherwise, or if this command is killed, they go back. --check stops after the validation.
@@ -43,12 +47,15 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     {
         if (call.Has(_unchangedSince) && call.Get(_unchangedSince) <= 0)
             throw new CommandFailedException(ExitCodes.BadArguments, "--if-unchanged-since needs a positive revision");
+        if (call.Get(_overwrite) && call.Get(_noManualEdits))
+            throw new CommandFailedException(ExitCodes.BadArguments, "--overwrite-manual-edits and --if-no-manual-edits contradict each other");
 
         IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
-        return await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);
+        EtcdSettingsPlan plan = await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);
+        return call.Get(_overwrite) ? plan.Waive(EtcdSettingsWaivers.ManualEdits) : plan;
     }
 
-    protected override bool KeepsManualEdits(Invocation call) => call.Get(_noManualEdits);
+    protected override bool KeepsManualEdits(Invocation call, bool writes) => writes ? !call.Get(_overwrite) : call.Get(_noManualEdits);
 
     protected override string DefaultComment(Invocation call) =>
         $"Import {(call.Arguments[1] == "-" ? "from standard input" : Path.GetFileName(call.Arguments[1]))}";

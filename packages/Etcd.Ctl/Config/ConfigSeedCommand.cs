@@ -12,6 +12,7 @@ internal sealed class ConfigSeedCommand : ConfigCommand
     private readonly Flag<string> _author = NewAuthorFlag();
     private readonly Flag<string> _comment = Flag.Text("comment", "comment for the history", letter: 'm');
     private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
+    private readonly WaiverFlags _waivers = new();
 
     public ConfigSeedCommand()
         : base("seed [options] <prefix> <file>", "Makes the settings follow a file, but keeps manual edits", arguments: 2)
@@ -20,6 +21,8 @@ internal sealed class ConfigSeedCommand : ConfigCommand
         Add(_author);
         Add(_comment);
         Add(_showSecrets);
+        Add(_waivers.SkipCheck);
+        Add(_waivers.AllowPlaintext);
     }
 
     public override string Details => """
@@ -30,7 +33,7 @@ internal sealed class ConfigSeedCommand : ConfigCommand
         from the file. Such a setting follows the file again once both have the same value.
 
         A prefix has one seed, so always pass the whole file. Seeding the same file again writes nothing.
-        A sealed value whose key a running instance lacks is refused.
+        Nothing is stored if a running instance rejects the change.
 
           etcdctl config seed config/Orders/ orders.yaml
         """;
@@ -40,8 +43,7 @@ internal sealed class ConfigSeedCommand : ConfigCommand
         IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
         string comment = call.Has(_comment) ? call.Get(_comment)
             : $"Seed from {(call.Arguments[1] == "-" ? "standard input" : Path.GetFileName(call.Arguments[1]))}";
-        ChangeOutput.Warn(call, await store.ReviewSealedSeedAsync(settings, cancellation));
-        EtcdSettingsResult result = await store.SeedAsync(settings, AuthorOf(call.Get(_author), server), comment, cancellation);
+        EtcdSettingsResult result = await store.SeedWithAsync(settings, _waivers.Read(call), AuthorOf(call.Get(_author), server), comment, cancellation);
         ChangeOutput.Warn(call, result.Warnings);
         server.Print(new ChangeOutput(call.Get(_showSecrets)).Of(result));
     }

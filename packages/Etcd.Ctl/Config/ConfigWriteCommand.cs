@@ -16,10 +16,11 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     private readonly Flag<bool> _dryRun = Flag.Switch("dry-run", "show the changes without writing them");
     private readonly Flag<string> _author = NewAuthorFlag();
     private readonly Flag<string> _comment = Flag.Text("comment", "comment for the history", letter: 'm');
-    private readonly Flag<bool> _wait = Flag.Switch("wait", "fail unless all reporting instances accept the change, and show what is in effect");
+    private readonly Flag<bool> _wait = Flag.Switch("wait", "fail unless all reporting instances accept the change, and show what they have read");
     private readonly Flag<TimeSpan> _waitTimeout = Flag.Duration("wait-timeout", "timeout for --wait", TimeSpan.FromSeconds(30));
     private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
     private readonly RolloutFlags _rollout = new();
+    private readonly WaiverFlags _waivers = new();
 
     protected ConfigWriteCommand(string usage, string summary)
         : base(usage, summary, arguments: 2)
@@ -30,6 +31,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         Add(_wait);
         Add(_waitTimeout);
         Add(_showSecrets);
+        Add(_waivers.SkipCheck);
+        Add(_waivers.AllowPlaintext);
         Add(_rollout.Check);
         Add(_rollout.Stages);
         Add(_rollout.Bake);
@@ -42,7 +45,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
 
     protected abstract string DefaultComment(Invocation call);
 
-    protected virtual bool KeepsManualEdits(Invocation call) => false;
+    /// <summary>Whether a manual edit that the change would overwrite fails the command.</summary>
+    protected virtual bool KeepsManualEdits(Invocation call, bool writes) => false;
 
     protected sealed override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
@@ -53,14 +57,17 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         bool isCheck = call.Get(_rollout.Check);
         if (isCheck && (call.Get(_dryRun) || call.Get(_wait)))
             throw new CommandFailedException(ExitCodes.BadArguments, "--check changes no setting, and waits for the instances itself: omit --dry-run and --wait");
+        if (isCheck && call.Get(_waivers.SkipCheck))
+            throw new CommandFailedException(ExitCodes.BadArguments, "--check and --skip-check contradict each other");
 
         var output = new ChangeOutput(call.Get(_showSecrets));
-        EtcdSettingsPlan plan = await PlanAsync(call, store, cancellation);
-        PlanReview review = await PlanReview.ReadAsync(call, store, plan, KeepsManualEdits(call), listsRollouts: isCheck || call.Get(_dryRun), cancellation);
-        if (KeepsManualEdits(call) && review.Overwritten.Count > 0)
+        EtcdSettingsPlan plan = (await PlanAsync(call, store, cancellation)).Waive(_waivers.Read(call));
+        bool writes = !isCheck && !call.Get(_dryRun), keepsEdits = KeepsManualEdits(call, writes);
+        PlanReview review = await PlanReview.ReadAsync(call, store, plan, keepsEdits, listsRollouts: !writes, cancellation);
+        if (keepsEdits && review.Overwritten.Count > 0)
         {
             server.Print(output.Of(review));
-            throw new EtcdConfigurationException("Nothing was written: the file overwrites manual edits. Copy them into the file, or omit --if-no-manual-edits.")
+            throw new EtcdConfigurationException("Nothing was written: the file overwrites a manual edit. Copy the edit into the file.")
             {
                 Failure = EtcdSettingsFailure.ManualEdits,
             };
@@ -89,7 +96,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             server.Print(output.Of(review, result));
             // Only for people: some pipelines fail on any output to stderr.
             if (result.Changes.Count > 0 && !call.Get(_wait) && call.Terminal.IsOfProcess && !Console.IsErrorRedirected)
-                call.Terminal.Error.WriteLine($"Stored. To see what is in effect: {SuggestedCommandLine.Of(call)} config status {ShellQuoting.Of(store.Prefix)}");
+                call.Terminal.Error.WriteLine($"Stored. To see what the instances have read: {SuggestedCommandLine.Of(call)} config status {ShellQuoting.Of(store.Prefix)}");
         }
         else
         {

@@ -4,7 +4,7 @@ using Etcd.Configuration;
 
 namespace Etcd.Ctl.Config;
 
-/// <summary>Prints what a key does in the instances.</summary>
+/// <summary>Prints what the instances have observed about a key.</summary>
 internal static class EffectOutput
 {
     private const int NamedMax = 3;
@@ -22,6 +22,12 @@ internal static class EffectOutput
         json.Text("effect", JsonNamingPolicy.SnakeCaseLower.ConvertName($"{effect.Effect}"));
         json.Text("detail", effect.Detail ?? "");
         json.Text("setting", effect.Setting ?? "");
+        json.List("facts", effect.Facts, static (item, fact) =>
+        {
+            item.Text("fact", JsonNamingPolicy.SnakeCaseLower.ConvertName($"{fact.Kind}"));
+            item.Text("detail", fact.Detail ?? "");
+            item.Text("setting", fact.Setting ?? "");
+        });
         json.List("instances", effect.Instances, static (item, report) =>
         {
             item.Text("service", report.Service);

@@ -27,7 +27,6 @@ internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSetti
         }
 
         ChangeOutput.Warn(call, edits.SelectMany(static edit => edit.Changes, WarningOf));
-        ChangeOutput.Warn(call, await MissedLayers.DescribeAsync(store, plan.Changes, cancellation));
         return new(plan, edits, listsRollouts ? await store.GetRunningRolloutsAsync(cancellation) : []);
     }
 

@@ -10,8 +10,7 @@ internal static class RolloutOutput
     private static readonly ChangeOutput Masked = new(showsSecrets: false);
 
     public static CommandOutput OfWait(EtcdRollout rollout) => Of(rollout, [], [], listsApplied: false, FaultOf(rollout)
-        ?? (rollout.IsComplete ? null : rollout.Total == 0 ? EtcdSettingsFailure.NoInstances
-            : rollout.WithoutLayer.Count > 0 ? EtcdSettingsFailure.Other : EtcdSettingsFailure.Timeout));
+        ?? (rollout.IsComplete ? null : rollout.Total == 0 ? EtcdSettingsFailure.NoInstances : EtcdSettingsFailure.Timeout));
 
     public static CommandOutput OfStatus(EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys) =>
         Of(rollout, running, keys, listsApplied: true, FaultOf(rollout, keys));
@@ -32,7 +31,7 @@ internal static class RolloutOutput
                 foreach (EtcdInstanceReport report in listsApplied ? rollout.Applied : [])
                     output.WriteLine(LineOf(report));
                 foreach (EtcdInstanceReport report in listsApplied ? rollout.NeedsRestart : [])
-                    output.WriteLine($"{LineOf(report)}, waiting for a restart");
+                    output.WriteLine($"{LineOf(report)}, but still has an old value");
                 foreach (EtcdInstanceReport report in rollout.Canaries)
                     output.WriteLine($"{LineOf(report)} with a rollout's candidate");
                 foreach (EtcdInstanceReport report in rollout.Pending)
@@ -41,8 +40,6 @@ internal static class RolloutOutput
                     output.WriteLine(LineOf(report) + RejectionOf(report));
                 foreach (EtcdInstanceReport report in rollout.Failing)
                     output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
-                foreach (EtcdInstanceReport report in rollout.WithoutLayer)
-                    output.WriteLine($"{LineOf(report)} without its SERVICE@ENVIRONMENT layer; grant the layer");
                 foreach (EtcdInstanceReport report in rollout.Stopped)
                     output.WriteLine($"{NameOf(report)}: stopped");
                 foreach (EtcdInstanceReport report in rollout.Vanished)
@@ -53,7 +50,7 @@ internal static class RolloutOutput
                     output.WriteLine(EffectOutput.LineOf(effect));
                 foreach (EtcdSealingKeyUse key in keys)
                     output.WriteLine(SealingKeyOutput.LineOf(key, rollout.Total));
-                string waiting = rollout.NeedsRestart.Count == 0 ? "" : $", {rollout.NeedsRestart.Count} waiting for a restart";
+                string waiting = rollout.NeedsRestart.Count == 0 ? "" : $", {rollout.NeedsRestart.Count} with an old value";
                 string trying = rollout.Canaries.Count == 0 ? "" : $", {rollout.Canaries.Count} running a candidate";
                 output.WriteLine($"{rollout.Applied.Count} of {rollout.Total} instances applied{waiting}{trying}");
             },
@@ -65,7 +62,6 @@ internal static class RolloutOutput
                 json.List("failing", rollout.Failing, WriteReport);
                 json.List("needs_restart", rollout.NeedsRestart, WriteReport);
                 json.List("canaries", rollout.Canaries, WriteReport);
-                json.List("without_layer", rollout.WithoutLayer, WriteReport);
                 json.List("stopped", rollout.Stopped, WriteReport);
                 json.List("vanished", rollout.Vanished, WriteReport);
                 json.List("other_readers", rollout.OtherReaders, WriteReport);
@@ -81,9 +77,8 @@ internal static class RolloutOutput
         { Failing: [var first, ..] } => $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
         { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
-        { WithoutLayer.Count: > 0 } => $"{rollout.WithoutLayer.Count} of {rollout.Total} instances {MissedLayers.Problem}",
         { Total: 0 } => "no instance reports these settings; check the prefix, "
-            + "and set ReportStatus in the application's AddEtcdConfiguration, or ReportAs in its AddEtcd",
+            + "and set ReportStatus in the application's AddEtcdConfiguration",
         _ => $"timed out waiting for {rollout.Pending.Count} of {rollout.Total} instances",
     };
 

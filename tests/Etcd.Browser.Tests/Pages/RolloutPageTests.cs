@@ -173,12 +173,11 @@ public sealed class RolloutPageTests(KeyBrowserFixture store) : IClassFixture<Ke
         foreach (string name in names)
         {
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-            builder.Configuration.AddEtcd(source =>
+            builder.AddEtcdSource(source =>
             {
                 (source.ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (shown.Etcd.ConnectionString, true, "shop", name);
                 source.AddPrefix(layer);
             });
-            builder.Services.AddEtcdConfiguration();
             _hosts.Add(builder.Build());
             await _hosts[^1].StartAsync(Cancel);
         }

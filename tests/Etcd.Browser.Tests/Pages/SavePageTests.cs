@@ -122,8 +122,9 @@ public sealed class SavePageTests(KeyBrowserFixture store) : IClassFixture<KeyBr
 
         await settings.ApplyAsync(await settings.PlanEditAsync(edits, Cancel), "ann", null, Cancel);
 
-        await Expect(effects).ToContainTextAsync(["waiting for a restart", "overridden by", "in effect on 1 instance of shop", "did you mean Shop:Limit?"]);
-        await Expect(page.Locator("td .effect")).ToContainTextAsync(["waiting for a restart", "overridden by", "not read"]);
+        await Expect(effects).ToContainTextAsync(
+            ["IOptions<Pool> still has the old value", "overridden by", "IOptionsMonitor<Shop> was built since the change", "did you mean Shop:Limit?"]);
+        await Expect(page.Locator("td .effect")).ToContainTextAsync(["still has the old value", "overridden by", "not read"]);
         await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Instances" })).ToContainTextAsync("Needs a restart");
         await DisposeAsync();
         await Expect(effects).ToContainTextAsync(["unknown", "unknown", "unknown", "unknown"]);
@@ -155,13 +156,12 @@ public sealed class SavePageTests(KeyBrowserFixture store) : IClassFixture<KeyBr
         await PutAsync("Shop/Limit", "10");
         await PutAsync("FeatureManagement/Beta", "true");
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddEtcd(source =>
+        builder.AddEtcdSource(source =>
         {
             (source.ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (store.Etcd.ConnectionString, true, "shop", "a");
             source.AddPrefix(_layer);
         });
         builder.Configuration.AddCommandLine(["--Region=eu"]);
-        builder.Services.AddEtcdConfiguration().ValidateEtcdConfiguration();
         builder.Services.AddOptions<Shop>().BindConfiguration("Shop");
         builder.Services.AddOptions<Pool>().BindConfiguration("Pool");
         _host = builder.Build();

@@ -1,8 +1,6 @@
 using Etcd.Client;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
-using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Playwright;
 using static Etcd.Browser.Tests.Pages.KeyBrowserFixture;
@@ -199,12 +197,11 @@ public sealed class SingleSignOnTests : IAsyncLifetime
     private async Task<IHost> StartInstanceAsync()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Configuration.AddEtcd(source =>
+        builder.AddEtcdSource(source =>
         {
             (source.ConnectionString, source.ReloadOnChange, source.ReportAs) = (AsRoot, true, "shop");
             source.AddPrefix("config/");
         });
-        builder.Services.AddEtcdConfiguration();
         IHost host = builder.Build();
         await host.StartAsync(Cancel);
         return host;

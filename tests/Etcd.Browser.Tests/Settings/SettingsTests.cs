@@ -44,18 +44,6 @@ public sealed class SettingsTests : IAsyncLifetime
         Assert.Equal([new(key, before, after)], (await draft.PlanAsync(_client, Cancel)).Changes);
     }
 
-    [Theory]
-    [InlineData("c/")]
-    [InlineData("c/Shop@Test/")]
-    public async Task An_instance_that_misses_its_environment_layer_is_not_called_applied(string layer)
-    {
-        const string Report = """{"service":"Shop","instance":"a","revision":99,"layers":["c/common/","c/Test/","c/Shop/"]}""";
-        await _client.Kv.PutAsync("config-status/Shop/a/1", Report, null, Cancel);
-        await _client.Kv.PutAsync("c/Shop@Test/Limit", "1", null, Cancel);
-
-        Assert.Equal(InstanceState.WithoutLayer, Assert.Single((await ReadAsync(layer)).Instances.Items).State);
-    }
-
     [Fact]
     public async Task A_change_of_several_layers_is_one_item_that_reverts_whole()
     {

@@ -8,7 +8,6 @@ using Etcd.Client.Hosting;
 using Etcd.Configuration;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Playwright;
@@ -127,13 +126,13 @@ internal sealed class SharedCluster : IAsyncDisposable
     private async Task StartServiceAsync(string service)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = service });
-        builder.Configuration.AddEtcd(source =>
+        builder.AddEtcdSource(source =>
         {
             (source.ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (AsRoot, true, service, $"{service}-0");
             foreach (string layer in (string[])["common", "Production", service, $"{service}@Production"])
                 source.AddPrefix($"config/{layer}/");
         });
-        builder.Services.AddEtcdConfiguration().AddSingleton<IEtcdClient>(Root).AddSingleton(this);
+        builder.Services.AddSingleton<IEtcdClient>(Root).AddSingleton(this);
         builder.Services.AddEtcdSchedule<Job>("[service]/report", "0 3 29 2 *", null, options => options.Instance = $"{service}-0");
         builder.Services.AddEtcdLeaderElection($"elections/{service}/cleanup");
         _hosts.Add(builder.Build());

@@ -2,7 +2,6 @@ using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.TestKit;
 using Etcd.TestKit.Processes;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -85,7 +84,11 @@ public sealed class DataFindingTests
         bucket.Fault = static http => FakeS3.RefuseAsync(http, 403, "AccessDenied");
         await using var cluster = new DiagnosedCluster(3);
         foreach (DiagnosedMember member in cluster.Members)
+        {
+            // An archive that cannot be read may have data, so the members would wait.
+            member.Flags = [.. member.Flags, "--start-empty"];
             await Archiving(member, bucket).LaunchAsync();
+        }
 
         Report report = await cluster.UntilAsync("archive-failing");
         cluster.Ask(0);
@@ -141,7 +144,7 @@ public sealed class DataFindingTests
         await cluster.RunAsync("config", "import", "config/shop/", cluster.Folder.Write("good.json", """{ "Shop": { "Limit": 5 } }"""));
         using IHost careful = await StartAsync("careful", validates: true), careless = await StartAsync("careless", validates: false);
 
-        await cluster.RunAsync("config", "import", "config/shop/", cluster.Folder.Write("bad.json", """{ "Shop": { "Limit": 500 } }"""));
+        await cluster.RunAsync("config", "import", "config/shop/", "--skip-check", cluster.Folder.Write("bad.json", """{ "Shop": { "Limit": 500 } }"""));
         Report report = await cluster.UntilAsync("settings-failing", "settings-rejected");
         Assert.Contains("of careless", report.Summary("settings-failing"), StringComparison.Ordinal);
         Assert.Contains("s3cret", report.Quote("settings-rejected"), StringComparison.Ordinal);
@@ -158,16 +161,16 @@ public sealed class DataFindingTests
         async Task<IHost> StartAsync(string service, bool validates)
         {
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-            builder.Configuration.AddEtcd(source =>
+            builder.AddEtcdSource(source =>
             {
                 (source.ConnectionString, source.Selections) = (cluster[0].Url, [EtcdKeySelection.Prefix("config/shop/")]);
                 (source.ReportAs, source.ReloadOnChange) = (service, true);
             });
-            _ = validates ? builder.Services.ValidateEtcdConfiguration() : builder.Services.AddEtcdConfiguration();
-            builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(static shop => shop.Limit < 100, "s3cret is too large");
+            builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(shop => !validates || shop.Limit < 100, "s3cret is too large");
             IHost host = builder.Build();
             await host.StartAsync(Cancel);
             Assert.Equal(5, host.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().CurrentValue.Limit);
+            host.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>().OnChange(static shop => _ = shop.Limit < 100 ? 0 : throw new OptionsValidationException("", typeof(ShopOptions), ["too large"]));
             return host;
         }
     }

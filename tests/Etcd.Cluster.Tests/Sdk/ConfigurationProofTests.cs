@@ -25,7 +25,7 @@ public sealed class ConfigurationProofTests : ConfigurationSuite
 {
     private const int ChangesPerFault = 20;
 
-    // A provider applies every revision, and only while it is connected. Without a bound, its backlog would grow with the machine's speed.
+    // A provider receives changes only while it is connected. Without a bound, its backlog would grow with the machine's speed.
     private const int MaxBacklog = 10_000;
 
     private static readonly string[] Keys = [.. from half in (string[])["a", "b"] from i in Enumerable.Range(0, 5) select $"{half}/{i}"];

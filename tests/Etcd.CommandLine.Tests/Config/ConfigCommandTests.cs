@@ -69,7 +69,7 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     [Fact]
     public async Task A_diff_shows_whether_the_host_or_the_password_changes()
     {
-        await RunAsync(0, "put app/ConnectionStrings/Db Host=a;Password=hunter");
+        await RunAsync(0, Import, "ConnectionStrings__Db=Host=a;Password=hunter");
 
         Assert.Contains("\"Host=a;Password=(secret)\" -> \"Host=b;Password=(secret)\"", await RunAsync(0, Import, "ConnectionStrings__Db=Host=b;Password=hunter"));
         Assert.Contains(
@@ -124,7 +124,7 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     {
         await RunAsync(0, "config import app - --format yaml", "Origins: [a, old]");
 
-        const string Deletion = "app/Origins/1: \"old\" -> (none)\n1 setting ";
+        const string Deletion = "app/Origins/1: \"old\" -> (none)\n";
         Assert.StartsWith(Deletion, await RunAsync(7, "config diff app - --format yaml --ignore-extra", "Origins: [a]"));
         Assert.StartsWith(Deletion, await RunAsync(0, "config import app - --format yaml", "Origins: [a]"));
     }
@@ -145,7 +145,9 @@ public sealed class ConfigCommandTests : IAsyncLifetime
         Assert.Contains("Use --force", await RunAsync(1, "config revert app 2"));
         await RunAsync(0, "config revert app 2 --force --dry-run");
 
-        Assert.Equal("app/Limit: \"500\" -> \"1\"\n1 setting changed at revision 5\n", await RunAsync(0, "config revert app 3 -m Typo --author bob"));
+        Assert.Equal(
+            "app/Limit: \"500\" -> \"1\"\nStored unchecked. No running instance reports that it reads these settings.\n1 setting changed at revision 5\n",
+            await RunAsync(0, "config revert app 3 -m Typo --author bob"));
         Assert.Matches(@"(?s)^revision 5  \S+Z  bob  Typo\n.*ann  Import a.json\n.*\(secret\)", await RunAsync(0, "config history app"));
         Assert.Contains("""{"revision":3,"outside":true,"changes":[{""", await RunAsync(0, "config history app -w json"));
     }
@@ -158,8 +160,8 @@ public sealed class ConfigCommandTests : IAsyncLifetime
         await RunAsync(0, Report + "}");
         Assert.EndsWith("1 of 1 instances applied\n", await RunAsync(0, $"{Import} --wait", "Limit=1"));
         Assert.Equal(
-            "Shop a: runs revision 2\napp/Db/Password: unknown (the instance does not report effects) on Shop a\n"
-            + "app/Limit: unknown (the instance does not report effects) on Shop a\n1 of 1 instances applied\n",
+            "Shop a: runs revision 2\napp/Db/Password: unknown (the instance reports no facts) on Shop a\n"
+            + "app/Limit: unknown (the instance reports no facts) on Shop a\n1 of 1 instances applied\n",
             await RunAsync(0, "config status app"));
         Assert.Matches("(?s)pending.*timed out.*config revert app/ 4\n", await RunAsync(1, $"{Import} --wait --wait-timeout 1ms", "Limit=500"));
 
@@ -170,30 +172,15 @@ public sealed class ConfigCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Category", "CI")]
-    public async Task Wait_fails_for_an_instance_that_lacks_its_environment_layer()
+    public async Task An_instance_with_only_an_old_value_is_not_called_applied()
     {
-        const string Rest = """ "service":"Shop","revision":99,"layers":["c/common/","c/Test/","c/Shop/" """;
-        await RunAsync(0, $$"""put config-status/Shop/new/1 {"instance":"new",{{Rest.Trim()}},"c/Shop@Test/"]}""");
-        await RunAsync(0, $$"""put config-status/Shop/old/1 {"instance":"old",{{Rest.Trim()}}]}""");
-        Assert.DoesNotContain("Warning", await RunAsync(0, "config import c/Shop@Production - --format env", "Limit=1"));
-
-        Assert.Contains("1 of 2 instances do not read", await RunAsync(1, "config import c/Shop@Test - --format env --wait", "Limit=1"));
-        Assert.Matches("without_layer.*\"old\".*\"failure\":\"other\"", await RunAsync(1, "config import c/Shop@Test - --format env --wait -w json", "Limit=1"));
-        Assert.Contains("grant it: Shop old\n", await RunAsync(0, "config import c/Shop@Test - --format env --dry-run", "Limit=2"));
-        Assert.Matches("(?s)Shop old: runs revision 99 without.*1 of 2 instances applied", await RunAsync(0, "config status c"));
-    }
-
-    [Fact]
-    public async Task A_value_that_waits_for_a_restart_is_not_called_applied()
-    {
-        await RunAsync(0, """put config-status/Shop/a/1 {"service":"Shop","instance":"a","layers":["app/"],"revision":4,"effects":{"keys":"""
-            + """{"app/Limit":{"effect":"NeedsRestart","detail":"IOptions<Shop>"}}}}""");
+        await RunAsync(0, """put config-status/Shop/a/1 {"service":"Shop","instance":"a","layers":["app/"],"revision":4,"facts":{"keys":"""
+            + """{"app/Limit":[{"kind":"OldValue","detail":"IOptions<Shop>"}]}}}""");
 
         Assert.EndsWith(
-            "app/Color: in effect on Shop a\napp/Limit: waiting for a restart (IOptions<Shop>) on Shop a\n0 of 1 instances applied, 1 waiting for a restart\n",
+            "app/Color: in effect on Shop a\napp/Limit: IOptions<Shop> still has the old value on Shop a\n0 of 1 instances applied, 1 with an old value\n",
             await RunAsync(0, $"{Import} --wait", "Limit=2\nColor=red"));
-        Assert.Matches("""^{"applied":\[\].*"needs_restart":\[{.*"key":"app/Limit","effect":"needs_restart",""", await RunAsync(0, "config status app -w json"));
+        Assert.Matches("""^{"applied":\[\].*"needs_restart":\[{.*"key":"app/Limit","effect":"needs_restart",.*"facts":\[{"fact":"old_value",""", await RunAsync(0, "config status app -w json"));
     }
 
     [Fact]

@@ -1,7 +1,9 @@
 using System.Buffers.Text;
+using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Etcd.CommandLine.Output;
+using Etcd.Configuration;
 using Etcd.Ctl;
 using Etcd.TestKit.Processes;
 using Microsoft.Extensions.Configuration;
@@ -53,9 +55,9 @@ public sealed class RolloutCommandTests : IAsyncLifetime
     [Trait("Category", "CI")]
     public async Task A_change_is_checked_aborted_and_then_promoted()
     {
-        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
-            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (_member.Endpoint, true, "Shop", "a")).Build();
-        await using Etcd.Configuration.EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
+        await using var host = new RegisteredSource(source =>
+            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (_member.Endpoint, true, "Shop", "a"));
+        IConfigurationRoot root = host.Root;
         await UntilAsync(async () => (await RunAsync(0, "config status app")).Contains("Shop a", StringComparison.Ordinal));
 
         Assert.Contains("1 instance accepted the candidate.", await RunAsync(0, $"{Import} --check --stages 1"));
@@ -80,14 +82,39 @@ public sealed class RolloutCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_import_that_an_instance_rejects_is_stored_only_on_request()
+    {
+        await using var host = new RegisteredSource(source =>
+            (source.AddPrefix("app/", EtcdValueFormat.Json).ConnectionString, source.ReloadOnChange, source.ReportAs) = (_member.Endpoint, true, "Shop"));
+        await UntilAsync(async () => (await RunAsync(0, "config status app")).Contains("Shop", StringComparison.Ordinal));
+
+        Assert.Matches("(?s)Nothing was written.*not valid JSON.*pass --skip-check", await RunAsync(1, Import, "Limit=2O"));
+        Assert.Equal("", await RunAsync(0, "get app/Limit"));
+        Assert.DoesNotContain("unchecked", await RunAsync(0, Import, "Limit=20"));
+        Assert.Contains("Stored unchecked. The check was skipped.", await RunAsync(0, $"{Import} --skip-check", "Limit=2O"));
+    }
+
+    [Fact]
+    public async Task Plaintext_replaces_a_sealed_value_only_on_request()
+    {
+        using var folder = new TempFolder();
+        using var key = RSA.Create(2048);
+        string value = await RunAsync(0, $"config seal Db --public-key {folder.Write("app.pem", key.ExportSubjectPublicKeyInfoPem())}", "secret");
+        await RunAsync(0, Import, $"Db={value.Split('\n')[0]}");
+
+        Assert.Equal("plaintext", await FailureAsync(Import, "Db=clear"));
+        await RunAsync(0, $"{Import} --allow-plaintext", "Db=clear");
+    }
+
+    [Fact]
     public async Task A_running_rollout_is_shown_and_the_previous_file_ends_it()
     {
         await RunAsync(0, Import, "Limit=1");
         Assert.Equal("no_instances", await FailureAsync($"{Import} --check"));
         Assert.Equal("no_instances", await FailureAsync($"{Import} --wait", "Limit=1"));
-        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
-            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs) = (_member.Endpoint, true, "Shop")).Build();
-        await using Etcd.Configuration.EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
+        await using var host = new RegisteredSource(source =>
+            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs) = (_member.Endpoint, true, "Shop"));
+        IConfigurationRoot root = host.Root;
         await UntilAsync(async () => (await RunAsync(0, "config status app")).Contains("Shop", StringComparison.Ordinal));
         Task<string?> rollout = FailureAsync($"{Import} --stages 1 --bake 1h", "Limit=2\nPassword=hush");
         await UntilAsync(() => Task.FromResult(root["Limit"] == "2"));
@@ -104,14 +131,16 @@ public sealed class RolloutCommandTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task An_import_names_a_manual_edit_and_can_refuse_to_overwrite_it()
+    public async Task An_import_overwrites_a_manual_edit_only_on_request()
     {
         await RunAsync(0, $"{Import} --if-no-manual-edits");
         await RunAsync(0, "put app/Limit 0");
 
         foreach (string mode in (string[])["", " --dry-run", " --check", " --stages 1"])
             Assert.Equal("manual_edits", await FailureAsync($"{Import} --if-no-manual-edits{mode}"));
-        Assert.Contains("Warning: the file overwrites a manual edit of app/Limit at revision 3", await RunAsync(0, Import));
+        Assert.Equal("manual_edits", await FailureAsync($"{Import} --stages 1"));
+        Assert.Contains("pass --overwrite-manual-edits", await RunAsync(1, Import));
+        Assert.Contains("Warning: the file overwrites a manual edit of app/Limit at revision 3", await RunAsync(0, $"{Import} --overwrite-manual-edits"));
         await RunAsync(0, $"{Import} --if-no-manual-edits", "Limit=3");
     }
 
@@ -123,7 +152,8 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         using MemoryStream file = new("Limit=2"u8.ToArray()), screen = new();
         var terminal = new Terminal(new(file), new ByteOutput(screen), new ByteOutput(screen), new Dictionary<string, string>());
 
-        await new EtcdctlCommand().RunAsync(["--endpoints", _member.Endpoint, .. Import.Split(' ')], terminal, TestContext.Current.CancellationToken);
+        await new EtcdctlCommand().RunAsync(
+            ["--endpoints", _member.Endpoint, .. Import.Split(' '), "--overwrite-manual-edits"], terminal, TestContext.Current.CancellationToken);
 
         Assert.Matches("(?s)^Warning: the file overwrites a manual edit.*1 setting changed", Encoding.UTF8.GetString(screen.ToArray()));
     }

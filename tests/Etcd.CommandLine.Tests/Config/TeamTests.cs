@@ -85,7 +85,7 @@ public sealed class TeamTests : IAsyncLifetime
 
         long revision = (await _root.Kv.GetAsync(layer + "Limit", null, Cancel))!.ModRevision;
         await RunAsync("owner", $"config revert {layer} {revision} --wait");
-        await RunAsync("owner", $"{import} --prune --wait", $"Secret={Seal("Secret")}");
+        await RunAsync("owner", $"{import} --prune --wait --overwrite-manual-edits", $"Secret={Seal("Secret")}");
         using var otherKey = RSA.Create(3072);
         string foreign = EtcdSealingKey.Parse(otherKey.ExportSubjectPublicKeyInfoPem()).Seal("Other", "hush");
         Assert.Contains("Nothing was written", await RunAsync("owner", $"config seed {layer} - --format env", $"Other={foreign}", exitCode: 1));
@@ -213,15 +213,15 @@ public sealed class TeamTests : IAsyncLifetime
 
     private async Task<IConfigurationRoot> StartAsync(string service, Action<EtcdConfigurationSource> select)
     {
-        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
+        var host = new RegisteredSource(source =>
         {
             select(source);
             source.ConnectionString = $"Endpoints={_member.Url};Username={service};Password=pw";
             (source.ReloadOnChange, source.ReportAs, source.InstanceName) = (true, service, "a");
-        }).Build();
-        _owned.Push(root.GetEtcdProviders().Single());
+        });
+        _owned.Push(host);
         await UntilAsync(async () => await _root.Kv.CountAsync(EtcdRange.Prefix($"config-status/{service}/"), null, Cancel) > 0);
-        return root;
+        return host.Root;
     }
 
     private async Task<int> CountDenialsAsync()

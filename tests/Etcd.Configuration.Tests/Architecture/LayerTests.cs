@@ -29,12 +29,13 @@ public sealed partial class LayerTests
         ("Reading", Shared),
         ("Reloading", [.. Shared, "Reading"]),
         ("Sealing", Core),
-        ("Validation", Core),
-        ("LastKnownGood", [.. Core, "Sealing", "Validation"]),
-        ("Reporting", [.. Core, "Validation"]),
+        ("Tracking", Shared),
+        ("Validation", [.. Core, "Tracking"]),
+        ("LastKnownGood", [.. Core, "Sealing"]),
+        ("Reporting", [.. Core, "Tracking"]),
         ("Rollouts", [.. Core, "Validation", "Reporting"]),
-        ("Composition", [.. Core, "Sealing", "Validation", "LastKnownGood", "Reporting", "Rollouts"]),
-        (Root, [.. Core, "Validation", "Rollouts", "Composition"]),
+        ("Composition", [.. Core, "Sealing", "Tracking", "Validation", "LastKnownGood", "Reporting", "Rollouts"]),
+        (Root, [.. Core, "Tracking", "Validation", "Rollouts", "Composition"]),
     ];
 
     /// <summary>Features take their options from the source, and two public members mask or label secrets.</summary>

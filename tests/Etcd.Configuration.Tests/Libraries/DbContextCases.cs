@@ -30,14 +30,11 @@ internal static class DbContextCases
             Changes =
             [
                 Good("ConnectionStrings:Shop=green"),
-                Refused("ConnectionStrings:Shop=missing").PassesCheck(BlindSpot.RefusedWhenUsed),
+                Refused("ConnectionStrings:Shop=missing").PassesCheck(BlindSpot.RefusedWhenUsed).Copied(),
                 Misspelt("ConnectionStrings:Shpo=green"),
             ],
         },
-        WithOptions("IOptions", static s => s.GetRequiredService<IOptions<DatabaseOptions>>().Value) with
-        {
-            Variant = new(UsesAutofac: true, Validates: false),
-        },
+        WithOptions("IOptions", static s => s.GetRequiredService<IOptions<DatabaseOptions>>().Value),
     ];
 
     private static LibraryCase WithOptions(string name, Func<IServiceProvider, DatabaseOptions> read) => new($"Pooled DbContext: {name} beside a monitor")

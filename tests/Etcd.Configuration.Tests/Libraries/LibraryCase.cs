@@ -16,9 +16,6 @@ internal sealed record LibraryCase(string Name)
     public required Func<Visit, Task> Observe { get; init; }
 
     public required Change[] Changes { get; init; }
-
-    /// <summary>Its host in the default suite. Without one, its changes rotate through the variants.</summary>
-    public HostVariant? Variant { get; init; }
 }
 
 internal enum ChangeKind
@@ -36,11 +33,14 @@ internal enum ChangeKind
 /// <summary>Settings that are stored together, each as <c>Name=value</c>. A name alone is a deletion.</summary>
 internal sealed record Change(ChangeKind Kind, string[] Settings)
 {
-    /// <summary>All its readers use monitors, snapshots or feature flags, so it must be in effect, and its rollout must commit.</summary>
+    /// <summary>All its readers use monitors, snapshots or feature flags, so it must be reloaded, and its rollout must commit.</summary>
     public bool IsLive { get; private init; }
 
     /// <summary>Why a check passes although a fresh instance refuses the change. The oracle asserts both.</summary>
     public BlindSpot? BlindSpot { get; private init; }
+
+    /// <summary>Some code keeps a copy of the value while other code reads it again. No provider can see that.</summary>
+    public bool IsCopied { get; private init; }
 
     public static Change Good(params string[] settings) => new(ChangeKind.Good, settings);
 
@@ -51,6 +51,8 @@ internal sealed record Change(ChangeKind Kind, string[] Settings)
     public static Change Misspelt(params string[] settings) => new(ChangeKind.Misspelt, settings);
 
     public Change PassesCheck(BlindSpot because) => this with { BlindSpot = because };
+
+    public Change Copied() => this with { IsCopied = true };
 
     public override string ToString() => $"{Kind} {string.Join(' ', Settings)}";
 }
@@ -64,9 +66,9 @@ internal enum BlindSpot
 }
 
 /// <summary>How an application is hosted. Every case runs with each.</summary>
-internal sealed record HostVariant(bool UsesAutofac, bool Validates)
+internal sealed record HostVariant(bool UsesAutofac)
 {
-    public static HostVariant[] All { get; } = [new(false, false), new(true, true), new(false, true), new(true, false)];
+    public static HostVariant[] All { get; } = [new(false), new(true)];
 
-    public override string ToString() => $"{(UsesAutofac ? "Autofac" : "default container")}, {(Validates ? "with" : "without")} validation";
+    public override string ToString() => UsesAutofac ? "Autofac" : "default container";
 }

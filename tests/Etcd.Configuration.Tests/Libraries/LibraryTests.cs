@@ -8,7 +8,7 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Tests.Libraries;
 
 /// <summary>
-/// Goal: with real libraries, "in effect", a passed check and a committed rollout are true. Method: the <see cref="Oracle"/> runs each
+/// Goal: with real libraries, the reported facts, a passed check and a committed rollout are true. Method: the <see cref="Oracle"/> runs each
 /// change of each case. The runs mostly wait, so a test has many at a time. Its output has what each run saw.
 /// </summary>
 public sealed class LibraryTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
@@ -19,6 +19,7 @@ public sealed class LibraryTests(ConfigurationServerFixture etcd) : Configuratio
     [
         .. OptionsCases.All, .. JwtBearerCases.All, .. SerilogCases.All, .. YarpCases.All, .. KestrelCases.All,
         .. ResilienceCases.All, .. RateLimitingCases.All, .. FeatureFlagCases.All, .. DbContextCases.All,
+        .. CorsCases.All, .. OpenTelemetryCases.All, .. HttpClientCases.All, .. NLogCases.All,
     ];
 
     public static TheoryData<string> Names => [.. s_cases.Select(static c => c.Name)];
@@ -31,7 +32,7 @@ public sealed class LibraryTests(ConfigurationServerFixture etcd) : Configuratio
         from library in s_cases.Index()
         from change in library.Item.Changes.Index()
         let rotating = HostVariant.All[(library.Index + change.Index) % HostVariant.All.Length]
-        select (library.Item, change.Item, library.Item.Variant ?? rotating));
+        select (library.Item, change.Item, rotating));
 
     [Theory]
     [Trait("Category", "Slow")]

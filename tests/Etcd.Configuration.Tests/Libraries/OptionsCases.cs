@@ -27,7 +27,16 @@ internal static class OptionsCases
                 app.MapGet("/info", static (IConfiguration configuration) => configuration["Cart:Limit"]);
             },
             Observe = static visit => visit.GetAsync("/checkout", "/info"),
-            Changes = [Good("Cart:Limit=20"), Refused("Cart:Limit=ten").PassesCheck(BlindSpot.RefusedWhenUsed), Misspelt("Cart:Limt=20")],
+            Changes = [Good("Cart:Limit=20").Copied(), Refused("Cart:Limit=ten").PassesCheck(BlindSpot.RefusedWhenUsed).Copied(), Misspelt("Cart:Limt=20")],
+        },
+        new("A singleton that copies a monitor's value")
+        {
+            Settings = Cart,
+            Configure = static b => b.Services.Configure<CartOptions>(b.Configuration.GetSection("Cart"))
+                .AddSingleton(static s => new Checkout(s.GetRequiredService<IOptionsMonitor<CartOptions>>().CurrentValue.Limit)),
+            Map = static app => app.MapGet("/checkout", static (Checkout checkout) => checkout.Limit),
+            Observe = static visit => visit.GetAsync("/checkout"),
+            Changes = [Good("Cart:Limit=20").Copied(), Refused("Cart:Limit=ten"), Misspelt("Cart:Limt=20")],
         },
         new("IConfiguration: middleware beside a monitor")
         {
@@ -64,7 +73,6 @@ internal static class OptionsCases
             Map = static app => app.MapGet("/cart", static (IOptions<CartOptions> cart) => cart.Value.ToString()),
             Observe = static visit => visit.GetAsync("/cart"),
             Changes = [Good("Cart:Limit=20"), Refused("Cart:Limit=500"), Misspelt("Cart:Limt=20")],
-            Variant = new(UsesAutofac: true, Validates: false),
         },
         new($"{binder}: a snapshot")
         {

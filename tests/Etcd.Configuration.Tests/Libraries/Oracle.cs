@@ -3,16 +3,15 @@ using Autofac.Extensions.DependencyInjection;
 using Etcd.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace Etcd.Configuration.Tests.Libraries;
 
 /// <summary>
 /// Checks, rolls out and stores one change on a running instance, and judges what the store said by what clients get from a fresh one:
 /// <list type="bullet">
-/// <item>If all changed keys are in effect, both instances give the same responses.</item>
-/// <item>If the rollout commits, the fresh instance starts and serves its clients.</item>
-/// <item>The same holds if the check passes, except in a <see cref="BlindSpot"/>.</item>
+/// <item>The facts about the changed keys fit what its clients get, and only a restarted instance has them in effect.</item>
+/// <item>If the check passes, the fresh instance starts and serves its clients, except in a <see cref="BlindSpot"/>.</item>
+/// <item>The same holds if the rollout commits, unless some code keeps a copy of the value.</item>
 /// </list>
 /// It works below a prefix of its own, so many can run at a time.
 /// </summary>
@@ -75,9 +74,12 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
         Observation fresh = Note("fresh", await VisitFreshAsync());
         JudgeCase(before, fresh);
         JudgeCheck(check.Phase == EtcdRolloutPhase.Checked, fresh);
-        Require(!isCommitted || fresh.IsServed, "The rollout committed, but a fresh instance refuses the change.");
+        Require(!isCommitted || fresh.IsServed || change.IsCopied, "The rollout committed, but a fresh instance refuses the change.");
         Require(isCommitted || !change.IsLive, "The rollout of a live value was aborted.");
-        await JudgeEffectsAsync([.. stored.Changes.Select(static c => c.Key)], running, fresh);
+        string[] keys = [.. stored.Changes.Select(static c => c.Key)];
+        await JudgeFactsAsync(keys, running, before, fresh);
+        if (change.Kind == ChangeKind.Good)
+            await JudgeRestartAsync(keys, running, fresh);
     }
 
     /// <summary>A change that is not what its case says would make the other rules hold for no reason.</summary>
@@ -99,31 +101,45 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
             Require(!hasPassed || fresh.IsServed, "The check passed, but a fresh instance refuses the change.");
     }
 
-    private async Task JudgeEffectsAsync(string[] keys, Instance running, Observation fresh)
+    private async Task JudgeFactsAsync(string[] keys, Instance running, Observation before, Observation fresh)
     {
-        // What "import --wait" prints counts too, even if a later report takes it back.
-        bool isInEffect = AreInEffect(Note("effects when stored", await _store.GetEffectsAsync(keys, Token)));
-        Observation now = await VisitAsync(running);
-        if (change.IsLive)
+        // Reads are reported later, and some libraries reload on a timer. But "in effect" must never be wrong, not even briefly.
+        (Observation now, IReadOnlyList<EtcdKeyEffect> effects, string? fault) = (before, [], null);
+        await SettlesAsync(async () =>
         {
-            isInEffect |= await SettlesAsync(async () => AreInEffect(await _store.GetEffectsAsync(keys, Token)));
-            Require(isInEffect, "A live value is not in effect.");
-        }
-
-        if (!isInEffect)
-        {
-            // Reads are reported later. The report of another revision is the first that certainly includes them.
-            await PropagateAsync(await StoreAsync(["Unrelated=1"]));
-            isInEffect = AreInEffect(Note("effects after a visit", await _store.GetEffectsAsync(keys, Token)));
-        }
-
-        bool isTrue = !isInEffect || await SettlesAsync(async () => (now = await VisitAsync(running)) == fresh);
+            (now, effects) = (await VisitAsync(running), await _store.GetEffectsAsync(keys, Token));
+            Require(!AreInEffect(effects) || now == fresh, "The change is reported as in effect, but the running and the fresh instance differ.");
+            return (fault = FaultOf([.. effects.SelectMany(static e => e.Facts)])) is null;
+        });
         Note("running", now);
-        Require(isTrue, "The change is reported as in effect, but the running and the fresh instance differ.");
+        Note("facts", effects);
+        Require(fault is null, fault!);
 
-        static bool AreInEffect(IReadOnlyList<EtcdKeyEffect> effects) =>
-            effects.Count > 0 && effects.All(static e => e.Effect == EtcdSettingEffect.InEffect);
+        string? FaultOf(EtcdSettingFact[] facts)
+        {
+            bool hasNew = facts.Any(static f => f.Kind is EtcdSettingFactKind.Rebuilt or EtcdSettingFactKind.ReadAgain);
+            bool optionsHaveOld = facts.Any(static f => f is { Kind: EtcdSettingFactKind.OldValue, Detail: not null });
+            return now != before && !hasNew ? "Clients notice the change, but nothing is reported to have read it."
+                : change.Kind != ChangeKind.Good ? null
+                : facts.Any(static f => f.Kind == EtcdSettingFactKind.Unknown) ? "There are no facts about a good change."
+                : optionsHaveOld && now == fresh ? "Options are reported to have the old value, but clients get the new one."
+                : change.IsLive && (now != fresh || effects.Any(static e => e.Effect != EtcdSettingEffect.Reloaded)) ? "A live value is not reloaded."
+                : change.IsCopied && (now == fresh || !hasNew) ? "The case is wrong: no copy of the value outlasts a new read."
+                : null;
+        }
     }
+
+    private async Task JudgeRestartAsync(string[] keys, Instance running, Observation fresh)
+    {
+        await running.App!.StopAsync(Token);
+        await using var restarted = new Instance();
+        await StartAsync(restarted, isFresh: false);
+        Require(await VisitAsync(restarted) == fresh, "A restarted instance differs from a fresh one.");
+        Require(await SettlesAsync(async () => AreInEffect(await _store.GetEffectsAsync(keys, Token))), "The change is not in effect after a restart.");
+    }
+
+    private static bool AreInEffect(IReadOnlyList<EtcdKeyEffect> effects) =>
+        effects.All(static e => e.Facts.Any(static fact => fact.Kind == EtcdSettingFactKind.StartedWith));
 
     private async Task<EtcdRolloutProgress> RollOutAsync(EtcdSettingsPlan plan, Instance running)
     {
@@ -154,19 +170,21 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
         WebApplicationBuilder builder = Backend.NewBuilder();
         if (variant.UsesAutofac)
             builder.Host.UseServiceProviderFactory(new AutofacServiceProviderFactory());
-        builder.Configuration.AddEtcd(source =>
-        {
-            (source.ConnectionString, source.LoadTimeout, source.ReloadOnChange) = (context.EtcdUrl, Patience, !isFresh);
-            source.ReportAs = isFresh ? null : "shop";
-            source.AddPrefix(_store.Prefix);
-        });
+        if (isFresh)
+            builder.Configuration.AddEtcd(Select);
+        else
+            builder.AddEtcdSource(Select);
         instance.Provider = builder.Configuration.GetEtcdProviders().Single();
-        if (variant.Validates && !isFresh)
-            builder.Services.ValidateEtcdConfiguration();
         library.Configure(builder);
         instance.App = builder.Build();
         library.Map(instance.App);
         await instance.App.StartAsync(Token);
+
+        void Select(EtcdConfigurationSource source)
+        {
+            (source.ConnectionString, source.LoadTimeout, source.ReloadOnChange) = (context.EtcdUrl, Patience, !isFresh);
+            source.AddPrefix(_store.Prefix).ReportAs = isFresh ? null : "shop";
+        }
     }
 
     private Task<EtcdSettingsPlan> PlanAsync(string[] settings) => _store.PlanEditAsync(
@@ -174,7 +192,8 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
             static pair => pair[0], pair => pair.ElementAtOrDefault(1)?.Replace("{backend}", context.BackendUrl, StringComparison.Ordinal)),
         Token);
 
-    private async Task<EtcdSettingsResult> StoreAsync(string[] settings) => await _store.ApplyAsync(await PlanAsync(settings), "ann", null, Token);
+    private async Task<EtcdSettingsResult> StoreAsync(string[] settings) =>
+        await _store.ApplyAsync((await PlanAsync(settings)).Waive(EtcdSettingsWaivers.Check), "ann", null, Token);
 
     private async Task PropagateAsync(EtcdSettingsResult stored) =>
         Assert.Empty((await _store.WaitForPropagationAsync(stored, Patience, Token)).Pending);
@@ -199,11 +218,8 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
         return observation;
     }
 
-    private IReadOnlyList<EtcdKeyEffect> Note(string what, IReadOnlyList<EtcdKeyEffect> effects)
-    {
-        _facts.Add($"{what}: {string.Join("; ", effects.Select(static e => e.Description))}");
-        return effects;
-    }
+    private void Note(string what, IReadOnlyList<EtcdKeyEffect> effects) =>
+        _facts.Add($"{what}: {string.Join(" | ", effects.Select(static e => e.Description))}");
 
     /// <summary>Owns whatever a start has created, even if it then fails.</summary>
     private sealed class Instance : IAsyncDisposable

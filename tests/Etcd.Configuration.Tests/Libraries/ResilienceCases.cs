@@ -38,7 +38,7 @@ internal static class ResilienceCases
                 app.MapGet("/info", static (IConfiguration configuration) => configuration[Attempts]);
             },
             Observe = static visit => visit.GetAsync("/stock", "/info"),
-            Changes = [Good($"{Attempts}=2"), Refused($"{Attempts}=0").PassesCheck(BlindSpot.RefusedWhenUsed), Misspelt("Stock:Retry:MaxRetries=2")],
+            Changes = [Good($"{Attempts}=2").Copied(), Refused($"{Attempts}=0").PassesCheck(BlindSpot.RefusedWhenUsed).Copied(), Misspelt("Stock:Retry:MaxRetries=2")],
         },
     ];
 

@@ -50,6 +50,15 @@ internal sealed class Visit(HttpClient http, WebApplication app)
         }
     }
 
+    /// <summary>Records whether a page of another origin may read the response.</summary>
+    public async Task GetFromAsync(string origin, string path)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Get, Addresses[0] + path) { Headers = { { "Origin", origin } } };
+        using HttpResponseMessage response = await http.SendAsync(request, TestContext.Current.CancellationToken);
+        _responses.Add($"{origin}: {(int)response.StatusCode} {response.Headers.Contains("Access-Control-Allow-Origin")}");
+        _isServed &= response.IsSuccessStatusCode;
+    }
+
     private string Fail(string why)
     {
         _responses.Add(why);

@@ -21,19 +21,23 @@ public abstract class ConfigurationSuite : ClientSuite
     protected async Task PutTogetherAsync(params (string Key, string Value)[] pairs) => await Client.Kv.CommitAsync(
         new EtcdTxn().Then([.. pairs.Select(pair => (EtcdOp)EtcdOp.Put(Prefix + pair.Key, pair.Value))]), null, Token);
 
-    /// <summary>Builds a configuration of the keys below the test's prefix.</summary>
+    /// <summary>Builds a configuration of the keys below the test's prefix. It has a host only if it reports.</summary>
     protected IConfigurationRoot Build(Action<EtcdConfigurationSource> configure, string? url = null)
     {
-        IConfigurationRoot root = new ConfigurationBuilder()
-            .AddEtcd(source =>
-            {
-                source.ConnectionString = url ?? Url;
-                (source.LoadTimeout, source.TimeProvider) = (Patience, Time);
-                configure(source);
-            })
-            .Build();
+        var plain = new EtcdConfigurationSource();
+        Configure(plain);
+        if (plain.ReportAs is not null)
+            return Keep(new RegisteredSource(Configure)).Root;
+
+        IConfigurationRoot root = new ConfigurationBuilder().Add(plain).Build();
         Keep(new Ending(root));
         return root;
+
+        void Configure(EtcdConfigurationSource source)
+        {
+            (source.ConnectionString, source.LoadTimeout, source.TimeProvider) = (url ?? Url, Patience, Time);
+            configure(source);
+        }
     }
 
     /// <summary>As <see cref="Build"/>, with all keys below the prefix, and following changes.</summary>

@@ -145,9 +145,8 @@ public abstract class FaultSuite : ConfigurationSuite
         Assert.Equal("11", $"{root["a"]}{root["b"]}");
         proxy.Accept();
 
-        await UntilAsync(() => root["b"] == "3");
-        await UntilAsync(() => seen.Count == 2);
-        Assert.Equal(["22", "33"], seen);
+        await UntilAsync(() => seen.Contains("33"));
+        Assert.Equal(["33"], seen.SkipWhile(values => values == "22"));
     }
 
     [Fact]

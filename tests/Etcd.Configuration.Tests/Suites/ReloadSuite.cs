@@ -34,9 +34,9 @@ public abstract class ReloadSuite : ConfigurationSuite
         ConcurrentQueue<string?> seen = Record(root, () => root["Color"]);
 
         await PutAsync("Color", "red");
-        await UntilAsync(() => root["Color"] == "red");
+        await UntilAsync(() => seen.Count == 1);
         await PutAsync("Size", "1");
-        await UntilAsync(() => root["Size"] == "1");
+        await UntilAsync(() => seen.Count == 2 && root["Size"] == "1");
         await Client.Kv.DeleteAsync(Prefix + "Color", Token);
         await UntilAsync(() => root["Color"] is null);
 
@@ -66,6 +66,7 @@ public abstract class ReloadSuite : ConfigurationSuite
         ConcurrentQueue<string> seen = Record(root, () => string.Join(",", Enumerable.Range(0, 10).Select(i => root[$"k{i}"])));
 
         await PutTogetherAsync(Ten("1"));
+        await UntilAsync(() => !seen.IsEmpty);
         await PutTogetherAsync(Ten("2"));
 
         await UntilAsync(() => root["k9"] == "2");
@@ -92,6 +93,7 @@ public abstract class ReloadSuite : ConfigurationSuite
             new EtcdTxn().Then(EtcdOp.Put(Prefix + "common/Color", "red"), EtcdOp.Put(Prefix + "Staging/Size", "4"), EtcdOp.Delete(Prefix + "orders/Name")),
             null,
             Token);
+        await UntilAsync(() => !seen.IsEmpty);
         await PutAsync("Staging/Name", "last");
 
         await UntilAsync(() => seen.Count == 2);
@@ -358,11 +360,6 @@ public abstract class ReloadSuite : ConfigurationSuite
         Assert.Empty(mixtures);
         Assert.True(reads > 0);
         Assert.Equal(told.Order().Distinct(), told);
-        if (first.Length == 0)
-        {
-            // One watch: each revision is one reload.
-            Assert.Equal(Enumerable.Range(1, Transactions), told);
-        }
     }
 
     [Fact]

@@ -73,7 +73,8 @@ public abstract partial class RolloutSuite
     public static IReadOnlyDictionary<string, string?> Env(string text) =>
         EtcdSettingsFile.Parse(Encoding.UTF8.GetBytes(text.Replace(' ', '\n')), EtcdSettingsFormat.Env);
 
-    public static Task<EtcdSettingsPlan> ImportOfAsync(EtcdSettingsStore store, string text) => store.PlanImportAsync(Env(text), cancellationToken: Token);
+    public static async Task<EtcdSettingsPlan> ImportOfAsync(EtcdSettingsStore store, string text) =>
+        (await store.PlanImportAsync(Env(text), cancellationToken: Token)).Waive(EtcdSettingsWaivers.ManualEdits);
 
     public static void RejectPink(EtcdConfigurationSource source)
     {

@@ -69,7 +69,7 @@ public abstract partial class RolloutSuite : ConfigurationSuite
     protected async Task<EtcdRolloutProgress> RollOutAsync(string color, string stages, TimeSpan bake, EtcdSettingsStore? store = null) =>
         await (store ??= Store).RollOutAsync(await PlanAsync(color), "ann", null, new() { Stages = EtcdRolloutStage.ParseList(stages), Bake = bake }, Token);
 
-    protected Task<EtcdSettingsPlan> PlanAsync(string color) => Store.PlanImportAsync(new Dictionary<string, string?> { ["Color"] = color }, cancellationToken: Token);
+    protected Task<EtcdSettingsPlan> PlanAsync(string color) => ImportOfAsync(Store, $"Color={color}");
 
     /// <summary>Waits until a stage bakes, so that all its instances run the candidate.</summary>
     protected Task UntilStageAsync(int stage) =>

@@ -61,7 +61,7 @@ public abstract class SealedSuite : ConfigurationSuite
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_stored_bad_value_neither_hides_another_nor_blocks_a_repair()
+    public async Task A_stored_bad_value_does_not_hide_another_and_one_change_repairs_both()
     {
         await PutTogetherAsync(("low/Z", Corrupt("Z")), ("high/Z", "clear"));
         IConfigurationRoot root = await StartAsync(source => source.AddPrefix(Prefix + "low").AddPrefix(Prefix + "high").Selections.RemoveAt(0));
@@ -71,9 +71,8 @@ public abstract class SealedSuite : ConfigurationSuite
         Assert.Contains("low/C' cannot be opened", await RefusalAsync("low:C", Corrupt("C")));
         Assert.Contains("low/B' cannot be opened", await RefusalAsync("low:B", Corrupt("B")));
         Assert.Contains("low/Z' cannot be opened", await RefusalAsync("high:Z", null));
-        await EditAsync("low:Color", "red");
-        Assert.Contains("low/A' cannot be opened", string.Join(' ', (await EditAsync("low:B", Seal("B"))).Warnings));
-        await EditAsync("low:A", Seal("A"));
+        Assert.Contains("low/A' cannot be opened", await RefusalAsync("low:B", Seal("B")));
+        await Store.ApplyAsync(await Store.PlanEditAsync(new Dictionary<string, string?> { ["low:A"] = Seal("A"), ["low:B"] = Seal("B") }, Token), "ann", null, Token);
 
         await UntilAsync(() => root["A"] == Secret);
 
@@ -91,7 +90,6 @@ public abstract class SealedSuite : ConfigurationSuite
         Assert.Contains((await EditAsync("Db", Seal("Db"))).Warnings, static warning => warning.EndsWith("change it.", StringComparison.Ordinal));
 
         Assert.Contains("no private key is set", Assert.Throws<EtcdConfigurationException>(() => Follow()).Message);
-        Assert.Contains("was sealed, but", Assert.Single((await EditAsync("Db", "clear")).Warnings, static w => w.EndsWith("not.", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -127,16 +125,41 @@ public abstract class SealedSuite : ConfigurationSuite
     }
 
     [Fact]
-    public async Task A_clear_value_in_place_of_a_sealed_one_gets_a_warning()
+    public async Task Plaintext_over_a_sealed_layer_is_refused_although_no_instance_reports()
+    {
+        await PutAsync("Orders/Db", Seal("Db"));
+        var store = new EtcdSettingsStore(Client, Prefix + "Orders@Production/");
+        EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["db"] = "clear" }, Token);
+
+        EtcdConfigurationException refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => store.ApplyAsync(plan, "ann", null, Token));
+
+        Assert.Equal(EtcdSettingsFailure.Plaintext, refusal.Failure);
+        Assert.Empty(await store.ExportAsync(Token));
+    }
+
+    [Fact]
+    public async Task Plaintext_in_place_of_a_sealed_value_is_refused_unless_waived()
     {
         await PutTogetherAsync(("low/Db", Seal("Db")), ("low/Pin", "1"), ("high/Pin", Seal("Pin")), ("App.yaml", $"Key: {Seal("App:Key")}"));
         await StartAsync(source => source.AddPrefix(Prefix + "low").AddPrefix(Prefix + "high").Selections.RemoveAt(0));
         await UntilAsync(async () => await Store.GetSealingKeysAsync(Token) is [{ UsedBy: 1 }]);
 
-        Assert.EndsWith($"the sealed value in {Prefix}low/Db.", Assert.Single(await ReviewAsync("high:db", "clear")));
+        Assert.Contains($"the sealed value in {Prefix}low/Db.", await FindingAsync("high:db", "clear"));
+        Assert.Contains("low/Db was sealed, but", await FindingAsync("low:Db", "clear"));
+        Assert.Contains("low/Db was sealed, but", await FindingAsync("low:Db", ""));
+        Assert.Contains("high/Db is not sealed", await FindingAsync("high:Db", ""));
         Assert.StartsWith($"{Prefix}low/Pin is not sealed", Assert.Single(await ReviewAsync("high:Pin", null)));
-        Assert.Contains("no longer has a sealed value for App:Key", Assert.Single(await ReviewAsync("App.yaml", "Key: clear")));
+        Assert.Contains("had a sealed value for App:Key", await FindingAsync("App.yaml", "Key: clear"));
         Assert.Empty(await ReviewAsync("high:Color", "red"));
+
+        async Task<string> FindingAsync(string name, string value)
+        {
+            EtcdConfigurationException refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => EditAsync(name, value));
+            EtcdSettingsPlan plan = await PlanAsync(name, value);
+            Assert.Equal((EtcdSettingsFailure.Plaintext, 1), (refusal.Failure, plan.Changes.Count));
+            Assert.Contains((await Store.ReviewSealedValuesAsync(plan.Waive(EtcdSettingsWaivers.Plaintext), Token))[0], refusal.Message);
+            return refusal.Message;
+        }
 
         async Task<IReadOnlyList<string>> ReviewAsync(string name, string? value) => await Store.ReviewSealedValuesAsync(await PlanAsync(name, value), Token);
     }
@@ -164,13 +187,12 @@ public abstract class SealedSuite : ConfigurationSuite
         await PutAsync("Db", Seal("Db"));
         await StartAsync(source => (source.PrivateKey, source.PrivateKeyProvider) = (null, () => [vault]));
         EtcdSettingsStore store = Store;
-        EtcdSettingsPlan plan = await PlanAsync("Pin", Seal("Pin"));
-        Assert.Equal(EtcdRolloutPhase.Checked, (await store.CheckAsync(plan, "ann", null, Token)).Phase);
+        EtcdSettingsPlan plan = await store.AskInstancesAsync(await PlanAsync("Pin", Seal("Pin")), "ann", Token);
 
         // A second trial would fail.
         vault.IsDown = true;
 
-        Assert.DoesNotContain("Not all instances", string.Join(' ', (await store.ApplyAsync(plan, "ann", null, Token)).Warnings));
+        Assert.Null((await store.ApplyAsync(plan, "ann", null, Token)).Unchecked);
     }
 
     [Fact]

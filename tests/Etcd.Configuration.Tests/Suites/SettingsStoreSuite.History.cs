@@ -131,7 +131,7 @@ public abstract partial class SettingsStoreSuite
             Assert.Equal(["ann A:>1"], await HistoryAsync(store));
 
             await root.GrantPermissionAsync("app", EtcdPermissionType.ReadWrite, EtcdRange.Prefix(Prefix), null, Token);
-            Assert.Equal(201, (await ImportAsync(Many(200, "x"), prune: true, store)).Changes.Count);
+            Assert.Equal(202, (await ImportAsync(Many(200, "x"), prune: true, store)).Changes.Count);
         }
         finally
         {

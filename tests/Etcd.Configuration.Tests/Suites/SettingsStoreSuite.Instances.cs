@@ -51,7 +51,8 @@ public abstract partial class SettingsStoreSuite
         }
 
         await UntilAsync(async () => (await Store.GetRolloutAsync(Token)).Applied.Count == 2);
-        EtcdSettingsResult typo = await ImportAsync("Limit=1o");
+        EtcdSettingsPlan plan = await Store.PlanImportAsync(Settings("Limit=1o"), cancellationToken: Token);
+        EtcdSettingsResult typo = await Store.ApplyAsync(plan.Waive(EtcdSettingsWaivers.Check), "ann", null, Token);
         EtcdRollout rollout = await Store.WaitForPropagationAsync(typo, Patience, Token);
 
         Assert.Equal("Raw|Json|", Names(rollout));

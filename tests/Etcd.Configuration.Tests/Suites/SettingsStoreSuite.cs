@@ -107,7 +107,8 @@ public abstract partial class SettingsStoreSuite : ConfigurationSuite
     private async Task<EtcdSettingsResult> ImportAsync(string settings, bool prune = false, EtcdSettingsStore? store = null)
     {
         store ??= Store;
-        return await store.ApplyAsync(await store.PlanImportAsync(Settings(settings), prune, 0, Token), "ann", "why", Token);
+        EtcdSettingsPlan plan = await store.PlanImportAsync(Settings(settings), prune, 0, Token);
+        return await store.ApplyAsync(plan.Waive(EtcdSettingsWaivers.ManualEdits), "ann", "why", Token);
     }
 
     private async Task<long> DeleteAsync(string key) => (await Client.Kv.DeleteAsync(EtcdRange.Single(Prefix + key), null, Token)).Revision;

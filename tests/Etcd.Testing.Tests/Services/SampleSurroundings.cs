@@ -85,6 +85,8 @@ internal abstract partial class SampleSurroundings
     {
         if (!services.Any(static service => service.ServiceType == typeof(IEtcdClient)))
             builder.AddEtcdClient("etcd");
+        if (services.Any(static service => service.ServiceType.Name == "ValidationRequest"))
+            builder.AddEtcdConfiguration("etcd", static settings => settings.UseLayers = true);
         if (!((IConfigurationRoot)builder.Configuration).GetEtcdProviders().Any())
         {
             source.ConnectionString = ConnectionString;

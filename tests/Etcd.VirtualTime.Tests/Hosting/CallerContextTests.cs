@@ -1,6 +1,5 @@
 using Etcd.Client;
 using Etcd.TestKit;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
 
@@ -45,13 +44,12 @@ public sealed class CallerContextTests : HostSuite
         EtcdLocks locks = Keep(new EtcdLocks(client));
         Keep(await client.Watch.StartAsync("watched", cancellationToken: Token));
         Keep(await EtcdCache.StartAsync(client, EtcdRange.Prefix("config/"), Token));
-        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
+        Keep(new RegisteredSource(source =>
         {
             (source.ConnectionString, source.TimeProvider, source.LoggerFactory) = (urls, Time, logging);
             (source.ReloadOnChange, source.ReportAs) = (true, "Orders");
             source.AddPrefix("config/");
-        }).Build();
-        Keep((IAsyncDisposable)root.Providers.Single());
+        }));
         return (await locks.AcquireAsync("evicted", Token), await locks.AcquireAsync("released", Token));
     }
 

@@ -1,7 +1,6 @@
 using Etcd.Client;
 using Etcd.TestKit;
 using Etcd.VirtualTime.Tests.Hosting;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging.Testing;
 
 namespace Etcd.VirtualTime.Tests.Leases;
@@ -14,15 +13,15 @@ public sealed class LeaseWarningTests : HostSuite
     [Fact]
     public async Task A_provider_that_reports_its_status_stops_without_a_warning()
     {
-        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
+        var host = new RegisteredSource(source =>
         {
             (source.ConnectionString, source.TimeProvider, source.LoggerFactory) = (Url, Time, _logged.Factory);
             (source.ReloadOnChange, source.ReportAs) = (true, "Orders");
             source.AddPrefix("config/");
-        }).Build();
+        });
         await UntilKeysAsync("config-status/", 1);
 
-        await ((IAsyncDisposable)root.Providers.Single()).DisposeAsync();
+        await host.DisposeAsync();
 
         Assert.Empty(_logged.Warnings);
     }

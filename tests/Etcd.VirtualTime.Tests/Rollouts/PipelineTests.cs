@@ -1,10 +1,8 @@
 using Etcd.Client;
 using Etcd.Configuration;
 using Etcd.Configuration.Tests.Suites;
-using Etcd.TestKit;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting.Internal;
-using Microsoft.Extensions.Logging.Testing;
 using static Etcd.Configuration.Tests.Suites.RolloutSuite;
 
 namespace Etcd.VirtualTime.Tests.Rollouts;
@@ -283,59 +281,25 @@ public sealed class PipelineTests : ConfigurationSuite
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_service_does_without_its_environment_layer_until_it_is_granted()
+    public async Task A_service_does_not_start_without_its_environment_layer_and_keeps_its_values_if_it_loses_the_grant()
     {
         EtcdClient root = await EnableAuthAsync();
         var store = new EtcdSettingsStore(root, "config/", Time);
-        await store.ApplyAsync(await ImportOfAsync(store, "orders__Color=red"), "ci", null, Token);
-        var log = new FakeLogCollector();
-        IConfigurationRoot instance = Build(
-            source =>
-            {
-                RejectPink(source.AddLayers("config/", new HostingEnvironment { ApplicationName = "orders", EnvironmentName = "Production" }));
-                source.LoggerFactory = log.Factory;
-            },
-            await AddUserAsync(root, "app", [.. Both("common/"), .. Both("Production/"), .. Both("orders/")], ["config-status/"]));
-        await UntilReadsAsync(layers: 3);
-        Assert.Contains("'config/orders@Production/', because the user 'app'", Assert.Single(log.Warnings), StringComparison.Ordinal);
-        Assert.Equal(EtcdSettingsFailure.Rejected, (await CheckAsync(store, "orders__Color=pink")).Failure);
-        await RollOutAsync(store, "orders__Color=blue common__Size=1", "blue");
+        await store.ApplyAsync(await ImportOfAsync(store, "orders__Color=sandbox"), "ci", null, Token);
+        await root.Kv.PutAsync("config/orders@Production/Color", "green", null, Token);
+        string app = await AddUserAsync(root, "app", ["config/common/", "config/Production/", "config/orders/"], ["config-status/"]);
 
-        await GrantAsync();
-        await RevokeAsync();
-        await UntilReadsAsync(layers: 3);
-        await GrantAsync();
-        await RollOutAsync(store, "orders__Color=gray", "gray");
-        Assert.Equal(EtcdSettingsFailure.Rejected, (await CheckAsync(store, "orders__Color=pink")).Failure);
-        EtcdSettingsPlan both = await store.PlanEditAsync(new Dictionary<string, string?> { ["orders:A"] = "1", ["orders@Production:A"] = "2" }, Token);
-        Assert.Equal("no permission to read 'config@rollout/orders@Production/'", Assert.Single(await store.GetAffectedInstancesAsync(both, Token)).Problem);
-        await GrantAsync("config@rollout/orders@");
-        await UntilAsync(async () => await store.GetAffectedInstancesAsync(both, Token) is [{ Problem: null }]);
-        await RollOutAsync(new(root, "config/orders@Production/", Time), "Color=green", "green");
+        Assert.Contains("read config/orders@Production/", Assert.Throws<EtcdConfigurationException>(Start).Message, StringComparison.Ordinal);
+        await root.Auth.GrantPermissionAsync("app", EtcdPermissionType.Read, EtcdRange.Prefix("config/orders@"), null, Token);
+        IConfigurationRoot instance = Start();
+        await root.Auth.RevokePermissionAsync("app", EtcdRange.Prefix("config/orders@"), null, Token);
 
-        await RevokeAsync();
         Assert.False(await ProviderOf(instance).ReloadAsync(Token));
         Assert.Equal("green", instance["Color"]);
 
-        static string[] Both(string layer) => ["config/" + layer, "config@rollout/" + layer];
-
-        async Task UntilReadsAsync(int layers) => await UntilAsync(async () => await store.GetInstancesAsync(Token) is [var report] && report.Layers.Count == layers);
-
-        async Task RevokeAsync() => await root.Auth.RevokePermissionAsync("app", EtcdRange.Prefix("config/orders@"), null, Token);
-
-        async Task GrantAsync(string prefix = "config/orders@")
-        {
-            await root.Auth.GrantPermissionAsync("app", EtcdPermissionType.Read, EtcdRange.Prefix(prefix), null, Token);
-            await UntilReadsAsync(layers: 4);
-        }
-
-        async Task RollOutAsync(EtcdSettingsStore folder, string text, string color)
-        {
-            Task<EtcdRolloutProgress> rollout = folder.RollOutAsync(await ImportOfAsync(folder, text), "ann", null, Endless, Token);
-            await UntilAsync(async () => instance["Color"] == color && await folder.PromoteRolloutAsync(all: true, null, Token));
-            long revision = (await rollout).Revision;
-            await UntilAsync(() => ProviderOf(instance).Status is { RolloutId: null } status && status.Revision >= revision && instance["Color"] == color);
-        }
+        IConfigurationRoot Start() => Build(
+            static source => source.AddLayers("config/", new HostingEnvironment { ApplicationName = "orders", EnvironmentName = "Production" }).Optional = true,
+            app);
     }
 
     [Fact]

@@ -178,11 +178,11 @@ internal sealed class RolloutModel(World world, VirtualMember[] cluster, string 
         // A load blocks, and the neighbor's may be in progress.
         await UntilAsync(static () => !SerialPool.IsBlocked);
         VirtualPort[] links = Link();
-        IConfigurationRoot root = new ConfigurationBuilder().AddEtcd(source =>
+        IConfigurationRoot root = new RegisteredSource(source =>
         {
             (source.ConnectionString, source.ReloadOnChange, source.TimeProvider) = (UrlsOf(links), true, world.Clock);
             (source.AddPrefix(prefix).ReportAs, source.InstanceName) = ("orders", $"{prefix[0]}{_instances.Count}");
-        }).Build();
+        }).Root;
         EtcdConfigurationProvider provider = root.GetEtcdProviders().Single();
         Assert.Null(provider.Status.RolloutId);
         ChangeToken.OnChange(root.GetReloadToken, () =>

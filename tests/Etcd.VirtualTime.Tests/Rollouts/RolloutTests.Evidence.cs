@@ -194,7 +194,7 @@ public sealed partial class RolloutTests
     [Theory]
     [InlineData("Color", null)]
     [InlineData("Colour", "Colour (orders has not read it).")]
-    [InlineData("Wall:Color", "Wall/Color (orders keeps its old value until a restart).")]
+    [InlineData("Wall:Color", "Wall/Color (orders still has its old value).")]
     [Trait("Category", "CI")]
     public async Task Keys_that_no_stage_could_try_are_refused_or_named(string key, string? untried)
     {

@@ -128,7 +128,7 @@ public sealed partial class RolloutTests : RolloutSuite
     public async Task A_check_of_the_stored_settings_fails_if_they_are_rejected()
     {
         await PutAsync("Color", "red");
-        await StartHostAsync("a", static b => b.Services.ValidateEtcdConfiguration().AddOptions<Paint>().Bind(b.Configuration).Validate(static p => p.Color != "pink"));
+        await StartHostAsync("a", static b => b.Services.AddOptions<Paint>().Bind(b.Configuration).Validate(static p => p.Color != "pink"));
         await PutAsync("Color", "pink");
         await UntilAsync(async () => await Store.GetInstancesAsync(Token) is [{ Reason: not null }]);
 
@@ -246,7 +246,7 @@ public sealed partial class RolloutTests : RolloutSuite
     public async Task Options_that_are_first_read_on_a_canary_do_not_keep_the_candidate()
     {
         await PutAsync("Color", "red");
-        WebApplication app = await StartHostAsync("a", static b => b.Services.ValidateEtcdConfiguration().Configure<Paint>(b.Configuration));
+        WebApplication app = await StartHostAsync("a", static b => b.Services.Configure<Paint>(b.Configuration));
         await UntilReportsAsync(1);
         Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", Forever);
         await UntilStageAsync(1);
@@ -395,7 +395,7 @@ public sealed partial class RolloutTests : RolloutSuite
         builder.WebHost.UseTestServer();
         World.Clock.AddTo(builder.Services).AddRoutingCore();
         IConfiguration settings = builder.Configuration;
-        builder.Configuration.AddEtcd(source =>
+        builder.AddEtcdSource(source =>
         {
             (source.ConnectionString, source.ReloadOnChange, source.TimeProvider, source.LastKnownGoodFile) = (Url, true, Time, file);
             (source.AddPrefix(Prefix).ReportAs, source.InstanceName) = ("orders", name);

@@ -109,15 +109,16 @@ internal sealed class ProviderFleet(string endpoints, bool hasLayers, bool repor
     private IHost BuildHost()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { ApplicationName = "shop" });
-        builder.Configuration.AddEtcd(source =>
-        {
-            _ = hasLayers ? source.AddLayers("config/", builder.Environment) : source.AddPrefix("config/shop/");
-            source.ConnectionString = endpoints;
-            source.ReloadOnChange = true;
-            source.ReportAs = reports ? "shop" : null;
-            source.LoggerFactory = NullLoggerFactory.Instance;
-        });
-        builder.Services.ValidateEtcdConfiguration().AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(options => options.Limit >= 0);
+        builder.AddEtcdConfiguration(
+            "etcd",
+            settings =>
+            {
+                (settings.ConnectionString, settings.UseLayers, settings.ReportStatus) = (endpoints, hasLayers, reports);
+                settings.Prefixes.Add(hasLayers ? "config/" : "config/shop/");
+                settings.DisableMetrics = settings.DisableTracing = true;
+            },
+            source => source.LoggerFactory = NullLoggerFactory.Instance);
+        builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(options => options.Limit >= 0);
         IHost host = builder.Build();
         host.Services.GetRequiredService<IOptionsMonitor<ShopOptions>>()
             .OnChange(options => _applied.Writer.TryWrite((options.Limit, Stopwatch.GetTimestamp())));

@@ -36,15 +36,13 @@ static void AddPlain(WebApplicationBuilder builder, string url, string prefix) =
 
 static void AddWithReports(WebApplicationBuilder builder, string url, string prefix)
 {
-    builder.Configuration.AddEtcd(source =>
+    builder.AddEtcdConfiguration("etcd", settings =>
     {
-        source.ConnectionString = url;
-        source.AddPrefix(prefix);
-        source.ReloadOnChange = true;
-        source.ReportAs = "shop";
+        settings.ConnectionString = url;
+        settings.Prefixes.Add(prefix);
+        settings.ReportStatus = true;
     });
     builder.Services.AddOptions<ShopOptions>().BindConfiguration("Shop").Validate(options => options.Key0 is not null);
-    builder.Services.ValidateEtcdConfiguration();
 }
 
 internal sealed class ShopOptions

@@ -59,7 +59,7 @@ internal sealed partial class CheckSession(
         else if (NeedsOffer(report) && part.Id == candidate.Id)
             _verdicts[(report.Service, part.Provider)] = VerdictOnOffer(part);
 
-        var blank = new RolloutReport(part.Provider) { Process = part.Process, DeniedLayers = part.DeniedLayers };
+        var blank = new RolloutReport(part.Provider) { Process = part.Process };
         return _verdicts.TryGetValue((report.Service, part.Provider), out CheckVerdict? verdict)
             ? blank with { Id = verdict.Id, State = verdict.Refusal is null ? CandidateState.Valid : CandidateState.Refused, Reason = verdict.Refusal }
             : blank with { Obstacle = part.Obstacle ?? (NeedsOffer(report) ? FindOfferObstacle(report, part, waited) : null) };

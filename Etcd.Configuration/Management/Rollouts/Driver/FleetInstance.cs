@@ -53,12 +53,12 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public bool IsStopping => RolloutReports.Any(static part => part.IsStopping);
 
-    /// <summary>Returns the effect of a candidate's key on this instance, which must read that key.</summary>
+    /// <summary>Why this instance, which must read a candidate's key, has not tried it; InEffect if it has.</summary>
     public EtcdSettingEffect EffectOf(string key) => reports.Where(report => report.Reads(key))
         .Select(report => report.Rollout?.Untried is { } untried
             ? untried.GetValueOrDefault(key, untried.GetValueOrDefault("", EtcdSettingEffect.InEffect))
             : EtcdSettingEffect.Unknown)
-        .MaxBy(EffectFinding.Precedence);
+        .MaxBy(KeyFacts.Precedence);
 
     public bool Reads(string key) => reports.Any(report => report.Reads(key));
 
@@ -71,7 +71,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         [
             .. reports.Where(report => string.Join('\n', report.Layers) is var layers
                     && (isAffected.TryGetValue(layers, out bool reads) ? reads : isAffected[layers] = keys.Any(report.Claims)))
-                .Select(report => WithObstacle(WithProof(report, rollout, keys), keys))
+                .Select(report => WithProof(report, rollout, keys))
                 .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
                 .Select(group => new FleetInstance(rollout, [.. group])),
         ];
@@ -98,11 +98,4 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         string obstacle = $"the settings belong to {report.OtherOwnerOf(keys.First(report.Claims))}, and it has not responded to the candidate";
         return report with { Rollout = new("") { Process = report.Rollout?.Process, Obstacle = obstacle } };
     }
-
-    // A provider that may not read one of the changed layers has seen only a part of the candidate, so its verdict is
-    // ignored.
-    private static EtcdInstanceReport WithObstacle(EtcdInstanceReport report, IReadOnlyList<string> keys) => report.Rollout is { } part
-        && part.DeniedLayers?.FirstOrDefault(layer => layer is [.., '/'] && keys.Any(key => RolloutKeys.Covers(layer, key))) is { } denied
-            ? report with { Rollout = new(part.Provider) { Process = part.Process, Obstacle = $"no permission to read '{RolloutKeys.Mirror(denied)}'" } }
-            : report;
 }

@@ -8,7 +8,6 @@ internal sealed partial class RolloutDriver
 {
     public async Task<EtcdRolloutProgress> RunCheckAsync(EtcdSettingsPlan plan, string author, CancellationToken cancellation)
     {
-        await store.ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
         _plan = plan.Narrow(await FolderSnapshot.ReadAsync(client.Kv, _prefix, 0, cancellation).ConfigureAwait(false));
         _progress = _progress with { Id = RolloutKeys.CheckIdPrefix + _progress.Id, Author = author, Keys = [.. _plan.Changes.Select(static c => c.Key)] };
         IReadOnlyList<EtcdInstanceReport> reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);

@@ -38,7 +38,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
-        await store.ReviewAsync(plan, isPreview: false, cancellation).ConfigureAwait(false);
+        await store.RequireNoManualEditsAsync(plan, cancellation).ConfigureAwait(false);
+        SealedReview review = await store.ReviewAsync(plan, cancellation).ConfigureAwait(false);
         if (plan.Changes.Count > 0)
             await EndSupersededAsync(plan, author, cancellation).ConfigureAwait(false);
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false);
@@ -64,6 +65,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
         _fleet = FleetInstance.Of(reports, _progress.Id, _progress.Keys);
         DescribeFleet();
+        if (DescribeOutsiders(_fleet.Where(static i => !i.IsUnproven)).FirstOrDefault() is { } outsiders)
+            review.RequireConfirmed(outsiders, EtcdSettingsFailure.NoInstances);
         EtcdSession lease = await client.Leases.CreateSessionAsync(options.Patience, cancellation).ConfigureAwait(false);
         await using (lease.ConfigureAwait(false))
         {
@@ -142,7 +145,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             throw new EtcdConfigurationException("No instance can take part, so nothing was changed. " + (outsiders.Length > 0
                 ? string.Join(' ', outsiders)
                 : $"None{store.Reports.OfServices} reports that it reads the changed keys below '{_prefix}': check the prefix, "
-                    + "and set ReportStatus in the application's AddEtcdConfiguration, or ReportAs in its AddEtcd."))
+                    + "and set ReportStatus in the application's AddEtcdConfiguration."))
             {
                 Failure = EtcdSettingsFailure.NoInstances,
             };
@@ -240,7 +243,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private async ValueTask<EtcdRolloutProgress> CommitAsync(CancellationToken cancellation)
     {
         // An instance that cannot take part may have started meanwhile.
-        await store.ReviewAsync(_plan, isPreview: false, cancellation).ConfigureAwait(false);
+        await store.ReviewAsync(_plan, cancellation).ConfigureAwait(false);
         EtcdSettingsResult result = await new SettingsWriter(client.Kv, _prefix, clock).WriteAsync(
             (now, history) => new(_session.Commit(_progress.Id, _plan.WriteFor(now, history), history)),
             _progress.Author, _progress.Comment, cancellation).ConfigureAwait(false);

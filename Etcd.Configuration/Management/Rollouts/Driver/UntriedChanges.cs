@@ -14,7 +14,7 @@ internal static class UntriedChanges
             bool isTried = services.Any(static s => s.Effect == EtcdSettingEffect.InEffect);
             string[] reasons = [.. services.Select(s => s.Effect switch
             {
-                EtcdSettingEffect.NeedsRestart => $"{s.Service} keeps its old value until a restart",
+                EtcdSettingEffect.NeedsRestart => $"{s.Service} still has its old value",
                 EtcdSettingEffect.Unknown => $"no canary of {s.Service} is known to use it",
                 _ when isTried => null,
                 EtcdSettingEffect.Overridden => $"{s.Service} overrides it",

@@ -1,0 +1,26 @@
+using Etcd.Configuration.Tracking;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.Configuration.Composition;
+
+/// <summary>
+/// Ties a source to the host that it was registered with. A source is built again whenever the configuration's sources are
+/// rearranged, or the application builds them early to read a value. Only the provider that the host ends up with is validated, so
+/// only that one saves and reports.
+/// </summary>
+internal sealed class SourceRegistration
+{
+    private volatile IConfigurationProvider? _latest;
+
+    /// <summary>Shared by all of the source's providers, because the application may keep what it has read from an earlier one.</summary>
+    public ReadTracker Reads { get; } = new();
+
+    /// <summary>The host's provider; null until the host is built.</summary>
+    public IConfigurationProvider? Connected { get; set; }
+
+    public void OnBuilt(IConfigurationProvider provider) => _latest = provider;
+
+    /// <summary>Finds the host's provider. A source that wraps others, for example to resolve placeholders, has built it last.</summary>
+    public IConfigurationProvider? FindIn(IConfiguration configuration) =>
+        OtherSources.Flatten(configuration).LastOrDefault(found => (found as EtcdConfigurationProvider)?.Components.Source.Registration == this) ?? _latest;
+}
