@@ -11,6 +11,9 @@ internal static class WholeList
 
     public static bool IsMarker(string? value) => value is WithItems or Empty;
 
+    /// <summary>What the application reads for a stored value.</summary>
+    public static string? AsRead(string? value) => value switch { WithItems => null, Empty => "", _ => value };
+
     /// <summary>The outermost of some lists that contains a setting; null if none does. Their comparer must be one of .NET's.</summary>
     public static string? Around(string name, HashSet<string> lists)
     {

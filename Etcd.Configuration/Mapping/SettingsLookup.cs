@@ -26,7 +26,7 @@ internal sealed class SettingsLookup(SettingsSnapshot settings, long version = 0
         if (!settings.Values.TryGetValue(name, out value))
             return WholeList.Around(name, WholeLists) is not null && MustHide(name);
         bool exists = value is not WholeList.WithItems;
-        value = !exists ? null : value is WholeList.Empty ? "" : value;
+        value = WholeList.AsRead(value);
         return exists;
     }
 

@@ -73,8 +73,9 @@ internal sealed class ValidationScope(IConfigurationProvider provider, SettingsS
     public IEnumerable<string> ValuesTakenForSections() => _listed.Where(name => _read.Contains(name)
         && Candidate.TryGet(name, out string? value) && !string.IsNullOrEmpty(value));
 
-    /// <summary>The whole lists whose own name was read.</summary>
-    public IEnumerable<string> ListsRead() => _read.Where(name => candidate.Values.TryGetValue(name, out string? value) && value is WholeList.WithItems);
+    /// <summary>The whole lists whose own name was read, but none of whose items.</summary>
+    public IEnumerable<string> ListsRead() => _read.Where(name => candidate.Values.TryGetValue(name, out string? value) && value is WholeList.WithItems
+        && !candidate.Index.ChildrenOf(name).Exists(item => _read.Contains($"{name}:{item}")));
 
     /// <summary>Whether a setting is in a section that was listed.</summary>
     public bool IsListed(string name) => _listed.Any(section => section.Length == 0 || SettingName.Below(section, name) is not null);

@@ -39,6 +39,15 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
     }
 
     [Fact]
+    public async Task A_new_empty_list_is_not_in_effect()
+    {
+        WebApplication app = await StartAsync();
+        _ = app.Services.GetRequiredService<IOptions<Shop>>().Value;
+
+        await ExpectAsync(("Shop:Hosts", "(empty list)", Kept));
+    }
+
+    [Fact]
     public async Task A_higher_layer_that_only_shortens_a_list_is_not_in_effect()
     {
         await PutTogetherAsync(("low/Shop/Hosts", "(whole list)"), ("low/Shop/Hosts/0", "a"), ("low/Shop/Hosts/1", "b"));

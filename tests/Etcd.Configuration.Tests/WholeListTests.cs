@@ -42,6 +42,15 @@ public sealed class WholeListTests(ConfigurationServerFixture etcd) : Configurat
     }
 
     [Fact]
+    public async Task Removing_a_stray_key_from_a_list_leaves_it_whole()
+    {
+        await ImportAsync("low/", """{ "Admins": ["carol"], "Admins:Note": "x" }""");
+        await ImportAsync("low/", """{ "Admins": { "Note": null } }""");
+
+        Assert.Equal(["carol"], Read(Three, "low/").GetSection("Admins").Get<string[]>()!);
+    }
+
+    [Fact]
     public async Task An_empty_text_in_a_higher_layer_does_not_uncover_a_replaced_list()
     {
         await ImportAsync("low/", """{ "Admins": ["carol"] }""");
@@ -51,9 +60,10 @@ public sealed class WholeListTests(ConfigurationServerFixture etcd) : Configurat
     }
 
     [Fact]
-    public async Task A_list_with_a_gap_stays_whole_through_an_export()
+    public async Task A_list_with_a_gap_and_two_spellings_stays_whole_through_an_export()
     {
-        await ImportAsync("low/", """{ "Admins": ["carol", "dave", "erin"] }""");
+        await ImportAsync("low/", """{ "Admins": ["carol", "dave"] }""");
+        await PutAsync("low/admins/2", "erin");
         await Client.Kv.DeleteAsync(EtcdRange.Single(Prefix + "low/Admins/1"), null, Token);
 
         await ImportAsync("high/", EtcdSettingsFile.Format(await new EtcdSettingsStore(Client, Prefix + "low/").ExportAsync(Token), EtcdSettingsFormat.Json));

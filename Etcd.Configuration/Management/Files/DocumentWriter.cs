@@ -45,14 +45,14 @@ internal sealed partial class DocumentWriter(IReadOnlyDictionary<string, string?
     private JsonObject Section(IEnumerable<(string Name, string? Value)> settings, string prefix, int depth)
     {
         var section = new JsonObject();
-        foreach (IGrouping<string, (string Name, string? Value)> group in settings.GroupBy(setting => setting.Name.Split(':')[0]))
+        foreach (IGrouping<string, (string Name, string? Value)> group in settings.GroupBy(setting => setting.Name.Split(':')[0], _lists.Comparer))
         {
             // A property cannot have both a value and children, but its siblings can have ':' in their names. A list still needs its own.
-            HashSet<string> names = [.. group.Select(static setting => setting.Name)];
+            HashSet<string> names = new(group.Select(static setting => setting.Name), _lists.Comparer);
             bool isFlat = group.Key.Length == 0 || names.Contains(group.Key);
             foreach (IGrouping<string?, (string Name, string? Value)> part in group.GroupBy(setting => depth == DocumentSettings.DepthMax ? null
                 : isFlat ? SectionSet.ParentsOf(setting.Name).FirstOrDefault(parent => _lists.Contains(prefix + parent) && !names.Contains(parent))
-                : group.Key))
+                : group.Key, StringComparer.OrdinalIgnoreCase))
             {
                 if (part.Key is { } parent)
                 {

@@ -89,7 +89,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
         Warnings.AddRange(WarningsOfChanges(reports));
     }
 
-    // Without a report, the layers below the prefix are those of UseLayers.
+    // Without a report, the layers below the prefix are those of UseLayers. A name without "@" may be a service or an environment.
     private async Task RequireNoPlaintextOverLayersAsync(IReadOnlyList<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
         EtcdSettingChange[] added =
@@ -101,7 +101,7 @@ internal sealed class SealedReview(IEtcdKv kv, EtcdSettingsPlan plan, ReportRead
             return;
 
         IEnumerable<string> lower = own.Split('@') is [var service, var environment] ? ["common", environment, service]
-            : own == "common" ? [] : LayerOwners.Shared.Contains(own) ? ["common"] : LayerOwners.Shared;
+            : own == "common" ? [] : ["common"];
         ILookup<string, string> keys = added.ToLookup(change => plan.Basis.NameOf(change.Key), static change => change.Key, StringComparer.OrdinalIgnoreCase);
         foreach (string layer in lower.Select(name => $"{string.Join('/', root)}/{name}/"))
         {

@@ -13,28 +13,30 @@ internal static class ListMarkers
         FileSettings marked = KeepEmpty(file, stored);
         HashSet<string> written = new(file.Lists ?? [], Names), lists = new(ListSections.DefinedBy(file, stored.Settings.Keys), Names);
         HashSet<string> parents = new(file.Keys.SelectMany(SectionSet.ParentsOf), Names);
-        HashSet<string> named = new(
-            from name in file.Keys
-            from parent in SectionSet.ParentsOf(name)
-            where !name[(parent.Length + 1)..].Split(':')[0].All(char.IsAsciiDigit)
-            select parent,
-            Names);
         HashSet<string?> withProperties = new(parents.Select(parent => WholeList.Around(parent, lists)), Names);
         foreach (string list in lists.Where(list => WholeList.Around(list, lists) is null && !IsInFlag(stored.Prefix, list)))
         {
             // Without list syntax, the properties of an item are the usual way to override only those of a lower layer.
             bool mayBePatch = !written.Contains(list) && withProperties.Contains(list);
-            if (file.GetValueOrDefault(list) is null or "" && !mayBePatch && !named.Contains(list))
+            bool hasValue = file.GetValueOrDefault(list) is { } value && (value.Length > 0 || parents.Contains(list));
+            if (!hasValue && (!mayBePatch || WholeList.IsMarker(stored.Settings.GetValueOrDefault(list))))
                 marked[list] = parents.Contains(list) ? WholeList.WithItems : WholeList.Empty;
         }
 
-        // With a named child, a list becomes an ordinary section. Indexes alone leave it whole if the file has no other way to say so.
-        HashSet<string> flat = new(file.Keys.Where(name => FileSettings.IsFlat(file, name)).SelectMany(SectionSet.ParentsOf), Names);
+        // Of the other stored lists, one that gets a named child becomes an ordinary section. One that the file has in full stays whole.
+        HashSet<string> named = new(
+            from setting in file
+            where setting.Value is not null && !stored.Settings.ContainsKey(setting.Key)
+            from parent in SectionSet.ParentsOf(setting.Key)
+            where !setting.Key[(parent.Length + 1)..].Split(':')[0].All(char.IsAsciiDigit)
+            select parent,
+            Names);
+        HashSet<string> incomplete = new(stored.Settings.Keys.Where(name => !file.ContainsKey(name)).SelectMany(SectionSet.ParentsOf), Names);
         foreach (string list in WholeList.In(stored.Settings).Where(list => !marked.ContainsKey(list) && WholeList.Around(list, lists) is null))
         {
             if (named.Contains(list))
                 marked[list] = stored.Settings[list] is WholeList.Empty ? "" : null;
-            else if (flat.Contains(list))
+            else if (parents.Contains(list) && !incomplete.Contains(list))
                 marked[list] = WholeList.WithItems;
         }
 

@@ -11,6 +11,14 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
 {
     private static readonly ReaderKind[] Holders = [ReaderKind.Options, ReaderKind.Monitor, ReaderKind.Snapshot, ReaderKind.Factory];
 
+    // The visible settings that differ from those of the start, by each section above them.
+    private ILookup<string, SettingChange> ChangesBySection => field ??= (
+        from item in reads.Changes.All
+        where ValueIn(settings.Values, item.Key) != ValueIn(reads.Changes.Start, item.Key) && neighbors.OverriderOf(item.Key) is null
+        from end in Enumerable.Range(0, item.Key.Length)
+        where item.Key[end] == ':'
+        select (Section: item.Key[..end], Change: item.Value)).ToLookup(static pair => pair.Section, static pair => pair.Change, StringComparer.OrdinalIgnoreCase);
+
     public List<EtcdSettingFact> Of(string name)
     {
         if (neighbors.OverriderOf(name) is { } source)
@@ -33,24 +41,16 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
 
     private static string? ValueIn(IDictionary<string, string?> values, string name) => values.TryGetValue(name, out string? value) ? value : null;
 
-    // A marker has no value of its own. Unless it hides names of an earlier source, the list has changed when its items have.
+    // Unless a marker itself changes what the application reads, its list has changed when the items have.
     private SettingChange? ChangeOfList(string list)
     {
         if (reads.Changes[list] is not { } own)
             return null;
-        if (WholeList.IsMarker(ValueIn(settings.Values, list)) != WholeList.IsMarker(ValueIn(reads.Changes.Start, list))
-            && neighbors.InheritedBelow(list).Any(name => !settings.Values.ContainsKey(name)))
-        {
+        (string? before, string? now) = (ValueIn(reads.Changes.Start, list), ValueIn(settings.Values, list));
+        bool hidesMoreOrLess = WholeList.IsMarker(before) != WholeList.IsMarker(now) && neighbors.InheritedBelow(list).Any(name => !settings.Values.ContainsKey(name));
+        if (hidesMoreOrLess || WholeList.AsRead(before) != WholeList.AsRead(now))
             return own;
-        }
-
-        SettingChange[] items =
-        [
-            .. from item in reads.Changes.All
-               where item.Key.StartsWith(list + ":", StringComparison.OrdinalIgnoreCase)
-               where !IsUndoneUnseen(item.Key, item.Value)
-               select item.Value,
-        ];
+        SettingChange[] items = [.. ChangesBySection[list]];
         return items is [] ? null : own with { First = items.Min(static item => item.First), Last = items.Max(static item => item.Last) };
     }
 
