@@ -125,7 +125,7 @@ public sealed class SavePageTests(KeyBrowserFixture store) : IClassFixture<KeyBr
         await Expect(effects).ToContainTextAsync(
             ["IOptions<Pool> still has the old value", "overridden by", "IOptionsMonitor<Shop> was built since the change", "did you mean Shop:Limit?"]);
         await Expect(page.Locator("td .effect")).ToContainTextAsync(["still has the old value", "overridden by", "not read"]);
-        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Instances" })).ToContainTextAsync("Needs a restart");
+        await Expect(page.GetByRole(AriaRole.Region, new() { Name = "Instances" })).ToContainTextAsync("Has an old value");
         await DisposeAsync();
         await Expect(effects).ToContainTextAsync(["unknown", "unknown", "unknown", "unknown"]);
     }
