@@ -51,6 +51,14 @@ public sealed class WholeListTests(ConfigurationServerFixture etcd) : Configurat
     }
 
     [Fact]
+    public async Task A_file_cannot_use_a_marker_as_text()
+    {
+        Exception refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => ImportAsync("low/", """{ "Title": "(whole list)" }"""));
+
+        Assert.Contains("'Title'", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_empty_text_in_a_higher_layer_does_not_uncover_a_replaced_list()
     {
         await ImportAsync("low/", """{ "Admins": ["carol"] }""");

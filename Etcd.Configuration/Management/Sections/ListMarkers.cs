@@ -10,6 +10,9 @@ internal static class ListMarkers
     /// <summary>Adds a marker for each outermost list that a file defines.</summary>
     public static FileSettings AddTo(FileSettings file, FolderSnapshot stored)
     {
+        if (WholeList.In(file).FirstOrDefault() is { } reserved)
+            throw new EtcdConfigurationException($"The value of '{reserved}' cannot be '{file[reserved]}', because that text marks a list.");
+
         FileSettings marked = KeepEmpty(file, stored);
         HashSet<string> written = new(file.Lists ?? [], Names), lists = new(ListSections.DefinedBy(file, stored.Settings.Keys), Names);
         HashSet<string> parents = new(file.Keys.SelectMany(SectionSet.ParentsOf), Names);
