@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Reflection;
 using System.Security.Cryptography;
 using Etcd.Client;
 using Etcd.Configuration.Composition;
@@ -156,6 +157,9 @@ public sealed class EtcdConfigurationSource : IConfigurationSource
 
     /// <summary>Null for a plain source, which uses no service of a host.</summary>
     internal SourceRegistration? Registration { get; set; }
+
+    /// <summary>Identifies the application's code. Processes that differ in it run different versions.</summary>
+    internal string BuildId { get => field ??= $"{Assembly.GetEntryAssembly()?.ManifestModule.ModuleVersionId:N}"; set; }
 
     /// <summary>Whether the source says how to reach etcd.</summary>
     internal bool HasConnection => !string.IsNullOrWhiteSpace(ConnectionString) || ClientOptions is not null || ClientFactory is not null;

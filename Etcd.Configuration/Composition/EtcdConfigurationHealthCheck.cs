@@ -49,6 +49,9 @@ internal sealed class EtcdConfigurationHealthCheck(IServiceProvider services) : 
     private static string?[] LimitationsOf(EtcdConfigurationProvider provider) =>
     [
         provider.Components.KeyLoss is { } loss ? $"this instance could not start again. {loss}" : null,
+        provider.Components.Rollouts?.AbandonedStart is { } id
+            ? $"this instance started with the candidate of rollout {id}, which was not committed. Restart it"
+            : null,
         provider.Components.Outage.Refusal is { } reason ? $"changes are not followed: {reason}" : null,
         provider.Components.Port.State is { HasFailedListener: true, OptionsFailure: null } ? "a change listener has thrown, so others may have missed the change" : null,
         provider.Components.Backup?.File.Failure,

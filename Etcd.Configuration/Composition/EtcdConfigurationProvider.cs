@@ -61,7 +61,7 @@ public sealed class EtcdConfigurationProvider : ConfigurationProvider, IDisposab
                 Origin = state.Settings.Origin,
                 Revision = state.Revision,
                 Count = state.Settings.Values.Count,
-                RolloutId = state.Overlay?.Source.Id,
+                RolloutId = state.Overlay?.Source.Id ?? state.Settings.InitialOverlayId,
                 Problem = blockage ?? state.Problem ?? state.RefreshFailure,
                 Age = (behindSince ?? Components.Feed.OldestConfirmation) is { } time ? Components.Options.TimeProvider.GetElapsedTime(time) : null,
             };

@@ -113,6 +113,7 @@ internal sealed class HostConnection(IServiceProvider services, HostValidation v
         }
 
         HostLogging.Connect(services);
+        Array.ForEach(sources, static source => source.StopSpareReports());
         foreach (ProviderComponents provider in providers.Select(static provider => provider.Components))
         {
             provider.Rollouts?.Health = services.GetRequiredService<HostHealth>();

@@ -14,7 +14,11 @@ internal sealed class HostLifetimeService(IServiceProvider services) : IHostedLi
         services.GetService<HostConnection>()?.Validate(null);
         HostLogging.Connect(services);
         foreach (EtcdConfigurationProvider provider in Providers)
+        {
+            provider.Components.Rollouts?.HasHostBegun = true;
             provider.CheckMerges();
+        }
+
         return Task.CompletedTask;
     }
 

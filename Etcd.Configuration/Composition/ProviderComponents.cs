@@ -28,6 +28,7 @@ internal sealed class ProviderComponents : IAsyncDisposable
     private readonly IEtcdClient _client;
     private readonly Task _loop;
     private readonly Lazy<Task> _following;
+    private ProcessEndListener? _processEnd;
 
     /// <param name="provider">The provider.</param>
     /// <param name="source">Its source.</param>
@@ -70,6 +71,10 @@ internal sealed class ProviderComponents : IAsyncDisposable
             if (source.ReloadOnChange)
                 observers.Add(Rollouts = new(_client, Options.Layers, new(Port, Options, reader, factory, Validator, Callbacks, log), Reporter, effects, source, log));
         }
+
+        // A provider that is built after the host is never validated, and so could not be judged.
+        if (Rollouts is not null && source.Registration!.Connected is null)
+            Loader.FindInitialOverlay = FindInitialOverlayAsync;
 
         var loop = new ReloadLoop(Port, Options, factory, Earlier, provider, Callbacks, new(Validator, Backup, observers), outage, log, Stopping);
         _loop = Background.Run(loop.RunAsync);
@@ -127,10 +132,24 @@ internal sealed class ProviderComponents : IAsyncDisposable
         // A provider that follows changes does this on a timer.
         if (Keys.CanChange && !Source.ReloadOnChange)
             await Keys.RefreshAsync(cancellation).ConfigureAwait(false);
-        bool isCurrent = await Loader.LoadAsync(span, cancellation).ConfigureAwait(false);
-        if (Source.ReloadOnChange)
-            _ = _following.Value;
-        return isCurrent;
+        try
+        {
+            bool isCurrent = await Loader.LoadAsync(span, cancellation).ConfigureAwait(false);
+            if (Source.ReloadOnChange)
+                _ = _following.Value;
+            return isCurrent;
+        }
+        catch (EtcdConfigurationException e) when (Port.State is { IsLoaded: false, InitialOverlay: { } initial })
+        {
+            throw await RefuseStartAsync(initial.Id, e).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Tells a rollout that the process cannot start with its candidate, and returns the exception that fails the start.</summary>
+    public async Task<EtcdConfigurationException> RefuseStartAsync(string rollout, EtcdConfigurationException cause)
+    {
+        await StopReportingAsync(cause.Message).ConfigureAwait(false);
+        return new($"The application cannot start with the candidate of rollout {rollout}. {cause.Message}", cause) { Key = cause.Key };
     }
 
     /// <summary>
@@ -142,15 +161,17 @@ internal sealed class ProviderComponents : IAsyncDisposable
         !Callbacks.IsOnThisThread && !Stopping.IsCancellationRequested && Port.Send(new ReloadEvent.Examine(step));
 
     /// <summary>Stops the status report. The provider keeps following changes.</summary>
-    public async Task StopReportingAsync()
+    /// <param name="failure">Why the process ends; null if no failure is known.</param>
+    public async Task StopReportingAsync(string? failure = null)
     {
         if (Reporter is null)
             return;
 
         // A rollout treats a canary whose report is deleted as scaled in. One that stops because of a failure leaves the reason instead.
-        Reporter.FinalReport = Rollouts?.WorkerFailure;
+        Reporter.FinalReport ??= Rollouts?.FinalReport(failure);
         Reads!.Changed -= Reporter.Refresh;
         await Reporter.DisposeAsync().ConfigureAwait(false);
+        _processEnd?.Dispose();
     }
 
     public async ValueTask DisposeAsync()
@@ -161,6 +182,13 @@ internal sealed class ProviderComponents : IAsyncDisposable
             await Task.WhenAll(_loop, _following.IsValueCreated ? _following.Value : Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await StopReportingAsync().ConfigureAwait(false);
         await _client.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private async Task<IOverlay?> FindInitialOverlayAsync(StoreView view, CancellationToken cancellation)
+    {
+        IOverlay? overlay = await Rollouts!.FindInitialOverlayAsync(view, cancellation).ConfigureAwait(false);
+        _processEnd = overlay is null ? null : new(StopReportingAsync);
+        return overlay;
     }
 
     private string[] UsedKeyIds() => SealedSettings.UsedKeyIds(Port.State);

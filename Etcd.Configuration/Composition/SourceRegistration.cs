@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Etcd.Configuration.Tracking;
 using Microsoft.Extensions.Configuration;
 
@@ -10,6 +11,7 @@ namespace Etcd.Configuration.Composition;
 /// </summary>
 internal sealed class SourceRegistration
 {
+    private readonly ConcurrentQueue<EtcdConfigurationProvider> _built = new();
     private volatile IConfigurationProvider? _latest;
 
     /// <summary>Shared by all of the source's providers, because the application may keep what it has read from an earlier one.</summary>
@@ -18,7 +20,22 @@ internal sealed class SourceRegistration
     /// <summary>The host's provider; null until the host is built.</summary>
     public IConfigurationProvider? Connected { get; set; }
 
-    public void OnBuilt(IConfigurationProvider provider) => _latest = provider;
+    public void OnBuilt(IConfigurationProvider provider)
+    {
+        _latest = provider;
+        if (Connected is null && provider is EtcdConfigurationProvider own)
+            _built.Enqueue(own);
+    }
+
+    /// <summary>Ends the reports of all but the host's provider. They exist only if the process starts with a rollout's candidate.</summary>
+    public void StopSpareReports()
+    {
+        while (_built.TryDequeue(out EtcdConfigurationProvider? provider))
+        {
+            if (provider != Connected)
+                _ = provider.Components.StopReportingAsync();
+        }
+    }
 
     /// <summary>Finds the host's provider. A source that wraps others, for example to resolve placeholders, has built it last.</summary>
     public IConfigurationProvider? FindIn(IConfiguration configuration) =>

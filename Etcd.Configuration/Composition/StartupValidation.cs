@@ -30,6 +30,12 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
         var none = SettingsSnapshot.Empty();
         (IReadOnlyList<OptionsFailure> failures, (SettingsSnapshot, EtcdConfigurationException)? fallback) = await FindFallbackAsync(context).ConfigureAwait(false);
 
+        if (context.State.InitialOverlay is { } initial && await BlameCandidateAsync(failures, context).ConfigureAwait(false) is { } cause)
+        {
+            _refusal = await components.RefuseStartAsync(initial.Id, cause).ConfigureAwait(false);
+            return new ExamineResult(IsProvisional: true);
+        }
+
         // Advisory failures are only logged, because an application that already runs with them must still be able to start.
         foreach (string advice in failures.Where(static f => f is { IsAdvisory: true, InvolvesEtcd: true }).Select(f => f.Describe(none).Message).Distinct())
             ConfigurationLog.StartsInSpiteOf(components.Log, advice);
@@ -50,9 +56,19 @@ internal sealed class StartupValidation(ProviderComponents components, IApplicat
         return new ExamineResult(IsProvisional: false, fallback);
     }
 
+    // A candidate is a change, so unlike stored settings it is also refused for the advisory failures that it causes.
+    private async Task<EtcdConfigurationException?> BlameCandidateAsync(IReadOnlyList<OptionsFailure> failures, IReloadContext context) =>
+        failures.Count == 0 ? null
+        : await _validator.BlameAsync(check, failures, await components.Earlier.BuildStoredAsync(context).ConfigureAwait(false), context).ConfigureAwait(false);
+
     private async Task<Outcome> FindFallbackAsync(IReloadContext context)
     {
         IReadOnlyList<OptionsFailure> failures = await _validator.RunAsync(check, context.State.Settings, null, context).ConfigureAwait(false);
+
+        // An instance that starts with a candidate proves that candidate, or does not start.
+        if (context.State.InitialOverlay is not null)
+            return new(failures, null);
+
         OptionsFailure[] fatal = [.. failures.Where(static f => !f.IsAdvisory)];
         Outcome? found = null;
 

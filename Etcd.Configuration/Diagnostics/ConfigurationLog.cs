@@ -114,6 +114,9 @@ internal static partial class ConfigurationLog
     [LoggerMessage(65, LogLevel.Information, "The last known good file is saved without validation. To validate the settings, use builder.AddEtcdConfiguration.")]
     public static partial void SavesUnvalidated(ILogger log);
 
+    [LoggerMessage(66, LogLevel.Warning, "This instance started with the candidate of rollout {Rollout}, which was not committed. Restart it.")]
+    public static partial void StartAbandoned(ILogger log, string rollout);
+
     [LoggerMessage(80, LogLevel.Warning, "The private keys for sealed values stay as they were, but a restart may fail: {Reason}")]
     public static partial void KeysNotRead(ILogger log, string reason);
 

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using Etcd.Client;
 
 namespace Etcd.Configuration.Formats;
@@ -24,6 +25,10 @@ internal sealed record Candidate(string Id, string Scope, IReadOnlyList<Candidat
     /// <summary>How long a canary may run the candidate without confirming that it still exists.</summary>
     public TimeSpan Patience { get; init; }
 
+    /// <summary>Null unless this is a rollout by restart, whose candidate no running instance validates or uses.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RestartOffer? Restart { get; init; }
+
     /// <summary>
     /// Parses a candidate. Returns null unless the item is the key for the candidate's scope, so that permission to write one
     /// folder's candidates cannot affect another folder's settings. The key also needs a lease, or it would outlive its driver.
@@ -41,10 +46,20 @@ internal sealed record Candidate(string Id, string Scope, IReadOnlyList<Candidat
         ? first with { Changes = [.. all.Where(c => c.Id == first.Id).SelectMany(static c => c.Changes).DistinctBy(static change => change.Key)] }
         : null;
 
+    /// <summary>The candidate of the oldest rollout among some keys; null if there is none.</summary>
+    public static Candidate? OldestIn(IEnumerable<EtcdKeyValue> items) =>
+        Merge([.. items.OrderBy(static item => item.CreateRevision).Select(static item => Parse(item, RolloutKeys.Candidate)).OfType<Candidate>()]);
+
     /// <summary>Serializes the part of the candidate that the readers of one scope get.</summary>
     public byte[] ToJson(string scope) => JsonSerializer.SerializeToUtf8Bytes(
         this with { Scope = scope, Changes = [.. Changes.Where(change => RolloutKeys.Covers(scope, change.Key))] }, StoredJson.Stored.Candidate);
 }
+
+/// <summary>What a rollout by restart tells the instances that start.</summary>
+/// <param name="IsOpen">Whether they take the candidate. Until then, the controls report their baselines.</param>
+/// <param name="Baselines">For each service, what was usual for its old instances.</param>
+/// <param name="OldBuilds">The builds that another one is replacing. They start with the stored settings.</param>
+internal sealed record RestartOffer(bool IsOpen, IReadOnlyDictionary<string, HostBaseline> Baselines, IReadOnlyList<string> OldBuilds);
 
 /// <param name="Key">The full key.</param>
 /// <param name="Value">The new text; null deletes the key.</param>

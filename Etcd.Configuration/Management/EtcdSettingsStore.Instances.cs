@@ -38,7 +38,11 @@ public sealed partial class EtcdSettingsStore
     {
         EtcdInstanceReport[] claims = await ReadClaimsAsync(cancellationToken).ConfigureAwait(false);
         FleetSnapshot fleet = await CompareAsync(Counted(claims), cancellationToken).ConfigureAwait(false);
-        return WithEffects(WithCanaries(RolloutOf(fleet, []), fleet.Reports), fleet.EffectsOf(fleet.NotableKeys())) with { OtherReaders = Others(claims, []) };
+        return WithEffects(WithCanaries(RolloutOf(fleet, []), fleet.Reports), fleet.EffectsOf(fleet.NotableKeys())) with
+        {
+            Abandoned = [.. fleet.Reports.Where(static report => report.AbandonedRolloutId is not null).DistinctBy(static r => (r.Service, r.Instance))],
+            OtherReaders = Others(claims, []),
+        };
     }
 
     /// <summary>Returns the facts that instances report about the stored values of some keys.</summary>

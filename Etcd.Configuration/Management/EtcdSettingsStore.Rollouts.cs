@@ -18,7 +18,7 @@ public sealed partial class EtcdSettingsStore
     /// <summary>
     /// Rolls a plan out gradually. All instances validate it, a growing number of them run it while their health is observed, and
     /// finally one transaction commits it. If anything fails, including this process, the instances return to the current settings
-    /// and nothing is stored.
+    /// and nothing is stored. With <see cref="EtcdRolloutOptions.Restart"/>, the canaries are the instances that start meanwhile.
     /// </summary>
     /// <param name="plan">The change. During the rollout, only changes of the same settings conflict with it.</param>
     /// <param name="author">The author for the history.</param>
@@ -36,7 +36,8 @@ public sealed partial class EtcdSettingsStore
     /// <remarks>
     /// A plan without changes is judged by the instances' status reports, so none has to take part. If no instance reports, the
     /// call warns that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Committed"/>. Such a plan
-    /// <see cref="EtcdSettingsPlan.Ends">ends</see> the rollouts of its settings.
+    /// <see cref="EtcdSettingsPlan.Ends">ends</see> the rollouts of its settings. <see cref="EtcdRolloutOptions.Restart"/> is still called,
+    /// because it may deploy a new version.
     /// </remarks>
     public Task<EtcdRolloutProgress> RollOutAsync(
         EtcdSettingsPlan plan, string author, string? comment = null, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default)
@@ -44,6 +45,8 @@ public sealed partial class EtcdSettingsStore
         options ??= new();
         if (options.Stages is not { Count: > 0 } || options.Stages.Any(static stage => stage is null))
             throw new ArgumentException("A rollout needs at least one stage.", nameof(options));
+        if (options.RestartTimeout <= TimeSpan.Zero || options.RestartTimeout > TimeSpan.FromDays(7))
+            throw new ArgumentException("The restart timeout must be positive, and at most seven days.", nameof(options));
         return DriveAsync(plan, author, comment, options with { Stages = [.. options.Stages] }, cancellationToken);
     }
 
@@ -69,7 +72,7 @@ public sealed partial class EtcdSettingsStore
     /// that nothing was checked, and ends as <see cref="EtcdRolloutPhase.Checked"/>.
     /// </remarks>
     public Task<EtcdRolloutProgress> CheckAsync(EtcdSettingsPlan plan, string author, EtcdRolloutOptions? options = null, CancellationToken cancellationToken = default) =>
-        DriveAsync(plan, author, null, (options ?? new()) with { Stages = [] }, cancellationToken);
+        DriveAsync(plan, author, null, (options ?? new()) with { Stages = [], Restart = null }, cancellationToken);
 
     /// <summary>
     /// Lists the reporting instances that read a key of a plan. Those that could take part in its rollout have the role

@@ -28,6 +28,9 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
     /// <summary>The keys from which the settings were built; null for settings that were loaded from a file without their keys.</summary>
     public StoreView? View { get; init; }
 
+    /// <summary>The overlay that is part of <see cref="View"/>, because the process started with it; null for stored settings.</summary>
+    public string? InitialOverlayId { get; init; }
+
     public static SettingsSnapshot Empty() =>
         new(EtcdConfigurationOrigin.None, 0, new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase));
 

@@ -21,7 +21,7 @@ public enum EtcdSettingsFailure
     /// <summary>A stage had too few calls, or new failures that it could not attribute.</summary>
     Inconclusive,
 
-    /// <summary>No stage could try a key, and the options require that.</summary>
+    /// <summary>No canary has tried a key, or a service that serves calls got none.</summary>
     Untried,
 
     /// <summary>Someone has changed the same settings.</summary>
@@ -30,7 +30,7 @@ public enum EtcdSettingsFailure
     /// <summary>No instance reports, or none can take part.</summary>
     NoInstances,
 
-    /// <summary>An instance did not respond in time, and none has rejected the change.</summary>
+    /// <summary>An instance did not respond or was not replaced in time, and none has rejected the change.</summary>
     Timeout,
 
     /// <summary>Someone has aborted the rollout, or interrupted its command.</summary>
@@ -44,4 +44,7 @@ public enum EtcdSettingsFailure
 
     /// <summary>A plaintext value would replace or override a sealed one.</summary>
     Plaintext,
+
+    /// <summary>The program that replaces the instances has failed.</summary>
+    RestartFailed,
 }

@@ -68,6 +68,19 @@ internal sealed class FallbackSettingsFinder(LoadOptions options, StoreReader re
             yield return last;
     }
 
+    /// <summary>Builds the stored settings without an initial overlay; empty ones if that fails.</summary>
+    public async Task<SettingsSnapshot> BuildStoredAsync(IReloadContext context)
+    {
+        try
+        {
+            return context.State.View is { } view ? await factory.BuildAsync(view, context).ConfigureAwait(false) : SettingsSnapshot.Empty();
+        }
+        catch (EtcdConfigurationException)
+        {
+            return SettingsSnapshot.Empty();
+        }
+    }
+
     /// <summary>Lists the keys before each of a view's latest changes, newest first.</summary>
     public async IAsyncEnumerable<StoreView> ViewsBeforeAsync(StoreView? view, [EnumeratorCancellation] CancellationToken cancellation)
     {

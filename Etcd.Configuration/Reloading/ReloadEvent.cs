@@ -18,6 +18,9 @@ internal abstract record ReloadEvent
 
         /// <summary>The outcome of running the asynchronous parsers again; null if they were not.</summary>
         public ParsedValues? Refreshed { get; init; }
+
+        /// <summary>In the first load, the changes to start with; null for none.</summary>
+        public IOverlay? InitialOverlay { get; init; }
     }
 
     /// <summary>A load that the application asked for has failed. It began when the state had the view <paramref name="Before"/>.</summary>
@@ -45,7 +48,7 @@ internal abstract record ReloadEvent
     /// <summary>Makes an overlay visible. The result is whether it was shown.</summary>
     public sealed record ShowOverlay(IOverlay Overlay) : ReloadEvent;
 
-    /// <summary>Removes the overlay.</summary>
+    /// <summary>Removes the overlay, also an initial one.</summary>
     /// <param name="Newest">A newer view to switch to directly if it contains the overlay's changes; null for none.</param>
     public sealed record HideOverlay(StoreView? Newest) : ReloadEvent;
 

@@ -111,6 +111,15 @@ internal sealed class ReloadLoop(
             return State.Problem is null;
 
         State = State with { View = view };
+        if (read.InitialOverlay is { } initial)
+        {
+            // There is no fallback, because the platform would take the instance for proof that the overlay works.
+            State = State with { InitialOverlay = initial };
+            initial.OnShowing();
+            await UseAsync(view).ConfigureAwait(false);
+            return true;
+        }
+
         if (view.IsEmpty && (!State.IsLoaded || State.Settings.Origin == EtcdConfigurationOrigin.LastKnownGoodFile)
             && earlier.WhyKeysAreNeeded(read.OtherSpelling) is { } missing)
         {
@@ -155,7 +164,9 @@ internal sealed class ReloadLoop(
         try
         {
             if (State.Settings is { View: { } view } previous
-                && await factory.BuildAsync(view, this).ConfigureAwait(false) with { Origin = previous.Origin } is var next && next.DiffersFrom(previous))
+                && await factory.BuildAsync(view, this).ConfigureAwait(false)
+                    with { Origin = previous.Origin, InitialOverlayId = previous.InitialOverlayId } is var next
+                && next.DiffersFrom(previous))
             {
                 await reloadPlugins.Validator.RequireValidAsync(next, this).ConfigureAwait(false);
                 await PublishAsync(State.View ?? view, state => state.Refresh(next)).ConfigureAwait(false);
@@ -208,15 +219,16 @@ internal sealed class ReloadLoop(
 
     private async Task<bool> OnHideOverlayAsync(StoreView? newest)
     {
+        IOverlay? initial = State.InitialOverlay;
         try
         {
             // Switch to the newer view first, so that changes that have been committed in the meantime stay visible without a gap.
-            if (State is { Overlay: { } shown, View: { } known } && newest?.ClusterId == known.ClusterId && newest.Revision > known.Revision
-                && !shown.Source.Fits(newest))
-            {
-                State = State with { View = newest };
-                await TryUseAsync(newest).ConfigureAwait(false);
-            }
+            bool isNewer = State.View is { } known && newest?.ClusterId == known.ClusterId && newest.Revision > known.Revision;
+            bool isSuperseded = isNewer && (initial ?? State.Overlay?.Source)?.Fits(newest!) == false;
+            State = State with { View = isSuperseded ? newest : State.View, InitialOverlay = null };
+            if ((isSuperseded || initial is not null) && State.View is { } view)
+                await TryUseAsync(view).ConfigureAwait(false);
+            initial?.OnEnded(null, State.Revision);
         }
         finally
         {
@@ -282,7 +294,15 @@ internal sealed class ReloadLoop(
     /// <exception cref="EtcdConfigurationException">A value is invalid; the settings are unchanged.</exception>
     private async Task UseAsync(StoreView view)
     {
-        SettingsSnapshot next = await factory.BuildAsync(view, this).ConfigureAwait(false);
+        if (State.InitialOverlay is { } ended && !ended.Fits(view))
+        {
+            State = State with { InitialOverlay = null };
+            ended.OnEnded(null, view.Revision);
+        }
+
+        SettingsSnapshot next = State.InitialOverlay is { } initial
+            ? await factory.BuildAsync(initial.ApplyTo(view), this, stored: view).ConfigureAwait(false) with { InitialOverlayId = initial.Id }
+            : await factory.BuildAsync(view, this).ConfigureAwait(false);
         if (State.ClusterId != 0 && view.ClusterId != 0 && view.ClusterId != State.ClusterId && State.Replacement is null)
             State = SuspectReplacement(StoreReplacedException.ByAnotherCluster(State.ClusterId, view.ClusterId));
         State.RequireComplete(next);
@@ -382,7 +402,7 @@ internal sealed class ReloadLoop(
 
     private void Save()
     {
-        if (State is { IsProvisional: false, OptionsFailure: null, IsFromEtcd: true })
+        if (State is { IsProvisional: false, OptionsFailure: null, IsFromEtcd: true, Settings.InitialOverlayId: null })
             reloadPlugins.Backup?.Save(State.Settings);
     }
 

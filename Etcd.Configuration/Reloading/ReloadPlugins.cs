@@ -83,8 +83,8 @@ internal interface IStateObserver
 }
 
 /// <summary>
-/// Temporary changes on top of the stored settings, such as a rollout's candidate. They are never saved, and removing them
-/// needs neither etcd nor a parser.
+/// Temporary changes on top of the stored settings, such as a rollout's candidate. They are never saved. Unless the process started
+/// with them, removing them needs neither etcd nor a parser.
 /// </summary>
 internal interface IOverlay
 {
@@ -95,6 +95,9 @@ internal interface IOverlay
 
     /// <summary>Whether it still applies to these keys.</summary>
     bool Fits(StoreView view);
+
+    /// <summary>Returns the keys with its changes.</summary>
+    StoreView ApplyTo(StoreView view);
 
     /// <exception cref="EtcdConfigurationException">The settings would be invalid.</exception>
     Task<SettingsSnapshot> BuildAsync(StoreView view, IReloadContext context);

@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Reloading;
 /// </summary>
 internal sealed record ReloadState
 {
-    /// <summary>The stored settings that are in use.</summary>
+    /// <summary>The stored settings that are in use, with the changes of an <see cref="InitialOverlay"/>.</summary>
     public SettingsSnapshot Settings { get; private init; } = SettingsSnapshot.Empty();
 
     /// <summary>The newest revision that is known to have these settings.</summary>
@@ -55,6 +55,12 @@ internal sealed record ReloadState
 
     /// <summary>The visible overlay, if any, and the settings with it.</summary>
     public ShownOverlay? Overlay { get; init; }
+
+    /// <summary>
+    /// The overlay that the process started with, until it ends. It is part of <see cref="Settings"/>, because a new version of the
+    /// application may be unable to use the stored settings alone.
+    /// </summary>
+    public IOverlay? InitialOverlay { get; init; }
 
     /// <summary>What the application reads.</summary>
     public SettingsSnapshot Visible => Overlay?.Settings ?? Settings;

@@ -37,6 +37,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
     private readonly string _key;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Channel<bool> _bell = Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+    private readonly TaskCompletionSource<bool> _firstWrite = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _running;
     private volatile EtcdInstanceReport _reported;
 
@@ -74,7 +75,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
     }
 
     /// <summary>What to leave in the report on disposal, until its lease expires; null to delete the report.</summary>
-    public RolloutReport? FinalReport { private get; set; }
+    public RolloutReport? FinalReport { get; set; }
 
     public void OnState(ReloadState state)
     {
@@ -90,6 +91,13 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
 
         // The effects may have changed even if the status has not.
         Refresh();
+    }
+
+    /// <summary>Writes the first report before the host is built, and returns whether that has worked.</summary>
+    public Task<bool> ReportEarlyAsync(long revision, RolloutReport rollout)
+    {
+        Queue(report => report with { Revision = revision, Rollout = rollout });
+        return _firstWrite.Task;
     }
 
     /// <summary>Queues the provider's part in rollouts.</summary>
@@ -138,6 +146,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
                     if (json != written)
                         await _client.Kv.PutAsync(_key, json, new EtcdPutOptions { Lease = session.LeaseId }, leased.Token).ConfigureAwait(false);
                     (written, failures, Refusal) = (json, 0, null);
+                    _firstWrite.TrySetResult(true);
                     await _bell.Reader.WaitToReadAsync(leased.Token).ConfigureAwait(false);
                     await Task.Delay(pause, _source.TimeProvider, leased.Token).ConfigureAwait(false);
                 }
@@ -153,6 +162,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
                     }
 
                     Refusal = e is EtcdAuthException ? $"{Telemetry.MessageWithoutKeys(e)} for {_source.User}" : null;
+                    _firstWrite.TrySetResult(false);
                     if (++failures == 1)
                         ConfigurationLog.ReportFailed(_log, _key, Refusal ?? e.Message);
                     await Task.Delay(Backoff.Default.After(failures), _source.TimeProvider, cancellation).ConfigureAwait(false);

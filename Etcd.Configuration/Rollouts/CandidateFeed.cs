@@ -51,16 +51,28 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
 
         items = items.Length == 0 ? [] : await ReadAsync(keysOnly: false, witness, timeout, cancellation).ConfigureAwait(false);
         _versions = VersionsOf(items);
-        return _known = Candidate.Merge(
-            [.. items.OrderBy(static item => item.CreateRevision).Select(static item => Candidate.Parse(item, RolloutKeys.Candidate)).OfType<Candidate>()]);
+        return _known = Candidate.OldestIn(items);
     }
+
+    /// <summary>Returns the candidate at a revision.</summary>
+    /// <exception cref="EtcdException">The read failed.</exception>
+    public async Task<Candidate?> ReadAtAsync(long revision, TimeSpan timeout, CancellationToken cancellation)
+    {
+        using Activity unrecorded = new Activity("etcd.configuration.candidate").Start();
+        EtcdOp<EtcdRangeResult>[] reads = ReadsOf(new EtcdRangeOptions { Revision = revision });
+        EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads]), new EtcdCallOptions { Timeout = timeout }, cancellation)
+            .ConfigureAwait(false);
+        return Candidate.OldestIn(reads.SelectMany(read => result.ResultOf(read).Items));
+    }
+
+    private EtcdOp<EtcdRangeResult>[] ReadsOf(EtcdRangeOptions options) =>
+        [.. RolloutKeys.Outermost(layers).Select(layer => EtcdOp.Get(RolloutKeys.CandidatesOf(layer), options))];
 
     private static (EtcdKey, long)[] VersionsOf(EtcdKeyValue[] items) => [.. items.Select(static item => (item.Key, item.ModRevision))];
 
     private async Task<EtcdKeyValue[]> ReadAsync(bool keysOnly, CandidateChange? witness, TimeSpan timeout, CancellationToken cancellation)
     {
-        IEnumerable<EtcdRange> ranges = RolloutKeys.Outermost(layers).Select(RolloutKeys.CandidatesOf);
-        EtcdOp<EtcdRangeResult>[] reads = [.. ranges.Select(range => EtcdOp.Get(range, new EtcdRangeOptions { KeysOnly = keysOnly }))];
+        EtcdOp<EtcdRangeResult>[] reads = ReadsOf(new EtcdRangeOptions { KeysOnly = keysOnly });
         // A commit changes all of a candidate's keys, so reading one of them distinguishes a commit from an abort.
         EtcdOp<EtcdRangeResult>[] stored = witness is null ? [] : [EtcdOp.Get(witness.Key, new EtcdRangeOptions { KeysOnly = true })];
         EtcdTxnResult result = await client.Kv.CommitAsync(new EtcdTxn().Then([.. reads, .. stored]), new EtcdCallOptions { Timeout = timeout }, cancellation)

@@ -27,13 +27,21 @@ internal sealed class CandidateOverlay(Candidate candidate, LoadOptions options,
 
     public bool Fits(StoreView view) => _changes.All(change => (view.Find(change.Key)?.ModRevision ?? 0) == change.BaseRevision);
 
-    public async Task<SettingsSnapshot> BuildAsync(StoreView view, IReloadContext context)
+    /// <summary>Whether all keys have the candidate's values.</summary>
+    public bool IsStoredIn(StoreView view) =>
+        _changes.All(change => (view.Find(change.Key) is { } item ? SettingText.Decode(item.Value) : null) == change.Value);
+
+    public StoreView ApplyTo(StoreView view)
     {
         // The newest key wins among those that differ in case only.
         long newest = view.ContentRevision + 1;
-        StoreView changed = view.With(_changes.Select(change =>
+        return view.With(_changes.Select(change =>
             (new EtcdKey(change.Key), change.Value is null ? null : new EtcdKeyValue(change.Key, SettingText.Encode(change.Value), newest, newest, 1))));
-        SettingsSnapshot next = await factory.BuildAsync(changed, context, stored: view).ConfigureAwait(false);
+    }
+
+    public async Task<SettingsSnapshot> BuildAsync(StoreView view, IReloadContext context)
+    {
+        SettingsSnapshot next = await factory.BuildAsync(ApplyTo(view), context, stored: view).ConfigureAwait(false);
         context.State.RequireComplete(next);
         await validator.RequireValidAsync(next, context).ConfigureAwait(false);
         return next;

@@ -18,6 +18,9 @@ internal sealed class CandidateRunner(
     // continues concurrently with reloads.
     private static readonly TimeSpan CheckHoldMax = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>The newest keys that the provider has read.</summary>
+    public StoreView? View => port.State.View;
+
     public CandidateOverlay OverlayOf(Candidate candidate, HealthSampler? sampler = null) => new(candidate, options, factory, validator, log) { Sampler = sampler };
 
     /// <summary>Validates a candidate over the stored settings, also while another one runs. It changes and remembers nothing.</summary>
@@ -56,7 +59,7 @@ internal sealed class CandidateRunner(
     /// <param name="cancellation">Cancels the call.</param>
     public async Task WithdrawAsync(bool mayBeCommitted, CancellationToken cancellation)
     {
-        if (port.State.Overlay is null)
+        if (port.State is { Overlay: null, InitialOverlay: null })
             return;
         StoreView? newest = mayBeCommitted ? await TryReadAsync(cancellation).ConfigureAwait(false) : null;
         await port.SendAsync(new ReloadEvent.HideOverlay(newest), cancellation).ConfigureAwait(false);

@@ -12,7 +12,7 @@ namespace Etcd.Configuration.Rollouts;
 /// A provider's side of a rollout: it validates each candidate, runs it while this provider is a canary, and reports its state.
 /// It reverts without being told to: a candidate runs only while reads confirm that it exists, and never runs a second time.
 /// </summary>
-internal sealed class RolloutParticipant(
+internal sealed partial class RolloutParticipant(
     IEtcdClient client, IReadOnlyList<string> layers, CandidateRunner runner, StatusReporter reporter, EffectReporter effects, EtcdConfigurationSource source, ILogger log)
     : IStateObserver
 {
@@ -38,19 +38,22 @@ internal sealed class RolloutParticipant(
     /// <summary>The health signals of the host; null until it is built.</summary>
     public HostHealth? Health { get; set; }
 
-    /// <summary>The report if a background service has failed while a candidate was running; otherwise null. Thread-safe.</summary>
-    public RolloutReport? WorkerFailure => _sampler?.FailedWorker is { } worker
-        ? _report with { Id = _candidate?.Id, State = CandidateState.Refused, Reason = $"Its background service {worker} has failed." }
-        : null;
+    private string? WorkerFailure => _sampler?.FailedWorker is { } worker ? $"Its background service {worker} has failed." : null;
 
     private bool IsRunning => _report.State == CandidateState.Running;
 
     public void OnState(ReloadState state)
     {
         _state = state;
-        if (Volatile.Read(ref _candidate) is not null)
+        if (Volatile.Read(ref _candidate) is not null || _initial is not null)
             _feed.Wake();
     }
+
+    /// <summary>The report to leave behind if the host has failed with a candidate; otherwise null. Thread-safe.</summary>
+    /// <param name="startFailure">Why the process ends, if that is known. It counts only if the process started with the candidate.</param>
+    public RolloutReport? FinalReport(string? startFailure) => (WorkerFailure ?? FailureOfStart(startFailure)) is { } reason
+        ? _report with { Id = _candidate?.Id, State = CandidateState.Refused, Reason = reason, IsStopping = true }
+        : null;
 
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -84,10 +87,12 @@ internal sealed class RolloutParticipant(
             }
 
             if (IsRunning && WorkerFailure is { } failure)
-                await RefuseAsync(failure.Reason, cancellation).ConfigureAwait(false);
-            if (IsRunning && _clock.GetElapsedTime(_confirmedAt) >= _candidate!.Patience)
+                await RefuseAsync(failure, cancellation).ConfigureAwait(false);
+            // Starting can take all the CPU time that a container has.
+            if (IsRunning && _report.NotReady is null && _clock.GetElapsedTime(_confirmedAt) >= _candidate!.Patience)
                 await RefuseAsync("It lost contact with etcd, and went back to the current settings.", cancellation).ConfigureAwait(false);
 
+            NoteInitialCandidate();
             reporter.Report(_report);
             TimeSpan pause = _isSampled ? _candidate!.Interval : failures > 0 ? Backoff.Default.After(failures) : Timeout.InfiniteTimeSpan;
             await _feed.WaitAsync(pause, cancellation).ConfigureAwait(false);
@@ -105,6 +110,7 @@ internal sealed class RolloutParticipant(
             End("It has run this candidate before.");
             await runner.WithdrawAsync(_feed.MayBeCommitted, cancellation).ConfigureAwait(false);
             (_report, _sampler, _isSampled, _shown, _checked) = (RolloutReport.Of(_report.Provider), null, false, null, null);
+            NoteInitialCandidate();
         }
 
         _report = _report with { Obstacle = null };
@@ -114,6 +120,8 @@ internal sealed class RolloutParticipant(
 
         if (_ended.FirstOrDefault(ended => ended.Id == candidate.Id).Reason is { } reason)
             _report = _report with { Id = candidate.Id, State = CandidateState.Refused, Reason = reason };
+        else if (_report.StartedWith == candidate.Id)
+            await SampleSinceStartAsync(candidate, cancellation).ConfigureAwait(false);
         else
             await ParticipateAsync(candidate, cancellation).ConfigureAwait(false);
     }
@@ -134,7 +142,9 @@ internal sealed class RolloutParticipant(
             return;
         }
 
-        CandidateOutcome candidateOutcome = await RunOrValidateAsync(candidate, isChosen ? sampler : null, cancellation).ConfigureAwait(false);
+        // The candidate of a restart may be meant for another version, so the running one does not even validate it.
+        CandidateOutcome candidateOutcome = candidate.Restart is not null ? new(CandidateState.Valid)
+            : await RunOrValidateAsync(candidate, isChosen ? sampler : null, cancellation).ConfigureAwait(false);
         _isSampled = isChosen || isControl;
         if (candidateOutcome.State == CandidateState.Refused || (candidateOutcome.State is null && _shown is not null))
         {
@@ -149,7 +159,11 @@ internal sealed class RolloutParticipant(
                 _report = _report with { WorseChecks = worse ?? _report.WorseChecks, Sample = _report.Sample + 1 };
             }
 
-            _report = sampler.WithSignals(_report);
+            _report = sampler.WithSignals(_report) with
+            {
+                Build = candidate.Restart is null ? null : source.BuildId,
+                Baseline = isControl && candidate.Restart is { IsOpen: false } ? sampler.DescribeBaseline() : null,
+            };
         }
     }
 

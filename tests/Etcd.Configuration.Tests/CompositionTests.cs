@@ -231,7 +231,7 @@ public sealed class CompositionTests(ConfigurationServerFixture etcd) : Applicat
         await Store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token),
         "ann",
         null,
-        new() { Bake = TimeSpan.Zero, RequiresAllKeysTried = true, CheckTimeout = Patience, Patience = Patience },
+        new() { Bake = TimeSpan.Zero, CheckTimeout = Patience, Patience = Patience },
         Token)).AbortReason;
 
     private WebApplicationBuilder NewBuilder()

@@ -248,7 +248,7 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
         WebApplication app = await StartAsync(static b => b.Services.AddFeatureManagement());
         IFeatureManager flags = app.Services.GetRequiredService<IFeatureManager>();
         Assert.True(await flags.IsEnabledAsync("Beta"));
-        EtcdRolloutOptions options = new() { Bake = TimeSpan.Zero, RequiresAllKeysTried = true };
+        EtcdRolloutOptions options = new() { Bake = TimeSpan.Zero };
 
         Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await Suites.RolloutSuite.ImportOfAsync(Store, file), "ann", null, options, Token);
         await UntilAsync(async () => !await flags.IsEnabledAsync("Beta"));

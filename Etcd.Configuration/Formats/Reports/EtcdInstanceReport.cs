@@ -17,6 +17,13 @@ public sealed record EtcdInstanceReport(
     /// <summary>Why the instance fails with <see cref="Revision"/>: options that validation does not cover have thrown, or a listener is blocked.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>
+    /// The rollout whose candidate the instance started with, if that was not committed; otherwise null. The instance needs a restart,
+    /// because what it read at startup still has the candidate's values.
+    /// </summary>
+    [JsonIgnore]
+    public string? AbandonedRolloutId => Rollout?.AbandonedStart;
+
     [JsonInclude]
     internal RolloutReport? Rollout { get; init; }
 

@@ -75,8 +75,40 @@ internal sealed record RolloutReport(string Provider)
     /// <summary>The host's elections, schedules and partitions, and whether each runs here; null without a host.</summary>
     public IReadOnlyDictionary<string, bool>? Work { get; init; }
 
-    /// <summary>Whether its host is shutting down, and not because of a failure.</summary>
+    /// <summary>Whether its host is shutting down. After a failure, the candidate is also refused.</summary>
     public bool IsStopping { get; init; }
+
+    /// <summary>Whether its host has endpoints other than probes.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ServesCalls { get; init; }
+
+    /// <summary>What a canary cannot judge, each as text that follows "Not judged in SERVICE:"; null for nothing.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<string>? Unseen { get; init; }
+
+    /// <summary>The routes that have had too few calls with the candidate to be judged; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public QuietRoutes? QuietRoutes { get; init; }
+
+    /// <summary>The rollout whose candidate the process started with; null if there is none, or once its values are stored.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? StartedWith { get; init; }
+
+    /// <summary>Why an instance that started with the candidate is not ready yet; null once it is.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? NotReady { get; init; }
+
+    /// <summary>In a rollout by restart, what identifies the application's code.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? Build { get; init; }
+
+    /// <summary>What is usual for a control, until a rollout by restart is <see cref="RestartOffer.IsOpen">open</see>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public HostBaseline? Baseline { get; init; }
+
+    /// <summary>The rollout whose candidate the process started with, if that has ended without a commit; otherwise null.</summary>
+    [JsonIgnore]
+    public string? AbandonedStart => IsStopping || (Id == StartedWith && State == CandidateState.Running) ? null : StartedWith;
 
     public static RolloutReport Of(string provider) => new(provider) { Process = ThisProcess };
 }
@@ -96,6 +128,10 @@ internal readonly record struct SignalReport(CallCounts Current, CallCounts Cand
 /// </param>
 /// <param name="IsTentative">Whether it may still be a spike. A tentative symptom only keeps the stage from ending.</param>
 internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false);
+
+/// <param name="Count">How many there are.</param>
+/// <param name="Names">The first few, such as <c>POST /checkout</c>.</param>
+internal sealed record QuietRoutes(int Count, IReadOnlyList<string> Names);
 
 internal readonly record struct CallRate(double Before, double Now);
 

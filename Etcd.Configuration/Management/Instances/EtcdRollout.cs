@@ -19,6 +19,12 @@ public sealed record EtcdRollout(
     /// </summary>
     public IReadOnlyList<EtcdInstanceReport> Canaries { get; init; } = [];
 
+    /// <summary>
+    /// The instances that started with a candidate which was not committed, and need a restart; see
+    /// <see cref="EtcdInstanceReport.AbandonedRolloutId"/>. Each is in another list too.
+    /// </summary>
+    public IReadOnlyList<EtcdInstanceReport> Abandoned { get; init; } = [];
+
     /// <summary>The instances whose reports expired during a wait. They may be frozen or cut off, and still use the earlier settings.</summary>
     public IReadOnlyList<EtcdInstanceReport> Vanished { get; init; } = [];
 

@@ -9,13 +9,24 @@ public sealed record EtcdRolloutOptions
     /// </summary>
     public IReadOnlyList<EtcdRolloutStage> Stages { get; init; } = [EtcdRolloutStage.Count(1), EtcdRolloutStage.Percent(25), EtcdRolloutStage.Percent(100)];
 
-    /// <summary>How long each stage is observed; one minute by default.</summary>
+    /// <summary>
+    /// Makes this a rollout by restart, which has no <see cref="Stages"/>: instances that start take the candidate, and running ones keep
+    /// the stored settings. The function asks the platform to replace the instances, and throws if that fails. It may return before they
+    /// are replaced. After an abort it is called once more, if instances still run the candidate. Null by default.
+    /// </summary>
+    /// <remarks>The history gets the message of an <see cref="EtcdConfigurationException"/>, and the type of any other exception.</remarks>
+    public Func<CancellationToken, Task>? Restart { get; init; }
+
+    /// <summary>How long a rollout by restart waits for the next instance to be replaced, or for <see cref="Restart"/> to return; five minutes by default.</summary>
+    public TimeSpan RestartTimeout { get; init; } = TimeSpan.FromMinutes(5);
+
+    /// <summary>How long each stage is observed, or the new instances once they have replaced all old ones; one minute by default.</summary>
     public TimeSpan Bake { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>How long the instances may take to validate the candidate; 30 seconds by default.</summary>
     public TimeSpan CheckTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>How many calls the canaries of each service must have in each stage; none by default. A stage with fewer is inconclusive.</summary>
+    /// <summary>How many calls the canaries of each service must have in each stage, also those of a worker. A stage with fewer is inconclusive.</summary>
     public int CallsMin { get; init => field = value >= 0 ? value : throw new ArgumentOutOfRangeException(nameof(CallsMin), value, "It must not be negative."); }
 
     /// <summary>
@@ -26,9 +37,9 @@ public sealed record EtcdRolloutOptions
     public IReadOnlyList<string> ExpectedEffects { get; init => field = [.. value ?? throw new ArgumentNullException(nameof(ExpectedEffects))]; } = [];
 
     /// <summary>
-    /// Whether to abort instead of warning if no canary has read a key again, or one still has its old value.
+    /// Whether to commit although no canary has tried a key, or a service that serves calls got none. By default, that aborts the rollout.
     /// </summary>
-    public bool RequiresAllKeysTried { get; init; }
+    public bool AllowsUntried { get; init; }
 
     /// <summary>
     /// Receives the progress about twice a second, and once more with the final state. If it throws, the rollout is aborted.

@@ -31,7 +31,7 @@ public enum EtcdRolloutRole
     /// <summary>The instance has not validated the candidate yet.</summary>
     Pending,
 
-    /// <summary>The instance accepts the candidate, and runs the current settings.</summary>
+    /// <summary>The instance runs the current settings. It accepts the candidate, or waits to be replaced.</summary>
     Current,
 
     /// <summary>The instance runs the candidate.</summary>
@@ -68,6 +68,8 @@ public sealed record EtcdRolloutInstance(string Service, string Instance, EtcdRo
 /// <param name="Phase">The current phase.</param>
 public sealed record EtcdRolloutProgress(string Id, EtcdRolloutPhase Phase)
 {
+    internal const string RestartStage = "restart";
+
     /// <summary>The name that the author gave, unverified.</summary>
     public string Author { get; init; } = "";
 
@@ -77,8 +79,15 @@ public sealed record EtcdRolloutProgress(string Id, EtcdRolloutPhase Phase)
     /// <summary>The keys that it changes.</summary>
     public IReadOnlyList<string> Keys { get; init; } = [];
 
-    /// <summary>All stages, such as <c>1</c> and <c>25%</c>; none for a check.</summary>
+    /// <summary>All stages, such as <c>1</c> and <c>25%</c>; none for a check, and only <c>restart</c> for a rollout by restart.</summary>
     public IReadOnlyList<string> Stages { get; init; } = [];
+
+    /// <summary>Whether only instances that start take the candidate; see <see cref="EtcdRolloutOptions.Restart"/>.</summary>
+    [JsonIgnore]
+    public bool IsByRestart => Stages is [RestartStage];
+
+    /// <summary>What a rollout by restart is waiting for before its bake time begins; otherwise null.</summary>
+    public string? WaitsFor { get; init; }
 
     /// <summary>The number of the latest stage, from 1; 0 before the first.</summary>
     public int Stage { get; init; }

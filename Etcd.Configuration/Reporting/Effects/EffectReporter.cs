@@ -55,24 +55,39 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
             HashSet<string?> visible = [.. next.Winners.Concat(state.Settings.Winners).Where(pair => neighbors.OverriderOf(pair.Key) is null)
                 .Select(static pair => pair.Value.Item.Key.ToString())];
             KeySettings? running = unused is null ? new(next, reads, neighbors) : null;
-            KeyValuePair<string, EtcdSettingEffect>[] untried =
-            [
-                .. from key in keys
-                   let effect = !visible.Contains(key) ? EtcdSettingEffect.Overridden : running?.TrialOf(key) ?? EtcdSettingEffect.InEffect
-                   where effect != EtcdSettingEffect.InEffect
-                   select KeyValuePair.Create(key, effect),
-            ];
             return report with
             {
                 IsUnaffected = changed.TrueForAll(name => neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings)),
-                Untried = (untried.Length <= KeysMax ? untried : untried.Take(KeysMax).Append(new("", EtcdSettingEffect.Unknown))).ToDictionary(),
+                Untried = ListUntried(keys, key => visible.Contains(key) ? running?.TrialOf(key) ?? EtcdSettingEffect.InEffect : EtcdSettingEffect.Overridden),
             };
         });
+
+    /// <summary>Adds what the keys of a candidate do in a process that started with it.</summary>
+    public RolloutReport DescribeStart(RolloutReport report, IEnumerable<string> keys) => Describe(report with { Untried = null }, (state, neighbors) =>
+    {
+        var settings = new KeySettings(state.Settings, reads, neighbors);
+        return report with { Untried = ListUntried(keys, key => settings.TrialOf(key)) };
+    });
+
+    private static Dictionary<string, EtcdSettingEffect> ListUntried(IEnumerable<string> keys, Func<string, EtcdSettingEffect> trialOf)
+    {
+        KeyValuePair<string, EtcdSettingEffect>[] untried =
+        [
+            .. keys.Select(key => KeyValuePair.Create(key, trialOf(key))).Where(static pair => pair.Value != EtcdSettingEffect.InEffect)
+                .OrderBy(static pair => pair.Value == EtcdSettingEffect.NotRead),
+        ];
+        if (untried.Length <= KeysMax)
+            return untried.ToDictionary();
+
+        // The keys that are left out may be tried or not, so the driver must assume the worst that can apply to one of them.
+        EtcdSettingEffect omitted = untried[KeysMax].Value == EtcdSettingEffect.NotRead ? EtcdSettingEffect.NotRead : EtcdSettingEffect.Unknown;
+        return untried.Take(KeysMax).Append(new("", omitted)).ToDictionary();
+    }
 
     /// <summary>Lists the keys that are not simply in effect: first those whose old value is still held, then the most recently changed.</summary>
     private List<NotableKey> FindNotable(ReloadState state, KeySettings keys)
     {
-        HashSet<EtcdKey> tried = [.. state.Overlay?.Source.Keys ?? []];
+        HashSet<EtcdKey> tried = [.. (state.Overlay?.Source ?? state.InitialOverlay)?.Keys ?? []];
         List<NotableKey> found = [];
         foreach (EtcdKey key in keys.Keys.Union(tried))
         {
@@ -96,7 +111,7 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
         try
         {
             lock (_gate)
-                return _state is { Settings.View: not null } state ? describe(state, findNeighbors()) : fallback;
+                return _state is { IsProvisional: false, Settings.View: not null } state ? describe(state, findNeighbors()) : fallback;
         }
         catch (Exception e)
         {

@@ -87,7 +87,8 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
             yield return new(OldValue);
 
         // A deleted item is never read again. Its reader notices the deletion by listing the section.
-        bool isListed = value is null && direct is not null && reads.Around(name).Any(use => use.Reader == SettingReader.Direct && use.ListedAt >= change.Last);
+        bool isListed = value is null && (direct ?? atStartup) is not null
+            && reads.Around(name).Any(use => use.Reader == SettingReader.Direct && use.ListedAt >= change.Last);
         if (isListed || (direct ?? atStartup)?.ReadAt >= change.Last)
             yield return new(ReadAgain);
         else if (direct is not null)

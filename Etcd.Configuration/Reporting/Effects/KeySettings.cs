@@ -71,8 +71,12 @@ internal sealed class KeySettings
             && OffSwitchOf(setting.Name) is { } off ? TrialOf(new KeyFacts(_finder.Of(off))) : trial)
         .DefaultIfEmpty(EtcdSettingEffect.InEffect).MaxBy(KeyFacts.Severity);
 
-    private static EtcdSettingEffect TrialOf(KeyFacts facts) =>
-        facts.Has(OldValue) ? EtcdSettingEffect.NeedsRestart : facts.HasNewValue ? EtcdSettingEffect.InEffect : facts.Effect;
+    // Libraries such as YARP and Serilog read a setting at startup, and again after each change. So only options are known to keep a value.
+    private static EtcdSettingEffect TrialOf(KeyFacts facts)
+    {
+        bool isKeptByOptions = facts.All.Any(static fact => fact is { Kind: OldValue, Detail: not null });
+        return facts.HasNewValue && !isKeptByOptions ? EtcdSettingEffect.InEffect : facts.Has(OldValue) ? EtcdSettingEffect.NeedsRestart : facts.Effect;
+    }
 
     // The feature manager does not read the filters of a flag that is off, so trying its switch tries them too.
     private string? OffSwitchOf(string setting) => FlagOverrides.SwitchesOf(_settings.Winners.FirstOrDefault(pair => pair.Value.Name == setting).Key ?? setting, !_settings.Values.ContainsKey(setting))

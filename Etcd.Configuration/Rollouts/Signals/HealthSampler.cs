@@ -13,7 +13,7 @@ internal sealed class HealthSampler(HostHealth? health)
 
     private readonly SignalSplit _signals = new(health?.Signals);
     private readonly SignalSplit _details = new(health?.Details);
-    private readonly Dictionary<string, int> _running = health?.Work.ReadRunning() ?? [];
+    private Dictionary<string, int> _running = health?.Work.ReadRunning() ?? [];
     private RouteComparison _routes = new(health?.Routes.Read() ?? []);
     private long _errorsSince = health?.Errors.Now ?? 0;
     private Dictionary<string, long>? _steadyRates;
@@ -26,6 +26,22 @@ internal sealed class HealthSampler(HostHealth? health)
 
     /// <summary>A background service that has failed with the candidate; usually null.</summary>
     public string? FailedWorker => _steadyRates is null ? null : health?.FailedWorkers.Except(_failedBefore).FirstOrDefault();
+
+    /// <summary>Creates the sampler of a host that has had the candidate from its start.</summary>
+    /// <param name="health">The host's health.</param>
+    /// <param name="usual">The baseline of the instances that it replaces; null if there were none.</param>
+    public static HealthSampler SinceStart(HostHealth health, HostBaseline? usual)
+    {
+        var sampler = new HealthSampler(health) { _steadyRates = [], _routes = new([]), _errorsSince = 0 };
+        sampler._before = (usual?.FailingChecks ?? []).Distinct().ToDictionary(static check => check, static _ => HealthStatus.Unhealthy);
+        sampler._signals.CountAllAsCandidate();
+        sampler._details.CountAllAsCandidate();
+        (sampler._runningAtSwitch, sampler._running) = (sampler._running, sampler._running.ToDictionary(static work => work.Key, static _ => 0));
+        return sampler;
+    }
+
+    /// <summary>What is usual here, for the instances that replace this one.</summary>
+    public HostBaseline DescribeBaseline() => new([.. _before.Keys]);
 
     /// <summary>Records the state that later checks are compared with. Has no effect once the candidate runs.</summary>
     public async Task TakeBaselineAsync(TimeSpan timeout, CancellationToken cancellation)
@@ -106,10 +122,12 @@ internal sealed class HealthSampler(HostHealth? health)
     /// <summary>Divides counts into those before and with the candidate.</summary>
     private sealed class SignalSplit(EtcdRolloutSignals? signals)
     {
-        private readonly Dictionary<string, (CallCounts All, CallCounts Recent)> _atStart = signals?.Read() ?? [];
+        private Dictionary<string, (CallCounts All, CallCounts Recent)> _atStart = signals?.Read() ?? [];
         private Dictionary<string, (CallCounts All, CallCounts Recent)>? _atSwitch;
 
         public void Switch() => _atSwitch = signals?.Read() ?? [];
+
+        public void CountAllAsCandidate() => (_atStart, _atSwitch) = ([], []);
 
         public Dictionary<string, SignalReport> Read() => (signals?.Read() ?? []).ToDictionary(static signal => signal.Key, signal =>
         {

@@ -46,6 +46,8 @@ internal sealed class HostHealth : IDisposable
 
     public RouteSignals Routes => _requests.Routes;
 
+    public bool HasStarted => _lifetime?.ApplicationStarted.IsCancellationRequested != false;
+
     public bool IsStopping => _lifetime?.ApplicationStopping.IsCancellationRequested == true;
 
     /// <summary>The background services that have thrown. By default that stops the host, just as a scale-in does.</summary>

@@ -36,9 +36,13 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         It ends a running rollout of the same settings, even if it changes nothing.
 
         With --stages, all instances validate the change, and then more and more of them run it. It is committed only if they stay
-        healthy. Otherwise, or if this command is killed, they go back. --check stops after the validation.
+        healthy, and have tried every key. Otherwise, or if this command is killed, they go back. --check stops after the validation.
+
+        With --restart-with, only instances that start take the change, so it also tries settings that are read at startup. It is
+        committed once the program has replaced all instances, and the new ones have stayed healthy. The program runs without a shell.
 
           etcdctl config import config/Orders/ appsettings.json --stages 1,25%,100% --bake 2m
+          etcdctl config import config/Orders/ appsettings.json --restart-with "kubectl rollout restart deployment/orders"
           etcdctl config import config/Orders/ appsettings.json --prune --dry-run
           etcdctl config import config/Orders/ appsettings.json --prune --wait -m "Raise the limit"
         """;

@@ -35,10 +35,12 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         Add(_waivers.AllowPlaintext);
         Add(_rollout.Check);
         Add(_rollout.Stages);
+        Add(_rollout.RestartWith);
+        Add(_rollout.RestartTimeout);
         Add(_rollout.Bake);
         Add(_rollout.MinCalls);
         Add(_rollout.Expect);
-        Add(_rollout.RequireTried);
+        Add(_rollout.AllowUntried);
     }
 
     protected abstract Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation);
@@ -73,7 +75,9 @@ internal abstract class ConfigWriteCommand : ConfigCommand
             };
         }
 
-        IReadOnlyList<string> sealing = await store.ReviewSealedValuesAsync(plan, cancellation);
+        // The instances that a restart replaces never open the new values.
+        bool isByRestart = gradual?.Restart is not null && !isCheck;
+        IReadOnlyList<string> sealing = await store.ReviewSealedValuesAsync(isByRestart ? plan.Waive(EtcdSettingsWaivers.Check) : plan, cancellation);
         ChangeOutput.Warn(call, sealing);
         if (gradual is not null && !isCheck)
             WarnOfTokenExpiry(call, server, gradual);
@@ -121,7 +125,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     // Only a warning, because something may renew the file, as the kubelet does.
     private static void WarnOfTokenExpiry(Invocation call, ServerConnection server, EtcdRolloutOptions rollout)
     {
-        DateTimeOffset end = DateTimeOffset.UtcNow + rollout.CheckTimeout + (rollout.Stages.Count * (rollout.Bake + StageDoubtMax));
+        TimeSpan stage = rollout.Bake + StageDoubtMax;
+        DateTimeOffset end = DateTimeOffset.UtcNow + (rollout.Restart is null ? rollout.CheckTimeout + (rollout.Stages.Count * stage) : rollout.RestartTimeout + stage);
         if (Credentials.ExpiryOf(server.Settings.Options) is { } expiry && expiry < end)
         {
             ChangeOutput.Warn(call, [FormattableString.Invariant($"The token expires at {expiry:u}, but the stages may last until {end:u}. ")

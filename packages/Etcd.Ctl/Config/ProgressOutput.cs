@@ -17,7 +17,8 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
     public void Show(EtcdRolloutProgress progress)
     {
         string[] events = [.. progress.Events.Skip(_events)];
-        bool isDue = progress is { Phase: EtcdRolloutPhase.Baking, BakesUntil: not null } && TimeProvider.System.GetElapsedTime(_printedAt) >= HealthInterval;
+        bool isObserving = progress.Phase == EtcdRolloutPhase.Baking && (progress.BakesUntil is not null || progress.WaitsFor is not null);
+        bool isDue = isObserving && TimeProvider.System.GetElapsedTime(_printedAt) >= HealthInterval;
         if (events.Length == 0 && !isDue && !progress.HasEnded)
             return;
 
@@ -40,17 +41,31 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
         if (end.AbortReason is not { } reason)
             return;
 
-        // Canaries report what they have kept only after they have gone back.
-        string kept = end.Stage > 0 ? " (a canary's singletons may keep the candidate's values; \"config status\" shows where IOptions does)" : "";
         throw new CommandFailedException(
-            ExitCodes.Error, $"the {(end.Stages.Count == 0 ? "check failed" : "rollout was aborted")}, and no setting has changed: {Plain(reason)}{kept}");
+            ExitCodes.Error, $"the {(end.Stages.Count == 0 ? "check failed" : "rollout was aborted")}, and no setting has changed: {Plain(reason)}{AdviceFor(end)}");
     }
 
     /// <summary>Names and reasons come from other machines.</summary>
     public static string Plain(string text) => string.Concat(text.Select(static c => char.IsControl(c) ? ' ' : c));
 
+    private static string AdviceFor(EtcdRolloutProgress end) => end switch
+    {
+        { Stage: 0 } => "",
+        { Failure: EtcdSettingsFailure.Untried, IsByRestart: false } =>
+            "\n  to roll it out by restart, replace --stages with --restart-with \"kubectl rollout restart deployment/NAME\", or another such program"
+            + "\n  to commit it untried, pass --allow-untried",
+        { Failure: EtcdSettingsFailure.Untried } => "\n  to commit it untried, pass --allow-untried",
+        { IsByRestart: true } => "\n  if the program has deployed a new version, roll that back too",
+
+        // Canaries report what they have kept only after they have gone back.
+        _ => " (a canary's singletons may keep the candidate's values; \"config status\" shows where IOptions does)",
+    };
+
     private static string HealthOf(EtcdRolloutProgress progress)
     {
+        if (progress.WaitsFor is { } awaited)
+            return $"  waiting for {awaited}";
+
         EtcdRolloutInstance[] canaries = [.. progress.Instances.Where(static i => i.Role == EtcdRolloutRole.Canary)];
         double left = Math.Max(0, (progress.BakesUntil!.Value - DateTimeOffset.UtcNow).TotalSeconds);
         if (progress.Doubt is { } doubt)
@@ -66,6 +81,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
         json.Texts("stages", progress.Stages);
         json.Number("stage", progress.Stage);
         json.Text("bakes_until", progress.BakesUntil is { } time ? $"{time.UtcDateTime:s}Z" : "");
+        json.Text("waits_for", progress.WaitsFor ?? "");
         json.Texts("events", progress.Events);
         json.Text("doubt", progress.Doubt ?? "");
         json.Text("abort_reason", progress.AbortReason ?? "");

@@ -19,7 +19,7 @@ internal static class RolloutOutput
         FaultOf(rollout) ?? (keys.Any(static key => key.MissingOn > 0) ? EtcdSettingsFailure.Unhealthy : null);
 
     private static EtcdSettingsFailure? FaultOf(EtcdRollout rollout) =>
-        rollout.Failing.Count > 0 ? EtcdSettingsFailure.Unhealthy : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected : null;
+        rollout.Failing.Count + rollout.Abandoned.Count > 0 ? EtcdSettingsFailure.Unhealthy : rollout.Rejected.Count > 0 ? EtcdSettingsFailure.Rejected : null;
 
     private static CommandOutput Of(
         EtcdRollout rollout, IReadOnlyList<EtcdRunningRollout> running, IReadOnlyList<EtcdSealingKeyUse> keys, bool listsApplied, EtcdSettingsFailure? failure) => new()
@@ -40,6 +40,8 @@ internal static class RolloutOutput
                     output.WriteLine(LineOf(report) + RejectionOf(report));
                 foreach (EtcdInstanceReport report in rollout.Failing)
                     output.WriteLine($"{LineOf(report)}, and fails with it: {KeyText.Of(report.Problem!)}");
+                foreach (EtcdInstanceReport report in rollout.Abandoned)
+                    output.WriteLine($"{NameOf(report)}: started with the candidate of rollout {KeyText.Of(report.AbandonedRolloutId!)}, which was not committed; restart it");
                 foreach (EtcdInstanceReport report in rollout.Stopped)
                     output.WriteLine($"{NameOf(report)}: stopped");
                 foreach (EtcdInstanceReport report in rollout.Vanished)
@@ -62,6 +64,7 @@ internal static class RolloutOutput
                 json.List("failing", rollout.Failing, WriteReport);
                 json.List("needs_restart", rollout.NeedsRestart, WriteReport);
                 json.List("canaries", rollout.Canaries, WriteReport);
+                json.List("abandoned", rollout.Abandoned, WriteReport);
                 json.List("stopped", rollout.Stopped, WriteReport);
                 json.List("vanished", rollout.Vanished, WriteReport);
                 json.List("other_readers", rollout.OtherReaders, WriteReport);

@@ -24,7 +24,6 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
     {
         Stages = [EtcdRolloutStage.Percent(100)],
         Bake = TimeSpan.Zero,
-        RequiresAllKeysTried = true,
         CheckTimeout = Patience,
         Patience = Patience,
         // Several whole visits, however slow the machine is.

@@ -204,7 +204,7 @@ public sealed partial class RolloutTests
         await UntilReportsAsync(1);
         var edit = new Dictionary<string, string?> { [key] = "blue" };
 
-        EtcdRolloutProgress end = await Store.RollOutAsync(await Store.PlanEditAsync(edit, Token), "ann", null, Short with { RequiresAllKeysTried = true }, Token);
+        EtcdRolloutProgress end = await Store.RollOutAsync(await Store.PlanEditAsync(edit, Token), "ann", null, Short, Token);
 
         Assert.Equal(untried is null ? null : $"No stage could try {Prefix}{untried}", end.AbortReason);
         if (untried is not null)

@@ -27,6 +27,14 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public bool IsInAnotherRollout => RolloutReports.Any(part => part.Id is not null && part.Id != rollout);
 
+    /// <summary>Whether all its providers started with the candidate.</summary>
+    public bool IsNew => RolloutReports.Count == reports.Count && RolloutReports.All(part => part.StartedWith == rollout);
+
+    /// <summary>Why a new instance is not ready yet; null if it is.</summary>
+    public string? NotReady => RolloutReports.Select(static part => part.NotReady).FirstOrDefault(static reason => reason is not null);
+
+    public string? Build => Health?.Build;
+
     public string? Refusal =>
         RolloutReports.FirstOrDefault(part => part.Id == rollout && part.State == CandidateState.Refused) is { } part
             ? part.Reason ?? ""
@@ -79,7 +87,8 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public EtcdRolloutInstance Describe() => new(Service, Name, Role)
     {
-        Problem = Refusal ?? Obstacle ?? (Health is { WorseChecks: [_, ..] worse } ? $"Failing health checks: {string.Join(", ", worse)}" : null),
+        Problem = Refusal ?? Obstacle ?? NotReady
+            ?? (Health is { WorseChecks: [_, ..] worse } ? $"Failing health checks: {string.Join(", ", worse)}" : null),
         Calls = CallCounts.Total,
         Failures = CallCounts.Failed,
     };

@@ -8,14 +8,13 @@ internal sealed partial class RolloutDriver
 {
     // With more canaries the interval grows, which bounds the load on etcd.
     private const int ReportsPerInterval = 250;
-    private const int UntriedShown = 20;
 
     private readonly CanarySet _canaries = new();
     private Dictionary<string, RolloutReport>? _baselines;
     private (EtcdRolloutProgress? Progress, Candidate? Candidate) _published;
     private Candidate? _template;
 
-    private TimeSpan Interval => options.Interval * Math.Max(1.0, (double)_canaries.Count / ReportsPerInterval);
+    private TimeSpan Interval => options.Interval * Math.Max(1.0, (double)(_canaries.Count + _replacedCount) / ReportsPerInterval);
 
     private TimeSpan Patience => options.Patience + (2 * (Interval - options.Interval));
 
@@ -27,7 +26,31 @@ internal sealed partial class RolloutDriver
         Controls = [.. _canaries.Controls],
         Interval = Interval,
         Patience = Patience,
+        Restart = _offer,
     };
+
+    private async Task RunStagesAsync(CancellationToken cancellation)
+    {
+        await CheckAsync(cancellation).ConfigureAwait(false);
+        for (int stage = 1; stage <= options.Stages.Count && _promotion != RolloutKeys.PromoteAll; stage++)
+        {
+            await RunStageAsync(stage, cancellation).ConfigureAwait(false);
+
+            // Later stages may reach the instance that reads a key, but they cannot replace an old value.
+            if (FindUntriedKeys().Any(static key => key.Effect == EtcdSettingEffect.NeedsRestart))
+                RequireAllowed(FindUntriedKeys());
+        }
+
+        if (options.CallsMin > 0 && _canaries.Count == 0)
+            throw new RolloutFailedException($"No instance has run the candidate, and {options.CallsMin} calls are required.", EtcdSettingsFailure.Inconclusive);
+    }
+
+    private void RequireNoOtherRollout()
+    {
+        FleetInstance[] busy = [.. _fleet.Where(static i => i is { Role: EtcdRolloutRole.Pending, IsInAnotherRollout: true })];
+        if (busy.Length > 0)
+            throw new RolloutFailedException($"Another rollout is in progress on {ListNames(busy)}. An instance takes part in one at a time.", EtcdSettingsFailure.Busy);
+    }
 
     private async Task CheckAsync(CancellationToken cancellation)
     {
@@ -36,13 +59,8 @@ internal sealed partial class RolloutDriver
         {
             FleetInstance[] pending = [.. _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending)];
             // Reports of a rollout that has just ended take a moment to clear.
-            if (waited > options.Patience / 2 && pending.Where(static i => i.IsInAnotherRollout).ToArray() is [_, ..] busy)
-            {
-                throw new RolloutFailedException(
-                    $"Another rollout is in progress on {ListNames(busy)}. An instance takes part in one at a time.",
-                    EtcdSettingsFailure.Busy);
-            }
-
+            if (waited > options.Patience / 2)
+                RequireNoOtherRollout();
             if (waited > options.CheckTimeout)
             {
                 throw new RolloutFailedException(
@@ -71,10 +89,7 @@ internal sealed partial class RolloutDriver
             _progress = _progress with { Phase = EtcdRolloutPhase.Baking, Stage = stage, BakesUntil = null };
             string affected = CountInstances(Participants.Count(static i => i.IsAffected));
             AddEvent($"{name}: {Chosen.Count()} of {affected} run the candidate. New: {ListNames(added)}.");
-            Dictionary<string, StageJudge> judges = await BakeAsync(stage, cancellation).ConfigureAwait(false);
-            WarnOfWeakEvidence(stage, judges);
-            var callCounts = CallCounts.Sum(judges.Values.Select(static judge => judge.CallCounts));
-            AddEvent($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {callCounts} calls failed in this stage.");
+            ConcludeStage(name, stage, await BakeAsync(stage, cancellation).ConfigureAwait(false));
         }
         else
         {
@@ -95,9 +110,7 @@ internal sealed partial class RolloutDriver
     private async Task<Dictionary<string, StageJudge>> BakeAsync(int stage, CancellationToken cancellation)
     {
         Dictionary<string, StageJudge> judges = [];
-        Dictionary<string, long>? seen = null;
-        long? start = null;
-        bool hasReportedDoubt = false;
+        Bake? bake = null;
         for (TimeSpan observed = default; ;)
         {
             foreach (string service in Chosen.Select(static i => i.Service).Where(service => !judges.ContainsKey(service)))
@@ -106,27 +119,35 @@ internal sealed partial class RolloutDriver
             TimeSpan waited = await PollAsync(cancellation).ConfigureAwait(false);
             observed += waited;
             if (ReplaceStopped(stage, waited))
-                (start, seen, _progress) = (null, null, _progress with { BakesUntil = null });
-            if (start is null && Chosen.All(static i => i.Role == EtcdRolloutRole.Canary))
-                (start, _progress) = (clock.GetTimestamp(), _progress with { BakesUntil = clock.GetUtcNow() + options.Bake });
-            if (start is { } began && (clock.GetElapsedTime(began) >= options.Bake || IsPromoted(stage)))
-                seen ??= _canaries.Samples;
+                (bake, _progress) = (null, _progress with { BakesUntil = null });
+            if (Chosen.All(static i => i.Role == EtcdRolloutRole.Canary))
+                bake ??= BeginBake();
 
-            // A canary that has just crashed still has a report, and one more sample may be in flight. A second sample
-            // proves that it is alive.
-            bool hasBaked = seen is not null && _canaries.Samples.All(c => c.Value >= seen[c.Key] + 2);
+            bool hasBaked = bake?.IsOver(IsPromoted(stage), _canaries.Samples) == true;
             foreach ((string service, StageJudge judge) in judges)
                 judge.Observe(observed, RunningCanariesOf(service), ControlsOf(service), hasBaked);
-
-            _progress = _progress with { Doubt = judges.Values.Select(static judge => judge.Doubt?.Text).OfType<string>().FirstOrDefault() };
-            if (!hasBaked)
-                continue;
-            if (_progress.Doubt is not { } open)
+            if (HasPassed($"Stage {stage}", judges, hasBaked ? bake : null))
                 return judges;
-            if (!hasReportedDoubt)
-                AddEvent($"Stage {stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open}");
-            hasReportedDoubt = true;
         }
+    }
+
+    private Bake BeginBake()
+    {
+        _progress = _progress with { WaitsFor = null, BakesUntil = clock.GetUtcNow() + options.Bake };
+        return new Bake(options.Bake, clock);
+    }
+
+    /// <summary>Publishes the judges' doubt, and returns whether a bake that is over ends without one.</summary>
+    private bool HasPassed(string stage, Dictionary<string, StageJudge> judges, Bake? over)
+    {
+        _progress = _progress with { Doubt = judges.Values.Select(static judge => judge.Doubt?.Text).OfType<string>().FirstOrDefault() };
+        if (over is { HasReportedDoubt: false } && _progress.Doubt is { } open)
+        {
+            over.HasReportedDoubt = true;
+            AddEvent($"{stage} is inconclusive, and waits for up to {options.DoubtTimeout.TotalSeconds:0} s. {open}");
+        }
+
+        return over is not null && _progress.Doubt is null;
     }
 
     private FleetInstance[] RunningCanariesOf(string service) =>
@@ -156,49 +177,6 @@ internal sealed partial class RolloutDriver
         return added.Length > 0;
     }
 
-    private void WarnOfUnknownEffects()
-    {
-        IEnumerable<string> known =
-            Signal.Effects.Concat(Participants.SelectMany(static i => i.RolloutReports).SelectMany(static part => part.Signals.Keys));
-        foreach (string effect in options.ExpectedEffects.Except(known, StringComparer.OrdinalIgnoreCase))
-            AddEvent($"Warning: no instance reports a signal '{effect}'. The other effects are {string.Join(", ", Signal.Effects)}.");
-        if (options.ExpectedEffects.Count > 0)
-            AddEvent($"Expected, and not judged: {string.Join(", ", options.ExpectedEffects)}.");
-    }
-
-    private void WarnOfWeakEvidence(int stage, Dictionary<string, StageJudge> judges)
-    {
-        foreach ((string service, StageJudge judge) in judges)
-        {
-            if (judge.CallCounts.Total == 0)
-                AddEvent($"Warning: {service} saw no traffic in stage {stage}, so only its health checks count.");
-            else if (judge.CallCounts.FailureRate >= 0.5)
-                AddEvent($"Warning: {judge.CallCounts} calls of {service} failed in stage {stage}. That is expected, or not significantly worse than before.");
-            if (judge.LacksReference)
-                AddEvent($"Warning: {service} had too few requests without the candidate to compare latency, 4xx and redirects.");
-        }
-    }
-
-    private void ReportUntriedChanges()
-    {
-        if (options.CallsMin > 0 && _canaries.Count == 0)
-        {
-            throw new RolloutFailedException(
-                $"No instance has run the candidate, and {options.CallsMin} calls are required.",
-                EtcdSettingsFailure.Inconclusive);
-        }
-
-        if (UntriedChanges.Work(Participants).ToArray() is [_, ..] work)
-            AddEvent($"Warning: no canary has run {string.Join(", ", work)}.");
-        if (UntriedChanges.Keys(_progress.Keys, [.. Participants]).ToArray() is not [_, ..] keys)
-            return;
-
-        string names = string.Join(", ", keys.Take(UntriedShown)) + (keys.Length > UntriedShown ? $" and {keys.Length - UntriedShown} more" : "");
-        if (options.RequiresAllKeysTried)
-            throw new RolloutFailedException($"No stage could try {names}.", EtcdSettingsFailure.Untried);
-        AddEvent($"Warning: no stage could try {names}.");
-    }
-
     /// <summary>Publishes any changes, waits, and reads the reports. Retries end when the lease is lost.</summary>
     /// <returns>The time that counts toward the instances' timeouts. It is zero during an outage.</returns>
     /// <exception cref="RolloutFailedException">An instance refuses the candidate, or the rollout was aborted.</exception>
@@ -211,7 +189,7 @@ internal sealed partial class RolloutDriver
             // An instance that has started since may read another layer.
             bool isNew = _published.Candidate != Template() || Scopes.Except(_session.Scopes).Any();
             bool hasProgressed = _published.Progress?.Events != _progress.Events
-                || (_published.Progress.BakesUntil, _published.Progress.Doubt) != (_progress.BakesUntil, _progress.Doubt);
+                || (_published.Progress.BakesUntil, _published.Progress.Doubt, _published.Progress.WaitsFor) != (_progress.BakesUntil, _progress.Doubt, _progress.WaitsFor);
             if (isNew || hasProgressed)
             {
                 ReportProgress();
@@ -237,10 +215,25 @@ internal sealed partial class RolloutDriver
 
         ReportProgress();
         var waited = TimeSpan.FromTicks(Math.Min(clock.GetElapsedTime(start).Ticks, Patience.Ticks / 4));
-        if (_fleet.FirstOrDefault(static i => i.Refusal is not null) is not { } rejecting)
-            return waited;
-        throw _canaries.Has(rejecting)
-            ? new RolloutFailedException($"{rejecting} dropped the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Unhealthy)
-            : new RolloutFailedException($"{rejecting} rejected the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Rejected);
+        RequireNoRefusal();
+        return waited;
+    }
+
+    private void RequireNoRefusal()
+    {
+        if (_offer is null && Array.Find(_fleet, static i => i.Refusal is not null) is { } rejecting)
+        {
+            throw _canaries.Has(rejecting)
+                ? new RolloutFailedException($"{rejecting} dropped the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Unhealthy)
+                : new RolloutFailedException($"{rejecting} rejected the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Rejected);
+        }
+
+        // Old instances of release 0.4.0 validate the candidate of a restart, which is not meant for them.
+        if (Array.Find(_fleet, static i => i is { IsNew: true, Refusal: not null }) is { } failed)
+            throw new RolloutFailedException($"{failed} failed with the candidate: {failed.Refusal}", EtcdSettingsFailure.Unhealthy);
+
+        // Each layer has its own candidate, and an instance must not pass with only some of them.
+        if (Array.Find(_fleet, i => i.IsNew && ScopesOf(i.Layers).Except(_session.Scopes).Any()) is { } partial)
+            throw new RolloutFailedException($"{partial} reads a layer that no instance read before. Roll out each layer on its own.");
     }
 }

@@ -29,7 +29,9 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
 
     private IEnumerable<FleetInstance> Participants => _fleet.Where(static i => i.Role != EtcdRolloutRole.Outside);
 
-    private IEnumerable<string> Scopes => ScopesOf(Participants.SelectMany(static i => i.Layers)).Union(UnprovenScopes);
+    // A restart may start a service that has no instance yet.
+    private IEnumerable<string> Scopes =>
+        ScopesOf(Participants.SelectMany(static i => i.Layers)).Union(UnprovenScopes).Union(_progress.IsByRestart ? [_prefix] : []);
 
     // Another service proves that it reads these settings by responding, so it needs the candidate. The limit keeps
     // false reports from multiplying the size of the transaction.
@@ -39,7 +41,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     public async Task<EtcdRolloutProgress> RunAsync(EtcdSettingsPlan plan, string author, string? comment, CancellationToken cancellation)
     {
         await store.RequireNoManualEditsAsync(plan, cancellation).ConfigureAwait(false);
-        SealedReview review = await store.ReviewAsync(plan, cancellation).ConfigureAwait(false);
+        // New instances may have other private keys than the running ones, and prove by starting that they can open the values.
+        SealedReview review = await store.ReviewAsync(options.Restart is null ? plan : plan.Waive(EtcdSettingsWaivers.Check), cancellation).ConfigureAwait(false);
         if (plan.Changes.Count > 0)
             await EndSupersededAsync(plan, author, cancellation).ConfigureAwait(false);
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(client.Kv, _prefix, cancellation).ConfigureAwait(false);
@@ -49,7 +52,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             Author = author,
             Comment = comment,
             Keys = [.. _plan.Changes.Select(static change => change.Key)],
-            Stages = [.. options.Stages.Select(static stage => stage.ToString())],
+            Stages = options.Restart is null ? [.. options.Stages.Select(static stage => stage.ToString())] : [EtcdRolloutProgress.RestartStage],
         };
         IReadOnlyList<EtcdInstanceReport> reports = await store.ReadClaimsAsync(cancellation).ConfigureAwait(false);
         if (_plan.Changes.Count == 0)
@@ -57,7 +60,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             // Going back to the stored settings needs no stages.
             foreach (string warning in (await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false)).Warnings.Except(plan.Warnings))
                 AddEvent($"Warning: {warning}");
-            return End(await JudgeStoredAsync(now, store.Counted(reports), cancellation).ConfigureAwait(false));
+            return End(await (_progress.IsByRestart ? RestartUnchangedAsync(now.Revision, cancellation) : JudgeStoredAsync(now, store.Counted(reports), cancellation))
+                .ConfigureAwait(false));
         }
 
         if ((await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Any(plan.Ends))
@@ -67,12 +71,14 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         DescribeFleet();
         if (DescribeOutsiders(_fleet.Where(static i => !i.IsUnproven)).FirstOrDefault() is { } outsiders)
             review.RequireConfirmed(outsiders, EtcdSettingsFailure.NoInstances);
+        if (_progress.IsByRestart)
+            PrepareRestart();
         EtcdSession lease = await client.Leases.CreateSessionAsync(options.Patience, cancellation).ConfigureAwait(false);
         await using (lease.ConfigureAwait(false))
         {
             _session = new(client.Kv, _prefix, lease.LeaseId, CandidateChanges());
             await OpenAsync(history, cancellation).ConfigureAwait(false);
-            return await DriveAsync(lease.LostToken, cancellation).ConfigureAwait(false);
+            return await DriveAsync(lease, cancellation).ConfigureAwait(false);
         }
     }
 
@@ -140,7 +146,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
     private void DescribeFleet()
     {
         string[] outsiders = [.. DescribeOutsiders(_fleet)];
-        if (!Participants.Any())
+        bool isFirstDeployment = _progress.IsByRestart && _fleet.All(static i => i.IsUnproven);
+        if (!Participants.Any() && !isFirstDeployment)
         {
             throw new EtcdConfigurationException("No instance can take part, so nothing was changed. " + (outsiders.Length > 0
                 ? string.Join(' ', outsiders)
@@ -152,9 +159,13 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         }
 
         WarnOfOutsiders(_fleet.Where(static i => !i.IsUnproven));
-        if (_progress.Keys.Where(key => !Participants.DistinctBy(static i => string.Join('\n', i.Layers)).Any(i => i.Reads(key))).ToArray() is [_, ..] unread)
+        FleetInstance[] kinds = [.. Participants.DistinctBy(static i => string.Join('\n', i.Layers))];
+        string[] unread = [.. _progress.Keys.Where(key => !kinds.Any(i => i.Reads(key)))];
+        if (unread.Length > 0)
             AddEvent($"Warning: no instance that takes part reads {ListNames(unread)}.");
-        AddEvent($"Checking on {CountInstances(Participants.Count())} of {ListNames(Participants.Select(static i => i.Service).Distinct())}. "
+        string instances = isFirstDeployment ? "no instance"
+            : $"{CountInstances(Participants.Count())} of {ListNames(Participants.Select(static i => i.Service).Distinct())}";
+        AddEvent($"{(_progress.IsByRestart ? "Replacing" : "Checking on")} {instances}. "
             + "Instances that do not report are invisible, and get the change when it is committed.");
         if (store.Reports.CoverageWarning is { } gap)
             AddEvent(gap);
@@ -193,29 +204,40 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         }
     }
 
-    private async Task<EtcdRolloutProgress> DriveAsync(CancellationToken lost, CancellationToken cancellation)
+    private async Task<EtcdRolloutProgress> DriveAsync(EtcdSession lease, CancellationToken cancellation)
     {
-        using var linked = CancellationTokenSource.CreateLinkedTokenSource(lost, cancellation);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(lease.LostToken, cancellation);
         EtcdRolloutProgress end;
         bool mayHaveCommitted = false;
         try
         {
-            await CheckAsync(linked.Token).ConfigureAwait(false);
-            for (int stage = 1; stage <= options.Stages.Count && _promotion != RolloutKeys.PromoteAll; stage++)
-                await RunStageAsync(stage, linked.Token).ConfigureAwait(false);
-            ReportUntriedChanges();
+            await (_progress.IsByRestart ? RestartAsync(linked.Token) : RunStagesAsync(linked.Token)).ConfigureAwait(false);
+            ReviewEvidence();
             mayHaveCommitted = true;
             end = await Retry.ExecuteAsync(CommitAsync, linked.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
             end = await AbortAsync(ReasonOf(e, cancellation), FailureOf(e, cancellation), mayHaveCommitted).ConfigureAwait(false);
-            if (end.Phase == EtcdRolloutPhase.Aborted && (cancellation.IsCancellationRequested || !IsExpected(e)))
+            bool isInterrupted = cancellation.IsCancellationRequested;
+            if (end.AbortReason is { } reason && _restart is not null && IsExpected(e))
+            {
+                await lease.DisposeAsync().ConfigureAwait(false);
+                await ReplaceLeftoversAsync(_restart, reason, cancellation).ConfigureAwait(false);
+                end = RolloutRecords.Aborted(_progress, reason, end.Failure!.Value);
+            }
+
+            if (end.Phase == EtcdRolloutPhase.Aborted && (isInterrupted || !IsExpected(e)))
             {
                 End(end);
                 cancellation.ThrowIfCancellationRequested();
                 throw;
             }
+        }
+        finally
+        {
+            if (_restart is not null)
+                await _restart.DisposeAsync().ConfigureAwait(false);
         }
 
         return End(end);

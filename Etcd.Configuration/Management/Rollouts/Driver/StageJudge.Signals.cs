@@ -18,12 +18,18 @@ internal sealed partial class StageJudge
         .Where(tracked => tracked.Signal.IsTraffic && !IsRunningWork(tracked.Signal))
         .Select(static tracked => tracked.Trend.Canaries));
 
+    /// <summary>Whether the service serves requests, and its canaries got none in this stage. A worker never lacks any.</summary>
+    public bool LacksCalls => _canaries.Select(static canary => canary.Health!).Concat(_predecessors).Any(ServesCalls)
+        && !_signals.Values.Any(static tracked => tracked.Signal.Title is SignalNames.Http or SignalNames.SlowHttp && tracked.Trend.Canaries.Total > 0);
+
     /// <summary>Whether there were too few requests without the candidate to compare latencies.</summary>
     public bool LacksReference => JudgedSignals.Any(static tracked =>
         tracked is { Signal: { NeedsBaseline: true, Effect: Signal.Latency }, Trend.LacksReference: true });
 
     private IEnumerable<TrackedSignal> JudgedSignals =>
         _signals.Values.Where(tracked => !IsExpected(tracked.Signal.Effect));
+
+    private static bool ServesCalls(RolloutReport report) => report.ServesCalls || report.Signals.ContainsKey(SignalNames.Http);
 
     private bool IsRunningWork(Signal signal) =>
         _canaries.Any(canary => canary.Health!.Work?.GetValueOrDefault(signal.Work) == true);
@@ -67,7 +73,7 @@ internal sealed partial class StageJudge
         List<Doubt?> doubts = [];
         foreach ((Signal signal, _, SignalTrend trend) in JudgedSignals)
         {
-            (CallCounts, CallCounts) before = (CallsBeforeRollout(_canaries, signal), CallsBeforeRollout(controls, signal));
+            (CallCounts, CallCounts) before = (CanaryCallsBeforeRollout(signal), CallsBeforeRollout(controls, signal));
             doubts.Add(trend.FindDoubt(Subject, before, HasBaked, fixedShare));
         }
 
@@ -84,7 +90,7 @@ internal sealed partial class StageJudge
         double improvement = _signals.Values
             .Where(static tracked => tracked.Signal.Effect is Signal.Errors or SignalNames.Refused)
             .Where(static tracked => tracked.Trend.Canaries.Total > 0)
-            .Sum(tracked => CallsBeforeRollout(_canaries, tracked.Signal).FailureRate - tracked.Trend.Canaries.FailureRate);
+            .Sum(tracked => CanaryCallsBeforeRollout(tracked.Signal).FailureRate - tracked.Trend.Canaries.FailureRate);
         return Math.Max(0, improvement);
     }
 
@@ -118,7 +124,10 @@ internal sealed partial class StageJudge
 
     /// <summary>Returns the canaries' calls up to the moment at which each switched to the candidate.</summary>
     private CallCounts CallsBeforeCandidate(Signal signal) =>
-        CallCounts.Sum(_canaries.Select(canary => signal.Read(canary.Health!).Current));
+        CallCounts.Sum(_canaries.Select(static canary => canary.Health!).Concat(_predecessors).Select(report => signal.Read(report).Current));
+
+    private CallCounts CanaryCallsBeforeRollout(Signal signal) =>
+        CallsBeforeRollout(_canaries, signal) + CallCounts.Sum(_predecessors.Select(report => signal.ReadReference(report).Current));
 
     /// <summary>Returns the calls from before the first stage, which the candidate cannot have influenced.</summary>
     private CallCounts CallsBeforeRollout(FleetInstance[] instances, Signal signal) => CallCounts.Sum(instances

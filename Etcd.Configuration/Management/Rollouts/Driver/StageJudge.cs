@@ -28,6 +28,9 @@ internal sealed partial class StageJudge(
     private TimeSpan? _bakedAt;
     private FleetInstance[] _canaries = [];
 
+    // The reports of the instances that the canaries replace, whose calls stand in for the canaries' own past.
+    private RolloutReport[] _predecessors = [];
+
     /// <summary>The reason why the stage must not pass yet, or null if it may pass.</summary>
     public Doubt? Doubt { get; private set; }
 
@@ -35,6 +38,10 @@ internal sealed partial class StageJudge(
 
     /// <summary>The name for the canaries in messages.</summary>
     private string Subject => _canaries is [var only] ? $"{only}" : service;
+
+    /// <summary>Creates the judge for canaries that started with the candidate.</summary>
+    public static StageJudge ForRestart(string service, IEnumerable<FleetInstance> predecessors, EtcdRolloutOptions options) =>
+        new(service, [], new Dictionary<string, RolloutReport>(), options) { _predecessors = [.. predecessors.Select(static i => i.Health).OfType<RolloutReport>()] };
 
     /// <summary>Evaluates the instances' latest reports, and updates <see cref="Doubt"/>.</summary>
     /// <param name="now">How long the stage has been observed.</param>
@@ -82,9 +89,12 @@ internal sealed partial class StageJudge(
         return [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)];
     }
 
-    private Doubt? JudgeCallCount() => HasBaked && CallCounts.Total < options.CallsMin
-        ? new Doubt($"The canaries of {service} have had {CallCounts.Total} calls, and {options.CallsMin} are required.")
-        : null;
+    private Doubt? JudgeCallCount()
+    {
+        if (HasBaked && CallCounts.Total < options.CallsMin)
+            return new Doubt($"The canaries of {service} have had {CallCounts.Total} calls, and {options.CallsMin} are required.");
+        return HasBaked && LacksCalls && !options.AllowsUntried ? new Doubt($"The canaries of {service} have had no calls.") { IsUntried = true } : null;
+    }
 
     /// <summary>Notes since when each kind of doubt has lasted without interruption.</summary>
     private void TrackDoubts(TimeSpan now, Doubt[] doubts)
@@ -108,6 +118,9 @@ internal sealed partial class StageJudge(
 
     private static RolloutFailedException FailureFor(Doubt doubt)
     {
+        if (doubt.IsUntried)
+            return new($"{doubt.Text} Send it calls during the rollout, or allow untried changes.", EtcdSettingsFailure.Untried);
+
         string hint = doubt.Effect is null ? "" : $" If that is intended, expect the effect '{doubt.Effect}'.";
         return doubt.IsAttributed
             ? new(doubt.Text + hint, EtcdSettingsFailure.Unhealthy)

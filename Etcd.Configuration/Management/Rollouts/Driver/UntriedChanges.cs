@@ -1,10 +1,18 @@
 namespace Etcd.Configuration.Management;
 
+/// <param name="Key">The full key.</param>
+/// <param name="Effect">The cause that needs the most attention.</param>
+/// <param name="Reason">The causes in words.</param>
+internal sealed record UntriedKey(string Key, EtcdSettingEffect Effect, string Reason)
+{
+    /// <summary>For example, <c>config/Limit (orders has not read it)</c>.</summary>
+    public override string ToString() => $"{Key} ({Reason})";
+}
+
 /// <summary>Finds the changed keys and the background work that no canary of a rollout has exercised.</summary>
 internal static class UntriedChanges
 {
-    /// <summary>Each key with the reason, such as <c>config/Limit (orders has not read it)</c>.</summary>
-    public static IEnumerable<string> Keys(IEnumerable<string> keys, IReadOnlyList<FleetInstance> participants)
+    public static IEnumerable<UntriedKey> Keys(IEnumerable<string> keys, IReadOnlyList<FleetInstance> participants)
     {
         foreach (string key in keys)
         {
@@ -21,7 +29,11 @@ internal static class UntriedChanges
                 _ => $"{s.Service} has not read it",
             }).OfType<string>()];
             if (!isTried || reasons.Length > 0)
-                yield return $"{key} ({string.Join("; ", reasons.DefaultIfEmpty("no instance that takes part reads it"))})";
+            {
+                EtcdSettingEffect[] ranked = [EtcdSettingEffect.NeedsRestart, EtcdSettingEffect.Unknown, EtcdSettingEffect.NotRead];
+                EtcdSettingEffect cause = ranked.FirstOrDefault(effect => services.Any(s => s.Effect == effect), EtcdSettingEffect.Overridden);
+                yield return new(key, cause, string.Join("; ", reasons.DefaultIfEmpty("no instance that takes part reads it")));
+            }
         }
     }
 

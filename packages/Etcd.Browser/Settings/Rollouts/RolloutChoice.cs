@@ -29,7 +29,7 @@ public sealed class RolloutChoice
 
     public int CallsMin { get; set; } = Defaults.CallsMin;
 
-    public bool RequiresAllKeysTried { get; set; }
+    public bool AllowsUntried { get; set; }
 
     /// <exception cref="EtcdConfigurationException">The input is invalid.</exception>
     public EtcdRolloutOptions ToOptions()
@@ -48,7 +48,7 @@ public sealed class RolloutChoice
                 Bake = TimeSpan.FromSeconds(BakeSeconds.Value),
                 ExpectedEffects = [.. IsExpected.Keys.Where(name => IsExpected[name]), .. own],
                 CallsMin = CallsMin,
-                RequiresAllKeysTried = RequiresAllKeysTried,
+                AllowsUntried = AllowsUntried,
             };
         }
         catch (FormatException e)

@@ -1,0 +1,76 @@
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>
+/// Follows how a platform replaces the instances in a rollout by restart. It does not care why an instance starts or stops, so
+/// autoscaling and unrelated restarts need no rules of their own. This class has no clock and does no I/O.
+/// </summary>
+/// <param name="predecessors">The instances from before the program ran.</param>
+/// <param name="needsAllServices">False if a service that gets no new instance may keep its old ones.</param>
+internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllServices)
+{
+    private readonly ILookup<string, string?> _buildsBefore = predecessors.ToLookup(static i => i.Service, static i => i.Build);
+    private readonly HashSet<string> _oldBuilds = [];
+    private Dictionary<string, Heard> _heard = [];
+    private (int FewestOld, int MostReady) _best = (int.MaxValue, 0);
+
+    /// <summary>The instances that started with the candidate.</summary>
+    public FleetInstance[] New { get; private set; } = [];
+
+    /// <summary>The instances that must be gone before the commit.</summary>
+    public FleetInstance[] Old { get; private set; } = predecessors;
+
+    /// <summary>The builds of the services in which another build has started with the candidate.</summary>
+    public IReadOnlyCollection<string> OldBuilds => _oldBuilds;
+
+    /// <summary>The services that need a new instance, and have none.</summary>
+    public IEnumerable<string> MissingServices =>
+        needsAllServices ? _buildsBefore.Select(static service => service.Key).Except(New.Select(static i => i.Service)) : [];
+
+    /// <summary>The latest sample of each provider that runs the candidate.</summary>
+    public Dictionary<string, long> Samples => _heard.ToDictionary(static pair => pair.Key, static pair => pair.Value.Report.Sample);
+
+    /// <summary>Reads the reports, and returns whether the replacement has got further than ever before.</summary>
+    /// <exception cref="RolloutFailedException">A new instance has crashed or hangs.</exception>
+    public bool Update(FleetInstance[] participants, TimeSpan waited, TimeSpan patience)
+    {
+        FleetInstance[] started = [.. participants.Where(static i => i.IsNew)];
+        RequireAlive(started, waited, patience);
+        foreach (FleetInstance instance in started.Where(i => !_buildsBefore[i.Service].Contains(i.Build)))
+            _oldBuilds.UnionWith(_buildsBefore[instance.Service].OfType<string>());
+
+        // An old version that happened to start with the candidate proves nothing about the new one.
+        New = [.. started.Where(i => !i.IsStopping && !_oldBuilds.Contains(i.Build ?? ""))];
+        HashSet<string> restarted = [.. New.Select(static i => i.Service)];
+        Old = [.. participants.Except(New).Where(i => needsAllServices || restarted.Contains(i.Service))];
+
+        (int, int) before = _best;
+        _best = (Math.Min(_best.FewestOld, participants.Length - New.Length), Math.Max(_best.MostReady, New.Count(static i => i.NotReady is null)));
+        return _best != before;
+    }
+
+    // A process that stops normally deletes its report. That of a crashed one stays unchanged until its lease expires.
+    private void RequireAlive(FleetInstance[] started, TimeSpan waited, TimeSpan patience)
+    {
+        Dictionary<string, Heard> heard = [];
+        foreach (FleetInstance instance in started)
+        {
+            foreach (RolloutReport report in instance.RolloutReports)
+            {
+                bool isSilent = _heard.TryGetValue(report.Provider, out Heard? last) && last.Report.Sample == report.Sample;
+                heard[report.Provider] = new(instance, report, isSilent ? last!.Silence + waited : default);
+            }
+        }
+
+        // Starting can take all the CPU time that a container has, so until then only the lease tells.
+        Heard? lost = _heard.Values.FirstOrDefault(last => !heard.ContainsKey(last.Report.Provider) && last.Silence >= patience / 2)
+            ?? heard.Values.FirstOrDefault(last => last.Report.NotReady is null && last.Silence > patience);
+        _heard = lost is null ? heard
+            : throw new RolloutFailedException(
+                $"{lost.Instance} started with the candidate, and has stopped reporting. It has crashed, hangs or is cut off.", EtcdSettingsFailure.Unhealthy);
+    }
+
+    /// <summary>A provider, with its latest report and the time for which the driver has polled without a newer sample.</summary>
+    private sealed record Heard(FleetInstance Instance, RolloutReport Report, TimeSpan Silence);
+}

@@ -1,0 +1,92 @@
+using Etcd.Client;
+using Etcd.Configuration.Formats;
+
+namespace Etcd.Configuration.Management;
+
+/// <summary>After a rollout by restart is aborted, has the instances that started with its candidate replaced.</summary>
+internal sealed partial class RolloutDriver
+{
+    /// <summary>Adds the outcome to the events. Call it once the driver's lease is given up, so that the candidate is bound to end.</summary>
+    private async Task ReplaceLeftoversAsync(RestartRun first, string reason, CancellationToken cancellation)
+    {
+        _progress = _progress with { WaitsFor = null, BakesUntil = null, Doubt = null };
+        AddEvent($"Aborted: {reason}");
+        if (!first.Ended.IsCompleted && !cancellation.IsCancellationRequested)
+            AddEvent("Instances that start now get the stored settings. Waiting for the program to exit.");
+        ReportProgress();
+
+        // A deployment tool that is stopped halfway may leave its lock behind.
+        await RunToEndAsync(first, cancellation).ConfigureAwait(false);
+        string[]? left = await FindLeftoversAsync(cancellation).ConfigureAwait(false);
+        if (left is [_, ..] && !cancellation.IsCancellationRequested)
+        {
+            AddEvent($"{ListNames(left)} started with the candidate. Running the program again.");
+            ReportProgress();
+            left = await RestartLeftoversAsync(left, cancellation).ConfigureAwait(false);
+        }
+
+        AddEvent(left switch
+        {
+            null => "Warning: it is unknown whether instances still run the candidate. Check their status, and restart those that do.",
+            [] => "No instance runs the candidate.",
+            _ => $"Warning: {ListNames(left)} started with the candidate, and must still be restarted.",
+        });
+    }
+
+    private async Task<string[]?> RestartLeftoversAsync(string[] left, CancellationToken cancellation)
+    {
+        var restart = new RestartRun(options.Restart!, clock);
+        await using (restart.ConfigureAwait(false))
+        {
+            for (long advancedAt = clock.GetTimestamp(); left.Length > 0 || !restart.Ended.IsCompleted;)
+            {
+                // Looked at before the reports, so that those are newer than the program's end.
+                string? failure = restart.Failure;
+                if (await FindLeftoversAsync(cancellation).ConfigureAwait(false) is not { } now)
+                    return null;
+                (advancedAt, left) = (now.Length < left.Length ? clock.GetTimestamp() : advancedAt, now);
+                if (failure is not null || cancellation.IsCancellationRequested || clock.GetElapsedTime(advancedAt) > options.RestartTimeout)
+                    break;
+            }
+
+            if (restart.Failure is { } reason)
+                AddEvent($"Warning: {reason}");
+            return left;
+        }
+    }
+
+    /// <summary>Names the running instances that started with the candidate; null if that is unknown.</summary>
+    private async Task<string[]?> FindLeftoversAsync(CancellationToken cancellation)
+    {
+        // A running instance soon reports that the candidate has ended. The report of a crashed one expires instead.
+        for (long start = clock.GetTimestamp(); ;)
+        {
+            await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            bool isLastAttempt = cancellation.IsCancellationRequested || clock.GetElapsedTime(start) > 4 * Patience;
+            EtcdInstanceReport[]? started = await TryReadStartedAsync().ConfigureAwait(false);
+            if (isLastAttempt || started?.All(static report => report.Rollout!.AbandonedStart is not null) == true)
+                return started?.Select(static report => $"{report.Service} {report.Instance}").Distinct().ToArray();
+        }
+    }
+
+    private async Task<EtcdInstanceReport[]?> TryReadStartedAsync()
+    {
+        using var limit = new CancellationTokenSource(options.Patience / 2, clock);
+        try
+        {
+            if ((await _session.ReadAsync(limit.Token).ConfigureAwait(false)).IsActive)
+                return null;
+
+            // An instance that has left its last report is no longer running. One that is shutting down may still serve calls.
+            return
+            [
+                .. (await store.ReadClaimsAsync(limit.Token).ConfigureAwait(false))
+                    .Where(report => report.Rollout?.StartedWith == _progress.Id && report.Rollout is not { IsStopping: true, State: CandidateState.Refused }),
+            ];
+        }
+        catch (Exception e) when (e is EtcdException or EtcdConfigurationException or OperationCanceledException)
+        {
+            return null;
+        }
+    }
+}
