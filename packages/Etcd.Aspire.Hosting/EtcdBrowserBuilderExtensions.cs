@@ -1,4 +1,5 @@
 using Aspire.Hosting.Run;
+using Etcd.Ctl.Config;
 
 namespace Aspire.Hosting;
 
@@ -37,7 +38,7 @@ public static class EtcdBrowserBuilderExtensions
             .WithHttpEndpoint(name: EtcdBrowserResource.EndpointName, isProxied: false)
             .WithArgs([.. arguments])
             .WithArgs("--listen", ReferenceExpression.Create($"http://localhost:{resource.PrimaryEndpoint.Property(EndpointProperty.TargetPort)}"))
-            .WithArgs("--cluster-name", cluster.Resource.Name)
+            .WithArgs("--cluster-name", cluster.Resource.Name, "--restart-with", RestartRequest.Program)
             // It contains the password, so it is not an argument, which other users could read. A callback also sees later With calls.
             .WithEnvironment(context => context.EnvironmentVariables["ConnectionStrings__etcd"] = cluster.Resource.OwnConnectionString)
             .WithEnvironment(context => cluster.Resource.Sealed.ForEach(s => context.EnvironmentVariables[$"ETCD_BROWSER_PUBLIC_KEY_{s.Service}"] = s.PublicKey))

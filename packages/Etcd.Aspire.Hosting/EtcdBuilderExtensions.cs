@@ -54,6 +54,7 @@ public static class EtcdBuilderExtensions
             builder.Services.AddBeforeOthers<ClusterWatcher>();
             builder.Services.AddBeforeOthers<ClusterGrowth>();
             builder.Services.AddBeforeOthers<StartProgress>();
+            builder.Services.AddBeforeOthers<ServiceRestarts>();
         }
 
         if (!builder.Resources.OfType<EtcdClusterResource>().Any())

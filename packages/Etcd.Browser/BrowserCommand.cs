@@ -55,6 +55,11 @@ internal sealed class BrowserCommand : RootCommand
         Description = "name to show in the header, such as production (default: the first endpoint's host and port)",
     };
 
+    private readonly Option<string?> _restartWith = new("--restart-with")
+    {
+        Description = "program to show in the etcdctl command for a rollout by restart; the browser never runs it",
+    };
+
     private readonly SignInFlags _signIn = new();
 
     public BrowserCommand()
@@ -69,6 +74,7 @@ internal sealed class BrowserCommand : RootCommand
         Add(_listen);
         Add(_names);
         Add(_clusterName);
+        Add(_restartWith);
         Array.ForEach(_signIn.All, Add);
         // The parser would quote them all, including the value of a misspelled --user.
         TreatUnmatchedTokensAsErrors = false;
@@ -80,7 +86,8 @@ internal sealed class BrowserCommand : RootCommand
     {
         // An option takes the words after it, including options that do not exist.
         string? unknown = Split(values.GetValue(_endpoints)).Concat(Split(values.GetValue(_names))).Concat(values.UnmatchedTokens)
-            .Concat(values.GetValue(_publicKeys) ?? []).Append(values.GetValue(_clusterName) ?? "").FirstOrDefault(static word => word.StartsWith('-'));
+            .Concat(values.GetValue(_publicKeys) ?? []).Concat([values.GetValue(_clusterName) ?? "", values.GetValue(_restartWith) ?? ""])
+            .FirstOrDefault(static word => word.StartsWith('-'));
         problem = unknown is not null ? $"Unrecognized option '{Redaction.OfUnknown(unknown)}'. See --help."
             : values.UnmatchedTokens.Count > 0 ? "An argument belongs to no option. See --help."
             : null;
@@ -121,6 +128,7 @@ internal sealed class BrowserCommand : RootCommand
             Listen = values.GetValue(_listen)!,
             HostNames = [.. Split(values.GetValue(_names))],
             PublicKeyFiles = values.GetValue(_publicKeys) ?? [],
+            RestartWith = values.GetValue(_restartWith) is { Length: > 0 } program ? program : null,
             ClusterName = values.GetValue(_clusterName) is { Length: > 0 } name ? name : store.Endpoints[0].Split("://")[^1].TrimEnd('/'),
         };
     }

@@ -14,6 +14,9 @@ internal sealed record EtcdBrowserOptions
     /// <summary>The name in the header. etcd itself knows a cluster only by a number.</summary>
     public string ClusterName { get; init; } = "";
 
+    /// <summary>The program to show in the command for a rollout by restart; null for an example with kubectl.</summary>
+    public string? RestartWith { get; init; }
+
     /// <summary>The files of the public keys for which people can seal values.</summary>
     public IReadOnlyList<string> PublicKeyFiles { get; init; } = [];
 

@@ -7,14 +7,15 @@ using Samples;
 namespace Orders;
 
 /// <summary>Places orders. Each customer's orders are numbered without a gap, however many instances of this service run.</summary>
-internal sealed class OrderBook(IEtcdLocks locks, IEtcdClient etcd, IOptionsMonitor<ShopSettings> settings, IOptionsMonitor<PaymentSettings> payment)
+internal sealed class OrderBook(
+    IEtcdLocks locks, IEtcdClient etcd, PaymentProvider provider, IOptionsMonitor<ShopSettings> settings, IOptionsMonitor<PaymentSettings> payment)
 {
     /// <summary>Places an order, or finds it if it was placed before. Returns null if the lock was lost meanwhile.</summary>
     /// <exception cref="PaymentRefusedException">The order cannot be paid.</exception>
     public async Task<Receipt?> PlaceAsync(string customer, string id, CancellationToken cancellationToken)
     {
         string currency = payment.CurrentValue.Currency;
-        PaymentProvider.Authorize(currency);
+        string paidAt = provider.Authorize(currency);
 
         // The lock allows one order per customer at a time, across all instances.
         await using EtcdLock held = await locks.AcquireAsync($"customers/{customer}", cancellationToken);
@@ -27,7 +28,7 @@ internal sealed class OrderBook(IEtcdLocks locks, IEtcdClient etcd, IOptionsMoni
             return ReceiptOf(JsonSerializer.Deserialize<Order>(placed.Value.Span)!, placed.ModRevision);
 
         int number = read.ResultOf(readLast).Items is [var last] ? int.Parse(last.Value.ToString(), CultureInfo.InvariantCulture) + 1 : 1;
-        var order = new Order(number, settings.CurrentValue.Price, currency, held.FencingRevision);
+        var order = new Order(number, settings.CurrentValue.Price, currency, paidAt, held.FencingRevision);
 
         // A process that was suspended may have lost the lock without knowing it. The condition makes etcd refuse its order.
         EtcdTxnResult saved = await etcd.Kv.CommitAsync(
@@ -39,5 +40,5 @@ internal sealed class OrderBook(IEtcdLocks locks, IEtcdClient etcd, IOptionsMoni
         return saved.Succeeded ? ReceiptOf(order, saved.Revision) : null;
     }
 
-    private static Receipt ReceiptOf(Order order, long revision) => new(order.Number, order.Price, order.Currency, revision);
+    private static Receipt ReceiptOf(Order order, long revision) => new(order.Number, order.Price, order.Currency, order.PaidAt, revision);
 }

@@ -10,6 +10,9 @@ builder.AddShopSettings();
 builder.Services.AddOptions<PaymentSettings>().BindConfiguration("Payment").ValidateDataAnnotations();
 builder.Services.AddSingleton<OrderBook>();
 
+// This setting is read only here, so a change of it is rolled out by restart.
+builder.Services.AddSingleton(new PaymentProvider(new Uri(builder.Configuration["Payment:Url"]!)));
+
 // While this instance runs, the shop finds it as http://orders.
 builder.Services.AddEtcdServiceRegistration("orders");
 

@@ -26,10 +26,10 @@ public sealed record EtcdSettingsHistoryEntry(
     [JsonIgnore]
     public bool IsOutside => Author is null;
 
-    /// <summary>The kind of <see cref="AbortReason"/>. It is stored as a number, so that a reader accepts those of later releases.</summary>
-    [JsonInclude]
+    /// <summary>The kind of <see cref="AbortReason"/>; null for a change.</summary>
+    // It is stored as a number, so that a reader accepts those of later releases.
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    internal EtcdSettingsFailure? Failure { get; init; }
+    public EtcdSettingsFailure? Failure { get; init; }
 
     /// <summary>Whether an import or a seed made it; null for an outside change, and in entries stored before release 0.3.0.</summary>
     [JsonInclude]

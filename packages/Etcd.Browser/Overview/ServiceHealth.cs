@@ -17,7 +17,7 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
 {
     public int Instances => Reports.DistinctBy(static r => r.Instance).Count();
 
-    public int Rejecting => Reports.Where(static r => (r.Reason ?? r.Problem) is not null).DistinctBy(static r => r.Instance).Count();
+    public int Rejecting => Reports.Where(static r => (r.Reason ?? r.Problem ?? r.AbandonedRolloutId) is not null).DistinctBy(static r => r.Instance).Count();
 
     public IEnumerable<string> FailedJobs(DateTimeOffset now) =>
         from schedule in Schedules

@@ -94,6 +94,7 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
             [
                 .. rollout.Failing.Select(static report => new Instance(report, InstanceState.Failing)),
                 .. rollout.Rejected.Select(static report => new Instance(report, InstanceState.Rejected)),
+                .. rollout.Abandoned.Select(static report => new Instance(report, InstanceState.Abandoned)),
                 .. rollout.Pending.Select(static report => new Instance(report, InstanceState.Pending)),
                 .. rollout.Canaries.Select(static report => new Instance(report, InstanceState.Canary)),
                 .. rollout.NeedsRestart.Select(static report => new Instance(report, InstanceState.NeedsRestart)),

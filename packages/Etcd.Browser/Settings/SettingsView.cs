@@ -8,6 +8,9 @@ public enum InstanceState
 {
     Failing,
     Rejected,
+
+    /// <summary>It started with a candidate that was not committed.</summary>
+    Abandoned,
     Pending,
     Canary,
     NeedsRestart,

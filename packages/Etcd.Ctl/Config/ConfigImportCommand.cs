@@ -40,6 +40,7 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
 
         With --restart-with, only instances that start take the change, so it also tries settings that are read at startup. It is
         committed once the program has replaced all instances, and the new ones have stayed healthy. The program runs without a shell.
+        For a cluster that an AppHost runs, pass "apphost": it restarts the services one instance at a time.
 
           etcdctl config import config/Orders/ appsettings.json --stages 1,25%,100% --bake 2m
           etcdctl config import config/Orders/ appsettings.json --restart-with "kubectl rollout restart deployment/orders"

@@ -106,6 +106,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         {
             server.Print(output.Of(review));
             string[] ended = call.Get(_wait) ? [.. (await store.GetRunningRolloutsAsync(cancellation)).Where(plan.Ends).Select(static r => r.Progress.Id)] : [];
+            if (call.Get(_rollout.RestartWith) == RestartRequest.Program)
+                gradual = gradual with { Restart = new AppHostRestart(server.Client, store, plan).RunAsync };
             gradual = gradual with { OnProgress = new ProgressOutput(call, server).Show };
             result = new(await RollOutAsync(stop => isCheck ? store.CheckAsync(plan, author, gradual, stop) : store.RollOutAsync(plan, author, comment, gradual, stop), cancellation), plan.Changes)
             {

@@ -52,7 +52,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
     {
         { Stage: 0 } => "",
         { Failure: EtcdSettingsFailure.Untried, IsByRestart: false } =>
-            "\n  to roll it out by restart, replace --stages with --restart-with \"kubectl rollout restart deployment/NAME\", or another such program"
+            "\n  for a key that is read at startup, replace --stages with --restart-with \"kubectl rollout restart deployment/NAME\", or locally with --restart-with apphost"
             + "\n  to commit it untried, pass --allow-untried",
         { Failure: EtcdSettingsFailure.Untried } => "\n  to commit it untried, pass --allow-untried",
         { IsByRestart: true } => "\n  if the program has deployed a new version, roll that back too",

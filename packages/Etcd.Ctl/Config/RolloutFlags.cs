@@ -16,7 +16,7 @@ internal sealed class RolloutFlags
     public Flag<string> Stages { get; } = Flag.Text("stages", "roll out gradually, to this many instances of each service in turn, such as 1,25%,100%");
 
     public Flag<string> RestartWith { get; } =
-        Flag.Text("restart-with", "roll out to the instances that this program starts, such as \"kubectl rollout restart deployment/orders\"");
+        Flag.Text("restart-with", "roll out to the instances that this program starts, such as \"kubectl rollout restart deployment/orders\", or apphost");
 
     public Flag<TimeSpan> RestartTimeout { get; } =
         Flag.Duration("restart-timeout", "with --restart-with: how long to wait for the next instance to be replaced", new EtcdRolloutOptions().RestartTimeout);

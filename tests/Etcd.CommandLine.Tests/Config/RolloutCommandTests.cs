@@ -77,7 +77,7 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         await using var watch = new RunningCommand("--endpoints", _member.Endpoint, "config", "watch", "app");
         Assert.StartsWith("Checking on 1 instance of Shop.", (await watch.ReadAsync(1))[0]);
         await RunAsync(0, "config promote app");
-        Assert.Matches("(?s)saw no traffic.*was promoted.*is skipped.*Committed at revision.*1 of 1 instances applied", await promoted);
+        Assert.Matches("(?s)was promoted: there were no calls.*is skipped.*Committed at revision.*1 of 1 instances applied", await promoted);
         Assert.Equal(0, (await watch.WaitForEndAsync()).ExitCode);
     }
 

@@ -34,7 +34,7 @@ public abstract partial class RolloutSuite : ConfigurationSuite
         Assert.Equal((EtcdRolloutPhase.Committed, end.Revision, end.Id, null), (end.Phase, entry.Revision, entry.RolloutId, entry.AbortReason));
         Assert.All(instances, root => Assert.Equal("blue", root["Color"]));
         Assert.All(seen, values => Assert.DoesNotContain("red", values.SkipWhile(value => value != "blue")));
-        Assert.Contains("Warning: shop saw no traffic in stage 1, so only its health checks count.", end.Events);
+        Assert.Contains("Stage 1 of 3 (1) was promoted: there were no calls, and health checks and logs are no worse.", end.Events);
         Assert.Equal(0, await Client.Kv.CountAsync(EtcdRange.Prefix(Store.CandidatePrefix), null, Token));
     }
 
@@ -66,8 +66,9 @@ public abstract partial class RolloutSuite : ConfigurationSuite
         await Assert.ThrowsAsync<EtcdConfigurationException>(() => Store.PlanRevertAsync(history[1].Revision, force: true, Token));
     }
 
-    protected async Task<EtcdRolloutProgress> RollOutAsync(string color, string stages, TimeSpan bake, EtcdSettingsStore? store = null) =>
-        await (store ??= Store).RollOutAsync(await PlanAsync(color), "ann", null, new() { Stages = EtcdRolloutStage.ParseList(stages), Bake = bake }, Token);
+    /// <summary>For tests whose instances may neither read the color nor get calls.</summary>
+    protected async Task<EtcdRolloutProgress> RollOutAsync(string color, string stages, TimeSpan bake, EtcdSettingsStore? store = null) => await (store ?? Store)
+        .RollOutAsync(await PlanAsync(color), "ann", null, new() { Stages = EtcdRolloutStage.ParseList(stages), Bake = bake, AllowsUntried = true }, Token);
 
     protected Task<EtcdSettingsPlan> PlanAsync(string color) => ImportOfAsync(Store, $"Color={color}");
 

@@ -167,7 +167,7 @@ public sealed partial class RolloutTests : RolloutSuite
         IConfigurationRoot canary = Follow(static source => source.ReportAs = "orders", server.Url);
         await UntilAsync(async () => (await store.GetInstancesAsync(Token)).Count == 1);
         EtcdSettingsPlan plan = await store.PlanEditAsync(new Dictionary<string, string?> { ["Color"] = "blue" }, Token);
-        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, new() { Bake = Forever }, Token);
+        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, new() { Bake = Forever, AllowsUntried = true }, Token);
         await UntilAsync(() => canary["Color"] == "blue");
         foreach (int bytes in (int[])[400_000, 40_000, 4000, 1])
         {
@@ -365,7 +365,7 @@ public sealed partial class RolloutTests : RolloutSuite
         await GrantAsync("config@rollout/common/", "config@rollout/orders/");
         await UntilAsync(async () => await store.GetAffectedInstancesAsync(plan, Token) is [{ Role: EtcdRolloutRole.Pending }]);
         IEnumerable<string> seen = Record(instance, () => instance["A"] + instance["B"]);
-        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, new() { Bake = Forever }, Token);
+        Task<EtcdRolloutProgress> rollout = store.RollOutAsync(plan, "ann", null, new() { Bake = Forever, AllowsUntried = true }, Token);
         await UntilAsync(() => seen.Any());
         Assert.DoesNotContain((await root.Kv.GetRangeAsync(EtcdRange.Prefix("config@rollout/"), null, Token)).Items, static item => item.Value.ToString().Contains("hush", StringComparison.Ordinal));
         await UntilAsync(async () => await store.PromoteRolloutAsync(all: true, null, Token));

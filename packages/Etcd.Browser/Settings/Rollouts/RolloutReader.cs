@@ -95,7 +95,7 @@ internal sealed class RolloutReader(IEtcdClient client, IReadOnlyList<string> la
         IReadOnlyList<EtcdSettingsHistoryEntry> history = await new EtcdSettingsStore(client, rollout.Folder).GetHistoryAsync(cancellationToken);
         EtcdRolloutProgress? end = history.FirstOrDefault(entry => entry.RolloutId == last.Id) switch
         {
-            { AbortReason: { } reason } => last with { Phase = EtcdRolloutPhase.Aborted, AbortReason = reason },
+            { AbortReason: { } reason } record => last with { Phase = EtcdRolloutPhase.Aborted, AbortReason = reason, Failure = record.Failure },
             { } commit => last with { Phase = EtcdRolloutPhase.Committed, Revision = commit.Revision },
             // Its history was deleted.
             null => null,
