@@ -46,6 +46,10 @@ internal sealed record RolloutReport(string Provider)
     /// </summary>
     public IReadOnlyDictionary<string, EtcdSettingEffect>? Untried { get; init; }
 
+    /// <summary>One of a running candidate's keys whose old value startup code has read; null if there is none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? ReadAtStartup { get; init; }
+
     /// <summary>
     /// The number of health samples that a canary or control has taken. Each sample is newer than the state in the same report.
     /// </summary>

@@ -57,6 +57,8 @@ internal sealed class EffectReporter(ReadTracker reads, Func<NeighborProviders> 
             KeySettings? running = unused is null ? new(next, reads, neighbors) : null;
             return report with
             {
+                ReadAtStartup = running is null ? null
+                    : keys.FirstOrDefault(key => running.Of(key).All.Any(static fact => fact is { Kind: EtcdSettingFactKind.OldValue, Detail: null })),
                 IsUnaffected = changed.TrueForAll(name => neighbors.ValueOf(name, next) is { } value && value == neighbors.ValueOf(name, state.Settings)),
                 Untried = ListUntried(keys, key => visible.Contains(key) ? running?.TrialOf(key) ?? EtcdSettingEffect.InEffect : EtcdSettingEffect.Overridden),
             };

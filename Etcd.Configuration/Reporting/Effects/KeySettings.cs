@@ -71,11 +71,12 @@ internal sealed class KeySettings
             && OffSwitchOf(setting.Name) is { } off ? TrialOf(new KeyFacts(_finder.Of(off))) : trial)
         .DefaultIfEmpty(EtcdSettingEffect.InEffect).MaxBy(KeyFacts.Severity);
 
-    // Libraries such as YARP and Serilog read a setting at startup, and again after each change. So only options are known to keep a value.
+    // Libraries such as YARP and Serilog read a setting at startup, and again after each change. So startup code is known to keep a value
+    // only if no code outside options has read the new one.
     private static EtcdSettingEffect TrialOf(KeyFacts facts)
     {
-        bool isKeptByOptions = facts.All.Any(static fact => fact is { Kind: OldValue, Detail: not null });
-        return facts.HasNewValue && !isKeptByOptions ? EtcdSettingEffect.InEffect : facts.Has(OldValue) ? EtcdSettingEffect.NeedsRestart : facts.Effect;
+        bool isKept = facts.All.Any(fact => fact.Kind == OldValue && (fact.Detail is not null || !facts.Has(ReadAgain)));
+        return isKept ? EtcdSettingEffect.NeedsRestart : facts.HasNewValue ? EtcdSettingEffect.InEffect : facts.Effect;
     }
 
     // The feature manager does not read the filters of a flag that is off, so trying its switch tries them too.

@@ -59,8 +59,12 @@ public sealed partial class RunningAppHostTests
             await ReviewAsync(page, "USD", bakeSeconds: 0);
             // The load may have ended within the canary's last whole second.
             await page.GetByLabel("Less traffic").CheckAsync();
+            using var committed = CancellationTokenSource.CreateLinkedTokenSource(Cancel);
+            Task orders = Task.WhenAll(s_orders.Select(name => OrderUntilAsync(name, clock, committed.Token)));
             await page.GetByText("Start rollout").ClickAsync();
             await Expect(history.First).ToContainTextAsync("Rolled out gradually.");
+            await committed.CancelAsync();
+            await orders;
             await Task.WhenAll(s_orders.Select(name => WaitForCurrencyAsync(name, "USD")));
         }
         finally

@@ -55,6 +55,7 @@ public sealed class RolloutPageTests(KeyBrowserFixture store) : IClassFixture<Ke
         await page.GetByLabel("Roll out gradually").CheckAsync();
         await page.GetByLabel("Bake time").FillAsync("3600");
         await page.GetByLabel("More 4xx responses").CheckAsync();
+        await page.GetByLabel("Commit even if a key is not tried").CheckAsync();
         await page.GetByLabel("Expected own signals").FillAsync("payments");
         await page.OpenDialog.GetByLabel("Stages").FillAsync("1,half");
         await page.Button("Start rollout").ClickAsync();
@@ -119,6 +120,39 @@ public sealed class RolloutPageTests(KeyBrowserFixture store) : IClassFixture<Ke
     }
 
     [Fact]
+    public async Task A_startup_setting_gets_the_command_for_a_restart_whose_rollout_is_shown_and_aborted()
+    {
+        const string Command = "etcdctl config import start/ appsettings.json --restart-with 'kubectl rollout restart deployment/shop'";
+        await store.Client.Kv.PutAsync("start/Url", "old", null, Cancel);
+        await StartInstancesAsync(store, "start/", "a");
+        IPage page = await store.OpenAsync("settings?layer=start/");
+        await Expect(page.GetByText("1 of 1 applied")).ToBeVisibleAsync();
+
+        await page.GetByLabel("Edit Url").ClickAsync();
+        await page.Value.FillAsync("new");
+        await page.Button("Review").ClickAsync();
+        await page.GetByText("Is it read only at startup?").ClickAsync();
+        await Expect(page.OpenDialog.GetByText(Command)).ToBeVisibleAsync();
+        await page.GetByLabel("Roll out gradually").CheckAsync();
+        await page.GetByLabel("Bake time").FillAsync("0");
+        await page.Button("Start rollout").ClickAsync();
+        await Expect(Rollout(page).GetByRole(AriaRole.Alert)).ToContainTextAsync("No canary has tried start/Url (shop still has its old value).");
+        await Expect(Rollout(page).GetByText(Command)).ToBeVisibleAsync();
+
+        var settings = new EtcdSettingsStore(store.Client, "start/");
+        EtcdSettingsPlan plan = await settings.PlanEditAsync(new Dictionary<string, string?> { ["Url"] = "new" }, Cancel);
+        var options = new EtcdRolloutOptions { Restart = _ => _hosts.Count == 1 ? StartInstancesAsync(store, "start/", "b") : throw new IOException() };
+        Task<EtcdRolloutProgress> rollout = settings.RollOutAsync(plan, "ann", null, options, Cancel);
+        await Expect(Rollout(page).GetByRole(AriaRole.Heading)).ToHaveTextAsync("Rolling out by restart");
+        await Expect(Rollout(page)).ToContainTextAsync("1 of 2 instances run the change");
+        await Expect(Rollout(page)).ToContainTextAsync("Waiting for shop a to be replaced.");
+        await page.Button("Abort").ClickAsync();
+
+        Assert.Equal("Aborted by anonymous.", (await rollout).AbortReason);
+        await Expect(page.GetByRole(AriaRole.Row).Filter(new() { HasText = "Started with a change that was not committed." })).ToContainTextAsync("b");
+    }
+
+    [Fact]
     public async Task A_reader_can_only_watch_and_a_rollout_has_the_permissions_of_who_started_it()
     {
         await using KeyBrowserFixture secured = await WithUsersAsync("root-secret");
@@ -178,6 +212,7 @@ public sealed class RolloutPageTests(KeyBrowserFixture store) : IClassFixture<Ke
                 (source.ConnectionString, source.ReloadOnChange, source.ReportAs, source.InstanceName) = (shown.Etcd.ConnectionString, true, "shop", name);
                 source.AddPrefix(layer);
             });
+            builder.Services.AddSingleton(builder.Configuration["Url"] ?? "");
             _hosts.Add(builder.Build());
             await _hosts[^1].StartAsync(Cancel);
         }

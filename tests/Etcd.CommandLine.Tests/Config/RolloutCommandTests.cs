@@ -24,7 +24,12 @@ public sealed class RolloutCommandTests : IAsyncLifetime
     [Fact]
     public async Task Mistakes_change_nothing()
     {
-        string[] flags = ["--stages=", "--stages 0", "--stages 1,x", "--stages 50%,25%", "--stages 101%", "--stages 100%,5", "--bake 1m", "--stages 1 --bake -1s", "--check --wait"];
+        string[] flags =
+        [
+            "--stages=", "--stages 0", "--stages 1,x", "--stages 50%,25%", "--stages 101%", "--stages 100%,5", "--bake 1m", "--stages 1 --bake -1s", "--check --wait",
+            "--allow-untried", "--restart-with=", "--restart-with ''", "--restart-with it's", "--restart-with a\t&&\tb", "--restart-with a --stages 1",
+            "--restart-timeout 1m", "--restart-with a --restart-timeout 0s",
+        ];
         foreach (string wrong in flags)
             await RunAsync(ExitCodes.BadArguments, $"{Import} {wrong}");
         Assert.Contains("No instance can take part", await RunAsync(1, $"{Import} --stages 1"));
@@ -79,6 +84,19 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         await RunAsync(0, "config promote app");
         Assert.Matches("(?s)was promoted: there were no calls.*is skipped.*Committed at revision.*1 of 1 instances applied", await promoted);
         Assert.Equal(0, (await watch.WaitForEndAsync()).ExitCode);
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task An_untried_key_fails_with_what_to_do()
+    {
+        await using var host = new RegisteredSource(source =>
+            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs) = (_member.Endpoint, true, "Shop"));
+        await UntilAsync(async () => (await RunAsync(0, "config status app")).Contains("Shop", StringComparison.Ordinal));
+
+        Assert.Matches("(?s)No canary has tried app/Limit.*--restart-with.*--allow-untried", await RunAsync(1, $"{Import} --stages 1 --bake 0s"));
+        Assert.Equal("", await RunAsync(0, "get app/Limit"));
+        Assert.Matches("(?s)Warning: no canary has tried app/Limit.*Committed", await RunAsync(0, $"{Import} --stages 1 --bake 0s --allow-untried"));
     }
 
     [Fact]

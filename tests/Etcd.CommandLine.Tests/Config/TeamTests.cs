@@ -18,7 +18,7 @@ public sealed class TeamTests : IAsyncLifetime
 {
     private const string Layers = """["config/common/","config/Production/","config/Orders/","config/Orders@Production/"]""";
 
-    private static readonly EtcdRolloutOptions OneStage = new() { Stages = [EtcdRolloutStage.Count(1)], Bake = TimeSpan.Zero };
+    private static readonly EtcdRolloutOptions OneStage = new() { Stages = [EtcdRolloutStage.Count(1)], Bake = TimeSpan.Zero, AllowsUntried = true };
 
     private readonly TempFolder _folder = new();
     private readonly RSA _key = RSA.Create(2048);

@@ -27,7 +27,7 @@ internal static class KestrelCases
             },
             Changes =
             [
-                Good("Kestrel:Endpoints:Admin:Url=http://127.0.0.1:0"),
+                Followed("Kestrel:Endpoints:Admin:Url=http://127.0.0.1:0"),
                 Refused("Kestrel:Endpoints:Admin:Url=tcp://127.0.0.1:0").PassesCheck(BlindSpot.ReadByChangeListener),
                 Misspelt("Kestrel:Endpoints:Admin:Uri=http://127.0.0.1:0").PassesCheck(BlindSpot.ReadByChangeListener),
             ],

@@ -33,8 +33,11 @@ internal enum ChangeKind
 /// <summary>Settings that are stored together, each as <c>Name=value</c>. A name alone is a deletion.</summary>
 internal sealed record Change(ChangeKind Kind, string[] Settings)
 {
-    /// <summary>All its readers use monitors, snapshots or feature flags, so it must be reloaded, and its rollout must commit.</summary>
+    /// <summary>All its readers use monitors, snapshots or feature flags, so it must be reloaded.</summary>
     public bool IsLive { get; private init; }
+
+    /// <summary>Its rollout must commit, because it is live, or a library reads it again after each change.</summary>
+    public bool MustCommit { get; private init; }
 
     /// <summary>Why a check passes although a fresh instance refuses the change. The oracle asserts both.</summary>
     public BlindSpot? BlindSpot { get; private init; }
@@ -42,9 +45,14 @@ internal sealed record Change(ChangeKind Kind, string[] Settings)
     /// <summary>Some code keeps a copy of the value while other code reads it again. No provider can see that.</summary>
     public bool IsCopied { get; private init; }
 
+    /// <summary>The library reads the value again, and ignores it without a trace. Only a start refuses it.</summary>
+    public bool IsIgnoredOnReload { get; private init; }
+
     public static Change Good(params string[] settings) => new(ChangeKind.Good, settings);
 
-    public static Change Live(params string[] settings) => Good(settings) with { IsLive = true };
+    public static Change Live(params string[] settings) => Followed(settings) with { IsLive = true };
+
+    public static Change Followed(params string[] settings) => Good(settings) with { MustCommit = true };
 
     public static Change Refused(params string[] settings) => new(ChangeKind.Refused, settings);
 
@@ -53,6 +61,8 @@ internal sealed record Change(ChangeKind Kind, string[] Settings)
     public Change PassesCheck(BlindSpot because) => this with { BlindSpot = because };
 
     public Change Copied() => this with { IsCopied = true };
+
+    public Change IgnoredOnReload() => PassesCheck(Libraries.BlindSpot.ReadByChangeListener) with { IsIgnoredOnReload = true };
 
     public override string ToString() => $"{Kind} {string.Join(' ', Settings)}";
 }

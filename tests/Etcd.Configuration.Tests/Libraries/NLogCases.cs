@@ -28,7 +28,7 @@ internal static class NLogCases
             }),
             Map = static app => app.MapGet("/info", static (ILoggerFactory logs) => logs.CreateLogger("Shop").IsEnabled(LogLevel.Information)),
             Observe = static visit => visit.GetAsync("/info"),
-            Changes = [Good($"{Rule}:minLevel=Info"), Refused($"{Rule}:minLevel=Loud").PassesCheck(BlindSpot.ReadByChangeListener), Misspelt("NLog:rule:0:minLevel=Info").PassesCheck(BlindSpot.ReadByChangeListener)],
+            Changes = [Followed($"{Rule}:minLevel=Info"), Refused($"{Rule}:minLevel=Loud").IgnoredOnReload(), Misspelt("NLog:rule:0:minLevel=Info").PassesCheck(BlindSpot.ReadByChangeListener)],
         },
     ];
 }

@@ -11,7 +11,7 @@ namespace Etcd.Configuration.Tests.Libraries;
 /// <list type="bullet">
 /// <item>The facts about the changed keys fit what its clients get, and only a restarted instance has them in effect.</item>
 /// <item>If the check passes, the fresh instance starts and serves its clients, except in a <see cref="BlindSpot"/>.</item>
-/// <item>The same holds if the rollout commits, unless some code keeps a copy of the value.</item>
+/// <item>The same holds if the rollout commits, unless some code keeps a copy of the value, or ignores it and the rollout warns.</item>
 /// </list>
 /// It works below a prefix of its own, so many can run at a time.
 /// </summary>
@@ -73,8 +73,11 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
         Observation fresh = Note("fresh", await VisitFreshAsync());
         JudgeCase(before, fresh);
         JudgeCheck(check.Phase == EtcdRolloutPhase.Checked, fresh);
-        Require(!isCommitted || fresh.IsServed || change.IsCopied, "The rollout committed, but a fresh instance refuses the change.");
-        Require(isCommitted || !change.IsLive, "The rollout of a live value was aborted.");
+        bool hasWarned = rollout.Events.Any(static text => text.Contains("Only a rollout by restart proves", StringComparison.Ordinal));
+        Require(
+            !isCommitted || fresh.IsServed || change.IsCopied || (change.IsIgnoredOnReload && hasWarned),
+            "The rollout committed, but a fresh instance refuses the change.");
+        Require(isCommitted || !change.MustCommit, "The rollout of a live value was aborted.");
         string[] keys = [.. stored.Changes.Select(static c => c.Key)];
         await JudgeFactsAsync(keys, running, before, fresh);
         if (change.Kind == ChangeKind.Good)

@@ -25,10 +25,10 @@ internal static class SerilogCases
             Observe = static visit => visit.GetAsync("/debug"),
             Changes =
             [
-                Good($"{Level}:Override:Shop=Debug"),
+                Followed($"{Level}:Override:Shop=Debug"),
                 Good($"{Level}:Override:Shop.Cart=Debug"),
-                Refused($"{Level}:Override:Shop=None").PassesCheck(BlindSpot.ReadByChangeListener),
-                Refused($"{Level}:Default=Trace").PassesCheck(BlindSpot.ReadByChangeListener),
+                Refused($"{Level}:Override:Shop=None").IgnoredOnReload(),
+                Refused($"{Level}:Default=Trace").IgnoredOnReload(),
                 Misspelt($"{Level}:Overide:Shop=Debug"),
             ],
         },

@@ -24,7 +24,7 @@ internal static class YarpCases
             Observe = static visit => visit.GetAsync("/api/orders", "/info"),
             Changes =
             [
-                Good($"{Route}:Match:Path=/api/{{resource}}"),
+                Followed($"{Route}:Match:Path=/api/{{resource}}"),
                 Refused($"{Route}:Match:Path=/api/{{**rest").PassesCheck(BlindSpot.ReadByChangeListener),
                 Misspelt($"{Route}:Match:Pth=/api/{{resource}}"),
             ],
@@ -43,7 +43,9 @@ internal static class YarpCases
         Observe = static visit => visit.GetAsync("/api/orders"),
         Changes =
         [
-            Good($"{Route}:Transforms:0:PathPrefix=/v2"),
+            Followed($"{Route}:Transforms:0:PathPrefix=/v2"),
+            Followed($"{Route}:Transforms:1:PathPrefix=/shop"),
+            Followed($"{Route}:Transforms:0:PathPrefix"),
             Refused($"{Route}:Order=first").PassesCheck(BlindSpot.ReadByChangeListener),
             Refused($"{Route}:AuthorizationPolicy=nobody").PassesCheck(BlindSpot.ReadByChangeListener),
             Misspelt($"{Route}:Transforms:1:PathPrefx=/v2").PassesCheck(BlindSpot.ReadByChangeListener),

@@ -33,6 +33,6 @@ public sealed class LoggedRejectionTests(ConfigurationServerFixture etcd) : Appl
         await Store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token),
         "ann",
         null,
-        new() { Bake = TimeSpan.Zero, ExpectedEffects = expected, CheckTimeout = Patience, Patience = Patience },
+        new() { Bake = TimeSpan.Zero, ExpectedEffects = expected, AllowsUntried = true, CheckTimeout = Patience, Patience = Patience },
         Token)).AbortReason;
 }

@@ -10,7 +10,8 @@ namespace Etcd.VirtualTime.Tests.Rollouts;
 /// <summary>Goal: a pipeline's checks and imports are truthful with few permissions, with silent instances, and beside other people's changes.</summary>
 public sealed class PipelineTests : ConfigurationSuite
 {
-    private static readonly EtcdRolloutOptions Endless = new() { Bake = TimeSpan.FromDays(1) };
+    // The instances here read no setting.
+    private static readonly EtcdRolloutOptions Endless = new() { Bake = TimeSpan.FromDays(1), AllowsUntried = true };
 
     protected override string Url => Member.Url;
 
@@ -134,7 +135,7 @@ public sealed class PipelineTests : ConfigurationSuite
         await UntilAsync(async () => await Store.GetRolloutProgressAsync(Token) is { BakesUntil: not null });
         EtcdSettingsPlan previous = await ImportOfAsync(Store, "Color=red Size=1");
 
-        await (isGradual ? Store.RollOutAsync(previous, "bob", null, new() { Bake = TimeSpan.Zero }, Token) : (Task)Store.ApplyAsync(previous, "bob", null, Token));
+        await (isGradual ? Store.RollOutAsync(previous, "bob", null, Endless with { Bake = TimeSpan.Zero }, Token) : (Task)Store.ApplyAsync(previous, "bob", null, Token));
 
         Assert.Equal(EtcdRolloutPhase.Aborted, (await rollout).Phase);
         Assert.Equal(["1", "red"], (await Store.ExportAsync(Token)).Values.Order());
@@ -169,7 +170,7 @@ public sealed class PipelineTests : ConfigurationSuite
             await PutAsync("Color", "red");
             EtcdSettingsPlan previous = await ImportOfAsync(Store, "Color=red");
             var baking = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            EtcdRolloutOptions options = new() { Bake = TimeSpan.Zero, OnProgress = progress => _ = progress.BakesUntil is not null && baking.TrySetResult() };
+            EtcdRolloutOptions options = Endless with { Bake = TimeSpan.Zero, OnProgress = progress => _ = progress.BakesUntil is not null && baking.TrySetResult() };
             Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await ImportOfAsync(Store, "Color=blue"), "ann", null, options, Token);
             await baking.Task;
             await Task.Delay(TimeSpan.FromMilliseconds(500 * headStart), Time, Token);

@@ -187,7 +187,8 @@ internal sealed class RolloutModel(World world, VirtualMember[] cluster, string 
         Assert.Null(provider.Status.RolloutId);
         ChangeToken.OnChange(root.GetReloadToken, () =>
         {
-            if (provider.Status.RolloutId is not null)
+            // Reading the color is what tries it.
+            if (root["Color"] is not null && provider.Status.RolloutId is not null)
                 _canaries.TryAdd(root, _progress!.Stage);
         });
         _instances.Add((root, provider, links));

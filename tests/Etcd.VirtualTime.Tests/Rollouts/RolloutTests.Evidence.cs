@@ -192,23 +192,62 @@ public sealed partial class RolloutTests
     }
 
     [Theory]
-    [InlineData("Color", null)]
-    [InlineData("Colour", "Colour (orders has not read it).")]
-    [InlineData("Wall:Color", "Wall/Color (orders still has its old value).")]
+    [InlineData("Color", null, "")]
+    [InlineData("Colour", "Colour (orders has not read it).", "Check its name, and send calls that use it. Otherwise roll it out by restart")]
+    [InlineData("Wall:Color", "Wall/Color (orders still has its old value).", "Roll it out by restart")]
+    [InlineData("Payments:Url", "Payments/Url (orders still has its old value).", "Roll it out by restart")]
     [Trait("Category", "CI")]
-    public async Task Keys_that_no_stage_could_try_are_refused_or_named(string key, string? untried)
+    public async Task A_key_that_no_canary_has_tried_is_committed_only_on_request(string key, string? untried, string advice)
     {
-        await PutTogetherAsync(("Color", "red"), ("Wall/Color", "red"));
-        WebApplication app = await StartHostAsync("a", static b => b.Services.Configure<Paint>(b.Configuration.GetSection("Wall")));
+        await PutTogetherAsync(("Color", "red"), ("Wall/Color", "red"), ("Payments/Url", "http://pay.test"));
+        WebApplication app = await StartHostAsync("a", static b => b.Services
+            .Configure<Paint>(b.Configuration.GetSection("Wall")).AddSingleton(new Uri(b.Configuration["Payments:Url"]!)));
         Assert.Equal("red", app.Services.GetRequiredService<IOptions<Paint>>().Value.Color);
         await UntilReportsAsync(1);
-        var edit = new Dictionary<string, string?> { [key] = "blue" };
 
-        EtcdRolloutProgress end = await Store.RollOutAsync(await Store.PlanEditAsync(edit, Token), "ann", null, Short, Token);
+        EtcdRolloutProgress end = await RollOutUnderTrafficAsync([app], Short, "/", key: key);
 
-        Assert.Equal(untried is null ? null : $"No stage could try {Prefix}{untried}", end.AbortReason);
+        Assert.Equal(untried is null ? null : $"No canary has tried {Prefix}{untried} {advice}, or allow untried changes.", end.AbortReason);
+        Assert.Equal(untried is null, (await Store.ExportAsync(Token)).GetValueOrDefault(key) == "blue");
         if (untried is not null)
-            Assert.Contains($"Warning: no stage could try {Prefix}{untried}", (await Store.RollOutAsync(await Store.PlanEditAsync(edit, Token), "ann", null, Short, Token)).Events);
+            Assert.Contains($"Warning: no canary has tried {Prefix}{untried}", (await RollOutUnderTrafficAsync([app], Short with { AllowsUntried = true }, "/", key: key)).Events);
+    }
+
+    [Fact]
+    public async Task A_key_whose_old_value_is_kept_ends_the_rollout_after_its_first_stage()
+    {
+        await PutAsync("Size", "1");
+        WebApplication[] apps = [await StartAsync("a"), await StartAsync("b")];
+        await UntilReportsAsync(2);
+
+        EtcdRolloutProgress end = await RollOutUnderTrafficAsync(apps, Short, "/", key: "Size");
+
+        Assert.Equal((EtcdSettingsFailure.Untried, 1), (end.Failure, end.Stage));
+
+        Task<WebApplication> StartAsync(string name) => StartHostAsync(name, static b => b.Services.AddSingleton(b.Configuration["Size"]!));
+    }
+
+    [Theory]
+    [InlineData(false, "The canaries of orders have had no calls. Send it calls during the rollout, or allow untried changes.")]
+    [InlineData(true, null)]
+    public async Task A_service_that_gets_no_calls_passes_only_on_request(bool isAllowed, string? reason)
+    {
+        await StartFleetAsync(1, static color => color == "blue" ? 500 : 200);
+
+        EtcdRolloutProgress end = await Store.RollOutAsync(await PlanAsync("blue"), "ann", null, Short with { AllowsUntried = isAllowed }, Token);
+
+        Assert.Equal(reason, end.AbortReason);
+        Assert.Equal(isAllowed, end.Events.Contains("Warning: orders got no calls in stage 1, so only its health checks and logs count."));
+    }
+
+    [Fact]
+    public async Task A_worker_needs_no_calls()
+    {
+        await PutAsync("Color", "red");
+        IConfigurationRoot worker = (await StartAsync("mailer"))[0];
+        Record(worker, () => worker["Color"]);
+
+        Assert.Null((await Store.RollOutAsync(await PlanAsync("blue"), "ann", null, Short, Token)).AbortReason);
     }
 
     private async Task<WebApplication[]> StartFleetAsync(int size, Func<string?, int>? statusFor = null)
@@ -229,11 +268,13 @@ public sealed partial class RolloutTests
     }
 
     /// <summary>Sends five requests per second to each instance, from twelve seconds before the rollout.</summary>
-    private async Task<EtcdRolloutProgress> RollOutUnderTrafficAsync(IEnumerable<WebApplication> apps, EtcdRolloutOptions options, string path = "/status", string agent = "curl/8")
+    private async Task<EtcdRolloutProgress> RollOutUnderTrafficAsync(
+        IEnumerable<WebApplication> apps, EtcdRolloutOptions options, string path = "/status", string agent = "curl/8", string key = "Color")
     {
         for (int i = 0; i < 60; i++)
             await SendAsync();
-        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await PlanAsync("blue"), "ann", null, options, Token);
+        EtcdSettingsPlan plan = await Store.PlanEditAsync(new Dictionary<string, string?> { [key] = "blue" }, Token);
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(plan, "ann", null, options, Token);
         while (!rollout.IsCompleted)
             await SendAsync();
         return await rollout;

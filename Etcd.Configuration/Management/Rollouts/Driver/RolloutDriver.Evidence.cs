@@ -58,6 +58,10 @@ internal sealed partial class RolloutDriver
         foreach (string signal in canaries.SelectMany(static report => report.Unseen ?? []).Distinct())
             AddEvent($"Warning: not judged in {service}: {signal}.");
 
+        // A library may ignore a value on reload that makes it fail at startup, as Serilog does with an unknown level.
+        if (canaries.Select(static report => report.ReadAtStartup).FirstOrDefault(static key => key is not null) is { } key)
+            AddEvent($"Warning: {service} also reads {key} at startup. Only a rollout by restart proves that it starts with the new value.");
+
         // Each canary judges its own routes, so the one that has judged the most counts.
         if (canaries.MinBy(static report => report.QuietRoutes?.Count ?? 0)!.QuietRoutes is { } quiet)
         {
