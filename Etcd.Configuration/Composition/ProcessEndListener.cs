@@ -6,7 +6,7 @@ namespace Etcd.Configuration.Composition;
 /// </summary>
 internal sealed class ProcessEndListener : IDisposable
 {
-    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
 
     private readonly Func<string?, Task> _report;
 

@@ -28,6 +28,9 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
     // Without a quorum a revoke cannot succeed, and must not hold up a shutdown.
     private static readonly TimeSpan RevokeTimeout = TimeSpan.FromMilliseconds(500);
 
+    // The process has failed anyway, and the reason is worth more than a quick exit.
+    private static readonly TimeSpan FinalReportTimeout = TimeSpan.FromSeconds(3);
+
     private readonly IEtcdClient _client;
     private readonly EtcdConfigurationSource _source;
     private readonly UserCallbackRunner _callbacks;
@@ -172,7 +175,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
         finally
         {
             session?.Orphan();
-            using var limit = new CancellationTokenSource(RevokeTimeout, _source.TimeProvider.ForRetries);
+            using var limit = new CancellationTokenSource(FinalReport is null ? RevokeTimeout : FinalReportTimeout, _source.TimeProvider.ForRetries);
             if (session is not null && FinalReport is { } final)
             {
                 string json = JsonSerializer.Serialize(_reported with { Rollout = final }, StoredJson.Stored.EtcdInstanceReport);
