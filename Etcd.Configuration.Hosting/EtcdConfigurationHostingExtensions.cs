@@ -45,6 +45,7 @@ public static class EtcdConfigurationHostingExtensions
             source.Registration = null;
         builder.Configuration.Add(source);
         AddServices(builder.Services, settings, source);
+        ObservableLoggerFactory.DecorateOnBuild();
     }
 
     /// <summary>The same for the classic host builder. It builds the sources that were added before, to read the connection string.</summary>
@@ -67,6 +68,7 @@ public static class EtcdConfigurationHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connectionName);
         (EtcdConfigurationSettings Settings, EtcdConfigurationSource Source) added = default;
+        ObservableLoggerFactory.DecorateOnBuild();
         return builder
             .ConfigureAppConfiguration((context, configuration) =>
             {

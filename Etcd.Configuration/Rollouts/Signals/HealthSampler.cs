@@ -11,6 +11,9 @@ internal sealed class HealthSampler(HostHealth? health)
     private const int RateSamplesMax = 300;
     private const int SymptomsMax = 8;
 
+    // A new process compiles its code, and fills its caches and connection pools.
+    private const int WarmUpSeconds = 30;
+
     private readonly SignalSplit _signals = new(health?.Signals);
     private readonly SignalSplit _details = new(health?.Details);
     private Dictionary<string, int> _running = health?.Work.ReadRunning() ?? [];
@@ -20,20 +23,26 @@ internal sealed class HealthSampler(HostHealth? health)
     private Dictionary<string, int> _runningAtSwitch = [];
     private int _rateSamples;
     private string[] _failedBefore = [];
-    private Dictionary<string, HealthStatus> _before = [];
+    private HostBaseline? _predecessors;
+
+    // See HostBaseline.Checks.
+    private IReadOnlyDictionary<string, int> _before = new Dictionary<string, int>();
 
     public HostHealth? Health => health;
 
     /// <summary>A background service that has failed with the candidate; usually null.</summary>
     public string? FailedWorker => _steadyRates is null ? null : health?.FailedWorkers.Except(_failedBefore).FirstOrDefault();
 
+    private bool LacksPastErrors => _predecessors is { HasAllErrors: false };
+
     /// <summary>Creates the sampler of a host that has had the candidate from its start.</summary>
     /// <param name="health">The host's health.</param>
     /// <param name="usual">The baseline of the instances that it replaces; null if there were none.</param>
     public static HealthSampler SinceStart(HostHealth health, HostBaseline? usual)
     {
-        var sampler = new HealthSampler(health) { _steadyRates = [], _routes = new([]), _errorsSince = 0 };
-        sampler._before = (usual?.FailingChecks ?? []).Distinct().ToDictionary(static check => check, static _ => HealthStatus.Unhealthy);
+        var past = HostBaseline.Merge(usual is null ? [] : [usual]);
+        var sampler = new HealthSampler(health) { _steadyRates = [], _errorsSince = 0, _predecessors = past, _before = past.Checks! };
+        sampler._routes = new([], past.Routes!, WarmUpSeconds);
         sampler._signals.CountAllAsCandidate();
         sampler._details.CountAllAsCandidate();
         (sampler._runningAtSwitch, sampler._running) = (sampler._running, sampler._running.ToDictionary(static work => work.Key, static _ => 0));
@@ -41,13 +50,17 @@ internal sealed class HealthSampler(HostHealth? health)
     }
 
     /// <summary>What is usual here, for the instances that replace this one.</summary>
-    public HostBaseline DescribeBaseline() => new([.. _before.Keys]);
+    public HostBaseline DescribeBaseline() => HostBaseline.Merge(health is null ? [] :
+        [new(_before, health.Errors.Describe(), health.SeesErrors ? health.Errors.Now : 0, RouteComparison.Describe(health.Routes.Read()))]);
 
     /// <summary>Records the state that later checks are compared with. Has no effect once the candidate runs.</summary>
     public async Task TakeBaselineAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        if (health is not null && _steadyRates is null)
-            _before = await health.CheckAsync(timeout, cancellation).ConfigureAwait(false);
+        if (health is null || _steadyRates is not null)
+            return;
+        Dictionary<string, HealthStatus> failing = await health.CheckAsync(timeout, cancellation).ConfigureAwait(false);
+        _before = failing.Select(static check => (Hash: HostBaseline.HashOf(check.Key), (int)check.Value))
+            .DistinctBy(static check => check.Hash).ToDictionary();
     }
 
     /// <summary>Call just before the candidate becomes visible.</summary>
@@ -56,7 +69,7 @@ internal sealed class HealthSampler(HostHealth? health)
         health?.IgnoreOpenRequests();
         _signals.Switch();
         _details.Switch();
-        (_routes, _errorsSince) = (new(health?.Routes.Exchange([]) ?? []), health?.Errors.Now ?? 0);
+        (_routes, _errorsSince) = (new(health?.Routes.Read() ?? []), health?.Errors.Now ?? 0);
         _runningAtSwitch = health?.Work.ReadRunning() ?? [];
         _failedBefore = health?.FailedWorkers ?? [];
         _steadyRates = (health?.Signals.ReadSeconds() ?? []).Select(static s => (s.Key, Rate: SteadyRateOf(s.Value)))
@@ -70,7 +83,7 @@ internal sealed class HealthSampler(HostHealth? health)
     public void SwitchBack()
     {
         health?.IgnoreOpenRequests();
-        health?.Routes.Exchange(new(_routes.Past));
+        health?.Routes.Restore(_routes.Start);
         health?.Errors.ForgetSince(_errorsSince);
     }
 
@@ -78,6 +91,9 @@ internal sealed class HealthSampler(HostHealth? health)
     {
         health?.Flush();
         Dictionary<string, long[]>? seconds = health?.Signals.ReadSeconds();
+        Symptom[] symptoms = FindSymptoms();
+        HostEndpoints.Listing? endpoints = health?.Endpoints;
+        string[] unseen = _steadyRates is null ? [] : [.. FindUnseen()];
         return report with
         {
             WasUnhealthy = _before.Count > 0,
@@ -86,8 +102,10 @@ internal sealed class HealthSampler(HostHealth? health)
             Signals = _signals.Read(),
             Rates = _steadyRates is null || ++_rateSamples > RateSamplesMax ? null
                 : _steadyRates.ToDictionary(static rate => rate.Key, rate => new CallRate(rate.Value, seconds![rate.Key].Take(5).Average())),
-            Symptoms = health?.Errors.FindNewSince(_errorsSince).Concat(_routes.FindWorse(health.Routes.Read(), health.Errors.Now))
-                .GroupBy(static symptom => symptom.Effect).SelectMany(static same => same.Take(SymptomsMax)).ToArray() is [_, ..] symptoms ? symptoms : null,
+            Symptoms = symptoms.Length == 0 ? null : symptoms,
+            ServesCalls = endpoints?.ServesCalls == true,
+            QuietRoutes = _steadyRates is null ? null : _routes.FindQuiet(endpoints?.Routes ?? []),
+            Unseen = unseen.Length == 0 ? null : unseen,
             Work = health?.Work.ReadRunning().ToDictionary(static work => work.Key, static work => work.Value > 0),
             IsStopping = health?.IsStopping == true && FailedWorker is null,
         };
@@ -97,7 +115,8 @@ internal sealed class HealthSampler(HostHealth? health)
     [
         // The enum counts from Unhealthy up to Healthy.
         .. (await health.CheckAsync(timeout, cancellation).ConfigureAwait(false))
-            .Where(check => check.Value < _before.GetValueOrDefault(check.Key, HealthStatus.Healthy)).Select(static check => check.Key),
+            .Where(check => (int)check.Value < _before.GetValueOrDefault(HostBaseline.HashOf(check.Key), (int)HealthStatus.Healthy))
+            .Select(static check => check.Key),
     ];
 
     // Neither a burst nor traffic that has just stopped can be expected to continue. The median ignores a burst, and the most
@@ -105,6 +124,22 @@ internal sealed class HealthSampler(HostHealth? health)
     private static long SteadyRateOf(long[] newestFirst) => newestFirst.Order().ElementAt(newestFirst.Length / 2) is > 0 and var median
         ? Math.Min(median, (long)(2 * newestFirst.Take((int)Math.Clamp(10 / median, 1, 5)).Average()))
         : 0;
+
+    private Symptom[] FindSymptoms()
+    {
+        if (health is null)
+            return [];
+        Symptom[] logged = LacksPastErrors ? [] : health.Errors.FindNewSince(_errorsSince, _predecessors);
+        IEnumerable<Symptom> all = logged.Concat(_routes.FindWorse(health.Routes.Read(), health.Errors.Now));
+        return [.. all.OrderBy(static s => s.IsTentative).GroupBy(static s => s.Effect).SelectMany(static same => same.Take(SymptomsMax))];
+    }
+
+    private IEnumerable<string> FindUnseen() => health switch
+    {
+        null => ["health checks, requests and logged errors, because its source is not registered with a host"],
+        { SeesErrors: true } when LacksPastErrors => [.. health.Unseen, "logged errors, because it is not known which ones are usual"],
+        _ => health.Unseen,
+    };
 
     // A service that keeps running never has a result. It counts as one success, or a single restart would be a failure rate of 100%.
     private Dictionary<string, SignalReport> ReadDetails()

@@ -19,6 +19,8 @@ internal sealed class HostHealth : IDisposable
     private readonly IServiceProvider _services;
     private readonly IHostApplicationLifetime? _lifetime;
     private readonly RequestSignals _requests;
+    private readonly HostEndpoints _endpoints;
+    private readonly IObservableLoggerFactory? _logging;
     private readonly TimeProvider _time;
     private readonly Dictionary<string, Task<HealthStatus>> _running = [];
     private BackgroundService[]? _workers;
@@ -28,9 +30,9 @@ internal sealed class HostHealth : IDisposable
         (_services, Signals, _lifetime) = (services, signals, services.GetService<IHostApplicationLifetime>());
         Work = services.GetService<IWorkObserver>() as WorkSignals ?? new();
         Errors = new(services.DeadlineClock);
-
-        // Not a registered provider, which the application's ClearProviders would remove.
-        services.GetService<ILoggerFactory>()?.AddProvider(Errors);
+        _endpoints = new(services);
+        _logging = services.GetService<ILoggerFactory>() as IObservableLoggerFactory;
+        _logging?.Observe(Errors);
         _time = signals.Time = Details.Time = services.DeadlineClock;
         _requests = new RequestSignals(services, signals, Details, _time);
     }
@@ -45,6 +47,14 @@ internal sealed class HostHealth : IDisposable
     public LoggedErrors Errors { get; }
 
     public RouteSignals Routes => _requests.Routes;
+
+    public bool SeesErrors => _logging is not null;
+
+    /// <summary>What the host serves; null until it has started. Once it stops, its services may be disposed of, so this stays as it was.</summary>
+    public HostEndpoints.Listing? Endpoints => HasStarted && !IsStopping ? field = _endpoints.Read() : field;
+
+    /// <summary>See <see cref="RolloutReport.Unseen"/>.</summary>
+    public IReadOnlyList<string> Unseen => HasStarted && !IsStopping ? field = [.. FindUnseen()] : field ?? [];
 
     public bool HasStarted => _lifetime?.ApplicationStarted.IsCancellationRequested != false;
 
@@ -67,6 +77,8 @@ internal sealed class HostHealth : IDisposable
         registrations.TryAddSingleton<IWorkObserver, WorkSignals>();
         registrations.TryAddSingleton<IOptions<HealthCheckServiceOptions>, HealthProbeDetector>();
     }
+
+    public static bool HasSignals(IServiceCollection registrations) => registrations.Any(static r => r.ImplementationType == typeof(WorkSignals));
 
     /// <summary>Counts the requests that have become slow.</summary>
     public void Flush() => _requests.Slow.Flush();
@@ -99,6 +111,18 @@ internal sealed class HostHealth : IDisposable
     }
 
     public void Dispose() => _requests.Dispose();
+
+    private IEnumerable<string> FindUnseen()
+    {
+        if (_logging is null)
+            yield return "logged errors, because its ILoggerFactory cannot be observed";
+        foreach (string library in _logging?.FindLibraries(_services) ?? [])
+            yield return $"errors that are logged directly through {library}'s own API";
+        if (Endpoints is { ServesCalls: true } && !_requests.CountsRequests)
+            yield return "requests, because ASP.NET Core's metrics are not available";
+        if (Endpoints is { Routes: null })
+            yield return "routes without calls, because its endpoints cannot be listed";
+    }
 
     // A check that ignores its token is not started again, or each sample would block another thread.
     private Task<HealthStatus> Start(string name, TimeSpan timeout)

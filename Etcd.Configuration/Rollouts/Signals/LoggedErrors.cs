@@ -58,29 +58,41 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
         }
     }
 
+    /// <summary>See <see cref="HostBaseline.Errors"/>.</summary>
+    public string[] Describe()
+    {
+        lock (_gate)
+            return [.. _kinds.Keys.Select(static kind => kind.Hash)];
+    }
+
     /// <summary>
     /// Finds the errors that were logged on receiving the candidate but not on receiving the stored settings, and new errors that
     /// keep recurring.
     /// </summary>
-    public Symptom[] FindNewSince(long second)
+    /// <param name="second">When the host got the candidate.</param>
+    /// <param name="predecessors">The past of a host that started with it.</param>
+    public Symptom[] FindNewSince(long second, HostBaseline? predecessors = null)
     {
         lock (_gate)
         {
             long now = Now;
             IEnumerable<Kind> usual = _stored?.Errors ?? _kinds.Where(pair => pair.Value.First < second).Select(static pair => pair.Key);
-            double shareOfTime = (now - second + 1.0) / (now + 1);
+            double shareOfTime = (now - second + 1.0) / (now + 1.0 + (predecessors?.LogSeconds ?? 0));
             return
             [
                 .. from kind in _candidate?.Errors.Except(usual) ?? []
+                   where !IsInherited(kind)
                    select new Symptom(kind.Subject, SignalNames.Errors, "it logged an error when it got the candidate", IsObjection: true),
                 .. from pair in _kinds
                    let seen = pair.Value
                    where seen.First >= second && seen.Occurrences >= OccurrencesMin && Math.Pow(shareOfTime, seen.Seconds) < ChanceMax
                    let usualGap = (seen.Last - seen.First) / (seen.Seconds - 1.0)
-                   where now - seen.Last <= 2 * usualGap
+                   where now - seen.Last <= 2 * usualGap && !IsInherited(pair.Key)
                    select new Symptom(pair.Key.Subject, SignalNames.Errors, "it keeps logging an error that it never logged before"),
             ];
         }
+
+        bool IsInherited(Kind kind) => predecessors?.Errors?.Contains(kind.Hash) == true;
     }
 
     public void Dispose()
@@ -111,6 +123,8 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
     private sealed record Kind(string Category, int EventId)
     {
         public string Subject => $"The logger {Category} (event {EventId})";
+
+        public string Hash => HostBaseline.HashOf($"{Category} {EventId}");
     }
 
     private sealed record Change(LoggedErrors Owner, long Start) : IDisposable

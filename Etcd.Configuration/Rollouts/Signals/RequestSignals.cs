@@ -30,6 +30,7 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
     private readonly TimeProvider _time;
     private readonly MeterListener _listener = new();
     private readonly IDisposable? _subscription;
+    private volatile bool _countsRequests;
 
     public RequestSignals(IServiceProvider services, EtcdRolloutSignals signals, EtcdRolloutSignals details, TimeProvider time)
     {
@@ -43,6 +44,8 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
                 && scope is not null && instrument.Meter.Scope == scope)
             {
                 listener.EnableMeasurementEvents(instrument);
+                if (instrument.Name == Requests)
+                    _countsRequests = true;
             }
         };
         _listener.SetMeasurementEventCallback<double>(OnDuration);
@@ -51,6 +54,9 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
         // This also gives each request an activity, which is where gRPC leaves its status.
         _subscription = services.GetService<DiagnosticListener>()?.Subscribe(this, static name => name is RequestActivity or RequestStart);
     }
+
+    /// <summary>Whether the host publishes its request metrics. A trimmed application may have switched metrics off.</summary>
+    public bool CountsRequests => _countsRequests;
 
     public SlowRequests Slow { get; }
 

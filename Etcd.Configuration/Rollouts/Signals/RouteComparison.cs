@@ -1,87 +1,170 @@
-using System.Numerics;
 using Etcd.Configuration.Formats;
-using RouteWindow = Etcd.Configuration.Rollouts.RouteSignals.RouteWindow;
 
 namespace Etcd.Configuration.Rollouts;
 
 /// <summary>
-/// Finds the routes that are persistently and clearly worse than they were before the change. Not safe for concurrent use.
+/// Adds up each route's calls from one sample to the next, and finds the routes that are significantly and lastingly worse than usual. Of a
+/// route with more calls between two samples than its window holds, it takes the newest. Not safe for concurrent use.
 /// </summary>
-/// <param name="past">The routes before the change.</param>
-internal sealed class RouteComparison(Dictionary<(string Method, string Route), RouteWindow> past)
+/// <param name="start">The routes when the comparison begins.</param>
+/// <param name="usual">See <see cref="HostBaseline.Routes"/>.</param>
+/// <param name="warmUpSeconds">For how long after the first call latency is not judged.</param>
+internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, IReadOnlyDictionary<string, long[]> usual, int warmUpSeconds = 0)
 {
-    // Many routes are compared again and again, so only a large jump counts.
-    private const int FailuresMin = 5;
-    private const double Jump = 0.4;
+    private const int CallsMin = 5;
+    private const int NamesMax = 10;
 
-    // Calls never age out of a window. So a burst on a quiet route delays a stage only this long, unless later calls fail too.
+    // The G-test statistic for a one-sided p-value of about 0.0003. It is this strict because the test is repeated with every sample.
+    private const double Significance = 12;
+
+    // A shorter past counts as this many calls, or nothing would ever differ from it.
+    private const int ReferenceMin = 20;
+
+    // A fault that has not lasted yet holds a stage until its last bad call is this old.
     private const int SpikeSeconds = 10;
-    private const int ConfirmingCalls = 2;
-    private const int RecoveryCalls = 5;
 
-    private readonly CallCounts _errors = CallCounts.Sum(past.Values.Select(static routeWindow => routeWindow.CallsOf(routeWindow.Errors)));
-    private Dictionary<(string Method, string Route, string Effect), Suspicion> _suspicions = [];
+    // A fault lasts from one bad sample to the next if no good one is between them, but each gap counts only up to this limit.
+    private const int SampleSecondsMax = 4;
 
-    public Dictionary<(string Method, string Route), RouteWindow> Past => past;
+    // In the order of RouteWindow.CallsSince. A share is worse from twice the usual one plus the excess. Calls that fail together are not
+    // independent, so a spike can be significant, and a fault must also last for some seconds in total. Latency has the most spikes.
+    private static readonly Problem[] Problems =
+    [
+        new(SignalNames.Errors, "failed", Excess: 0.2, Seconds: 15),
+        new(SignalNames.Refused, "got 4xx", Excess: 0.2, Seconds: 15),
+        new(SignalNames.Redirected, "were redirected", Excess: 0.2, Seconds: 15),
+        new(SignalNames.Latency, "took over 1600 ms", Excess: 0.4, Seconds: 25),
+    ];
 
-    public List<Symptom> FindWorse(Dictionary<(string Method, string Route), RouteWindow> routes, long second)
+    private readonly double _usualErrors = CallCounts.Sum(usual.Values.Select(static past => new CallCounts(past[0], past[1]))).FailureRate;
+    private readonly Dictionary<RouteKey, Route> _routes = [];
+    private long? _firstCall;
+
+    /// <summary>Compares routes with their own past.</summary>
+    public RouteComparison(Dictionary<RouteKey, RouteWindow> start)
+        : this(start, Describe(start))
     {
-        Dictionary<(string, string, string), Suspicion> suspicions = [];
-        List<Symptom> symptoms = [];
-        foreach (((string method, string route), RouteWindow now) in routes)
-        {
-            foreach ((string effect, uint bits, string evidence) in Compare(now, past.GetValueOrDefault((method, route))))
-            {
-                Suspicion last = _suspicions.GetValueOrDefault((method, route, effect)) ?? new(second, now.Total, IsConfirmed: false);
-                bool isRecent = second - last.Since < SpikeSeconds;
-                bool isConfirmed = last.IsConfirmed
-                    || (!isRecent && BitOperations.TrailingZeroCount(~bits) >= ConfirmingCalls && now.Total >= last.Calls + ConfirmingCalls);
-                suspicions[(method, route, effect)] = new(last.Since, isRecent ? now.Total : last.Calls, isConfirmed);
+    }
 
-                // A route without any good call since the change has not recovered, however rarely it is called.
-                if (isRecent || isConfirmed || now.CallsOf(bits).FailureRate == 1)
-                    symptoms.Add(new($"Calls to {method} {WithoutTokens(route)}", effect, evidence, IsTentative: !isConfirmed));
+    public Dictionary<RouteKey, RouteWindow> Start => start;
+
+    /// <summary>See <see cref="HostBaseline.Routes"/>.</summary>
+    public static Dictionary<string, long[]> Describe(Dictionary<RouteKey, RouteWindow> routes) =>
+        routes.Select(static route => (route.Key.Hash, route.Value.ToUsual())).DistinctBy(static route => route.Hash).ToDictionary();
+
+    /// <summary>Takes a sample.</summary>
+    public List<Symptom> FindWorse(Dictionary<RouteKey, RouteWindow> windows, long second)
+    {
+        foreach ((RouteKey key, RouteWindow window) in windows)
+        {
+            long seen = _routes.GetValueOrDefault(key)?.Seen ?? start.GetValueOrDefault(key).Total;
+            if (window.Total > seen)
+                Add(key, window, seen, second);
+        }
+
+        double allCalls = _routes.Values.Sum(static route => route.Calls);
+        List<Symptom> symptoms = [];
+        foreach ((RouteKey key, Route route) in _routes)
+        {
+            // Bonferroni's correction, weighted by traffic where that is milder, so that many rare routes cannot hide a busier one.
+            double tests = Math.Min(_routes.Count, allCalls / route.Calls);
+            foreach (Tally tally in route.Tallies.Where(tally => IsWorse(route, tally, Significance + (2 * Math.Log(tests)))))
+            {
+                // A route without any good call has not recovered, however rarely it is called.
+                bool mayContinue = second - tally.LastBad < SpikeSeconds || tally.Calls.FailureRate == 1;
+                bool hasLasted = tally.BadSeconds >= tally.Problem.Seconds;
+                string evidence = $"{tally.Calls} {tally.Problem.Verb}, against {tally.Before} before";
+                if (hasLasted || mayContinue)
+                    symptoms.Add(new($"Calls to {key}", tally.Problem.Effect, evidence, IsTentative: !hasLasted));
             }
         }
 
-        _suspicions = suspicions;
         return symptoms;
     }
 
-    // The path of a webhook is often its secret.
-    private static string WithoutTokens(string route) =>
-        string.Join('/', route.Split('/').Select(static part => part.Length >= 16 && part.Any(char.IsAsciiDigit) ? "..." : part));
-
-    private IEnumerable<(string Effect, uint Bits, string Evidence)> Compare(RouteWindow now, RouteWindow before)
+    /// <summary>Finds the routes with too few calls up to the last sample. Those that had the most calls before come first.</summary>
+    /// <param name="endpoints">The host's routes, whether or not they were called.</param>
+    public QuietRoutes? FindQuiet(IEnumerable<RouteKey> endpoints)
     {
-        (string Effect, string Verb, uint Now, uint Before)[] signals =
-        [
-            (SignalNames.Errors, "failed", now.Errors, before.Errors),
-            (SignalNames.Refused, "got 4xx", now.Refused, before.Refused),
-            (SignalNames.Redirected, "were redirected", now.Redirected, before.Redirected),
-
-            // The reference uses half the threshold, so that a route whose latency is already close to it is not flagged for a tiny
-            // increase.
-            (SignalNames.Latency, "took over 1600 ms", now.VerySlow, before.Slow),
-        ];
-
-        // Without earlier calls, only errors can be judged, because they are never normal. Earlier calls are also no reference for a
-        // route whose failures the change has fixed.
-        bool hasPast = before.Total >= FailuresMin;
-        double repaired = Math.Max(0, before.CallsOf(before.Errors | before.Refused, last: 4).FailureRate - now.CallsOf(now.Errors | now.Refused).FailureRate);
-        foreach ((string effect, string verb, uint bits, uint earlier) in hasPast ? signals : signals[..1])
-        {
-            (CallCounts callCounts, CallCounts own) = (now.CallsOf(bits), before.CallsOf(earlier));
-            bool hasRecovered = now.CallsOf(bits, last: RecoveryCalls).Failed == 0;
-            if (callCounts.Failed < FailuresMin || hasRecovered || (effect != SignalNames.Errors && repaired >= Jump))
-                continue;
-
-            // A fault that began just before the rollout shows only in the last calls.
-            CallCounts usual = new[] { own, before.CallsOf(earlier, last: 4), hasPast ? default : _errors }.MaxBy(static reference => reference.FailureRate);
-            if (callCounts.Exceeds(usual.FailureRate, 2, Jump) && callCounts.DiffersFrom(usual))
-                yield return (effect, bits, $"the last {callCounts} {verb}, against {own} before");
-        }
+        HashSet<RouteKey> called = [.. _routes.Keys, .. _routes.Keys.Select(static key => key with { Method = RouteKey.AnyMethod })];
+        RouteKey[] quiet = [.. _routes.Keys.Where(key => _routes[key].Calls < CallsMin), .. endpoints.Except(called)];
+        IEnumerable<RouteKey> named = quiet.OrderByDescending(key => start.GetValueOrDefault(key).Total).Take(NamesMax);
+        return quiet.Length == 0 ? null : new(quiet.Length, [.. named.Select(static key => key.ToString())]);
     }
 
-    private sealed record Suspicion(long Since, long Calls, bool IsConfirmed);
+    private static bool IsWorse(Route route, Tally tally, double significance)
+    {
+        if (tally.Calls.Failed < CallsMin)
+            return false;
+
+        // Calls that used to fail say nothing about what is usual once they succeed. They may well be redirected, or take longer.
+        double repaired = route.Tallies.Take(2).Sum(static failures => failures.Before.FailureRate - failures.Calls.FailureRate);
+        double usualShare = Math.Min(1, tally.UsualShare + (tally.Problem.Effect == SignalNames.Errors ? 0 : Math.Max(0, repaired)));
+        return tally.Calls.Exceeds(usualShare, 2, tally.Problem.Excess)
+            && GTest(tally.Calls, usualShare, Math.Max(tally.Before.Total, ReferenceMin)) >= significance;
+    }
+
+    private static double GTest(CallCounts calls, double usualShare, long usualCalls)
+    {
+        long total = calls.Total + usualCalls;
+        double pooledShare = (calls.Failed + (usualShare * usualCalls)) / total;
+        return 2 * ((total * Entropy(pooledShare)) - (calls.Total * Entropy(calls.FailureRate)) - (usualCalls * Entropy(usualShare)));
+
+        static double Entropy(double p) => p is <= 0 or >= 1 ? 0 : -(p * Math.Log(p)) - ((1 - p) * Math.Log(1 - p));
+    }
+
+    private void Add(RouteKey key, RouteWindow window, long seen, long second)
+    {
+        Route route = _routes.GetValueOrDefault(key) ?? (_routes[key] = new(TalliesFor(key)));
+        bool isWarm = second - (_firstCall ??= second) >= warmUpSeconds;
+        foreach ((Tally tally, CallCounts calls) in route.Tallies.Zip(window.CallsSince(seen)))
+        {
+            if (!isWarm && tally.Problem.Effect == SignalNames.Latency)
+                continue;
+            tally.Calls += calls;
+            if (!calls.Exceeds(tally.UsualShare, 2, tally.Problem.Excess))
+                continue;
+            tally.BadSeconds += tally.LastBad == route.LastCall ? Math.Min(second - route.LastCall, SampleSecondsMax) : 1;
+            tally.LastBad = second;
+        }
+
+        (route.Seen, route.LastCall) = (window.Total, second);
+    }
+
+    // Without earlier calls, only errors can be judged, because they are never normal. The other routes are their reference.
+    private Tally[] TalliesFor(RouteKey key)
+    {
+        long[] past = usual.GetValueOrDefault(key.Hash) ?? [0, 0];
+        return past[0] >= CallsMin
+            ? [.. Problems.Select((problem, i) => new Tally(problem, new(past[0], past[i + 1]), usualShareMin: 0))]
+            : [new(Problems[0], new(past[0], past[1]), _usualErrors)];
+    }
+
+    private sealed record Problem(string Effect, string Verb, double Excess, int Seconds);
+
+    private sealed record Route(Tally[] Tallies)
+    {
+        public long Calls => Tallies[0].Calls.Total;
+
+        /// <summary>The window's total at the last sample.</summary>
+        public long Seen { get; set; }
+
+        public long LastCall { get; set; }
+    }
+
+    /// <summary>How often one route has had one kind of problem.</summary>
+    private sealed class Tally(Problem problem, CallCounts before, double usualShareMin)
+    {
+        public Problem Problem => problem;
+
+        public CallCounts Before => before;
+
+        public double UsualShare => Math.Max(before.FailureRate, usualShareMin);
+
+        public CallCounts Calls { get; set; }
+
+        public long BadSeconds { get; set; }
+
+        public long? LastBad { get; set; }
+    }
 }

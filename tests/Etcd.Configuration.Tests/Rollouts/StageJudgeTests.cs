@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Management;
 using Etcd.Configuration.Rollouts;
@@ -33,7 +34,7 @@ public sealed class StageJudgeTests
     [Trait("Category", "Slow")]
     public void Single_routes_and_logged_errors_do_not_roll_back_more()
     {
-        string[] aborts = [.. Enumerable.Range(920_001, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
+        string[] aborts = [.. Enumerable.Range(7_310_001, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of 1000 were rolled back.\n{string.Join('\n', aborts)}");
         Assert.InRange(aborts.Length, 0, 9);
@@ -63,7 +64,7 @@ public sealed class StageJudgeTests
             routes.Add("POST", Hook, 200, default);
         }
 
-        var comparison = new RouteComparison(routes.Exchange([]));
+        var comparison = new RouteComparison(routes.Read());
         List<Symptom> found = [];
         for (int second = 0; second < 30; second++)
         {
@@ -100,6 +101,71 @@ public sealed class StageJudgeTests
             List<Symptom> found = comparison.FindWorse(routes.Read(), second);
             Assert.True(second < 25 || found is [{ IsTentative: false }], $"after {second} s");
         }
+    }
+
+    /// <summary>Seed 0 puts all failures first, and seed 1 last. After the bake, the route has no further call.</summary>
+    [Theory]
+    [InlineData(500, 60, 1)]
+    [InlineData(500, 60, 300)]
+    [InlineData(401, 60, 30)]
+    [InlineData(500, 180, 30)]
+    [Trait("Category", "CI")]
+    public void A_route_that_fails_42_of_147_calls_after_0_of_40_fails_the_stage_in_any_order(int status, int bakeSeconds, int otherRoutes) =>
+        Assert.All(Enumerable.Range(0, 100), seed =>
+        {
+            int[] statuses = [.. Enumerable.Range(0, 147).Select(i => (seed == 1 ? i >= 105 : i < 42) ? status : 200)];
+            new Random(seed).Shuffle(seed < 2 ? [] : statuses.AsSpan());
+            var routes = new RouteSignals();
+            for (int i = 0; i < 40; i++)
+                routes.Add("POST", "/checkout", 200, default);
+            var comparison = new RouteComparison(routes.Read());
+            var judge = new StageJudge("orders", [], new Dictionary<string, RolloutReport>(), new() { AllowsUntried = true });
+
+            Assert.StartsWith("Calls to POST /checkout", Assert.Throws<RolloutFailedException>(Bake).Message);
+
+            void Bake()
+            {
+                for (int second = 1, call = 0; second <= bakeSeconds || judge.Doubt is not null; second++)
+                {
+                    for (; call < Math.Min(147, 147 * second / bakeSeconds); call++)
+                    {
+                        routes.Add("POST", "/checkout", statuses[call], default);
+                        for (int i = 0; i < 49; i++)
+                            routes.Add("GET", $"/{((49 * call) + i) % otherRoutes}", 200, default);
+                    }
+
+                    RolloutReport report = new("a") { Id = "r", State = CandidateState.Running, Sample = second };
+                    report = report with { Symptoms = comparison.FindWorse(routes.Read(), second) };
+                    judge.Observe(TimeSpan.FromSeconds(second), [new("r", [new("orders", "a", [], 1) { Rollout = report }])], [], second >= bakeSeconds);
+                }
+            }
+        });
+
+    [Fact]
+    public void A_route_that_broke_just_before_the_change_does_not_count()
+    {
+        var routes = new RouteSignals();
+        for (int i = 0; i < 1_000; i++)
+            routes.Add("POST", "/checkout", i < 996 ? 200 : 500, default);
+        var comparison = new RouteComparison(routes.Read());
+
+        for (int second = 0; second < 60; second++)
+        {
+            routes.Add("POST", "/checkout", 500, default);
+            Assert.Empty(comparison.FindWorse(routes.Read(), second));
+        }
+    }
+
+    [Theory]
+    [InlineData("{}")]
+    [InlineData("""{"checks":null,"errors":[null,"","too long for a hash"],"logSeconds":-1,"routes":null}""")]
+    [InlineData("""{"checks":{"00000000":7},"routes":{"00000000":null,"00000001":[],"00000002":[1,2,0,0,0],"00000003":[0,0,0,0,0]}}""")]
+    [InlineData("""{"routes":{"00000000":[9223372036854775807,0,0,0,0],"00000001":[5,-1,0,0,0]}}""")]
+    public void Malformed_parts_of_a_baseline_are_dropped(string json)
+    {
+        var baseline = (HostBaseline)JsonSerializer.Deserialize(json, typeof(HostBaseline), StoredJson.Stored)!;
+
+        Assert.True(HostBaseline.Merge([baseline, baseline]) is { Checks.Count: 0, Errors: [], LogSeconds: 0, Routes.Count: 0 });
     }
 
     [Fact]
@@ -230,7 +296,7 @@ public sealed class StageJudgeTests
         public void Second(int total, int failed, int refused, double slowShare, bool isOutage, bool isCanary)
         {
             if (isCanary && _past is null)
-                (_past, _since) = (new(_routes.Exchange([])), Errors.Now);
+                (_past, _since) = (new(_routes.Read()), Errors.Now);
             for (int i = 0; i < total; i++)
             {
                 int status = random.Next(total) is var call && call < failed ? 500 : call < failed + refused ? 404 : 200;

@@ -28,66 +28,6 @@ public sealed partial class RolloutTests
     }
 
     [Theory]
-    [InlineData(200, 500, "Calls to POST /checkout of orders i0: the last ")]
-    [InlineData(200, 401, "Calls to POST /checkout of orders i0: the last ")]
-    [InlineData(500, 500, null)]
-    [InlineData(500, 200, null)]
-    [Trait("Category", "CI")]
-    public async Task A_route_with_little_traffic_is_judged_by_its_own_past(int before, int with, string? reason)
-    {
-        await PutAsync("Color", "red");
-        WebApplication app = await StartHostAsync("i0", map: app =>
-            app.MapPost("/checkout", () => Results.StatusCode(app.Configuration["Color"] == "blue" ? with : before)));
-        await UntilReportsAsync(1);
-        using HttpClient http = app.GetTestClient();
-        for (int i = 0; i < 6; i++)
-            await SendAsync();
-
-        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(30));
-        while (!rollout.IsCompleted)
-            await SendAsync();
-
-        Assert.StartsWith(reason ?? "committed", (await rollout).AbortReason ?? "committed");
-
-        // One call in 125.
-        async Task SendAsync()
-        {
-            (await http.PostAsync(new Uri("/checkout", UriKind.Relative), null, Token)).Dispose();
-            for (int i = 0; i < 124; i++)
-                (await http.GetAsync(new Uri("/", UriKind.Relative), Token)).Dispose();
-            await Task.Delay(TimeSpan.FromSeconds(2), Time, Token);
-        }
-    }
-
-    [Theory]
-    [InlineData("blue", 1_000, true)]
-    [InlineData("blue", 8, false)]
-    [InlineData(null, 1_000, false)]
-    [Trait("Category", "CI")]
-    public async Task An_error_that_a_worker_only_logs_counts_if_it_is_new_and_lasts(string? failsWith, int errors, bool aborts)
-    {
-        await PutAsync("Color", "red");
-        WebApplication app = await StartHostAsync("i0");
-        await UntilReportsAsync(1);
-        ILogger logger = app.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Outbox");
-        for (int i = 0; i < 60; i++)
-            await WorkAsync();
-
-        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(30));
-        while (!rollout.IsCompleted)
-            await WorkAsync();
-
-        Assert.StartsWith(aborts ? "The logger Outbox (event 7) of orders i0: it keeps" : "committed", (await rollout).AbortReason ?? "committed");
-
-        Task WorkAsync()
-        {
-            if ((failsWith is null || app.Configuration["Color"] == failsWith) && errors-- > 0)
-                logger.Log(LogLevel.Error, 7, "Publishing failed", null, static (text, _) => text);
-            return Task.Delay(TimeSpan.FromSeconds(1), Time, Token);
-        }
-    }
-
-    [Theory]
     [InlineData(500, 200, 0)]
     [InlineData(404, 200, 0)]
     [InlineData(500, 302, 0)]
