@@ -131,7 +131,8 @@ internal readonly record struct SignalReport(CallCounts Current, CallCounts Cand
 /// Whether the application reacted to the change itself, for example by logging an error. That fails the stage immediately.
 /// </param>
 /// <param name="IsTentative">Whether it may still be a spike. A tentative symptom only keeps the stage from ending.</param>
-internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false);
+/// <param name="HasEnded">Whether it only shows in earlier calls.</param>
+internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false, bool HasEnded = false);
 
 /// <param name="Count">How many there are.</param>
 /// <param name="Names">The first few, such as <c>POST /checkout</c>.</param>

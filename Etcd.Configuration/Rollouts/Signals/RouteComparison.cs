@@ -30,7 +30,7 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
     // independent, so a spike can be significant, and a fault must also last for some seconds in total. Latency has the most spikes.
     private static readonly Problem[] Problems =
     [
-        new(SignalNames.Errors, "failed", Excess: 0.2, Seconds: 15),
+        new(SignalNames.Errors, "failed", Excess: 0.05, Seconds: 15),
         new(SignalNames.Refused, "got 4xx", Excess: 0.2, Seconds: 15),
         new(SignalNames.Redirected, "were redirected", Excess: 0.2, Seconds: 15),
         new(SignalNames.Latency, "took over 1600 ms", Excess: 0.4, Seconds: 25),
@@ -75,7 +75,7 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
                 bool hasLasted = tally.BadSeconds >= tally.Problem.Seconds;
                 string evidence = $"{tally.Calls} {tally.Problem.Verb}, against {tally.Before} before";
                 if (hasLasted || mayContinue)
-                    symptoms.Add(new($"Calls to {key}", tally.Problem.Effect, evidence, IsTentative: !hasLasted));
+                    symptoms.Add(new($"Calls to {key}", tally.Problem.Effect, evidence, IsTentative: !hasLasted, HasEnded: !mayContinue));
             }
         }
 

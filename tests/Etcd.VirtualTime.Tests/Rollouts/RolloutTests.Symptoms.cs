@@ -106,6 +106,38 @@ public sealed partial class RolloutTests
     }
 
     [Theory]
+    [InlineData(false, "Calls to POST /checkout of orders i0: ")]
+    [InlineData(true, null)]
+    [Trait("Category", "CI")]
+    public async Task A_route_that_fails_one_call_in_eight_aborts_and_its_outage_on_all_instances_does_not(bool isOutage, string? reason)
+    {
+        (int calls, long start) = (0, Time.GetTimestamp());
+        await PutAsync("Color", "red");
+        WebApplication[] apps = [await StartAsync("i0"), await StartAsync("i1")];
+        await UntilReportsAsync(2);
+        for (int i = 0; i < 150; i++)
+            await SendAsync();
+
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(70));
+        while (!rollout.IsCompleted)
+            await SendAsync();
+
+        Assert.StartsWith(reason ?? "committed", (await rollout).AbortReason ?? "committed");
+
+        Task<WebApplication> StartAsync(string name) => StartHostAsync(name, map: app => app.MapPost("/checkout", () =>
+        {
+            bool fails = isOutage ? Time.GetElapsedTime(start).TotalSeconds is > 50 and < 67 : app.Configuration["Color"] == "blue" && ++calls % 8 == 0;
+            return Results.StatusCode(fails ? 500 : 200);
+        }));
+
+        async Task SendAsync()
+        {
+            await Task.WhenAll(apps.Select(static app => CheckOutAsync(app, otherCalls: 20)));
+            await Task.Delay(TimeSpan.FromMilliseconds(250), Time, Token);
+        }
+    }
+
+    [Theory]
     [InlineData(200, 401, 1_000, "Calls to POST /checkout of orders new: ")]
     [InlineData(200, 500, 1_000, "Calls to POST /checkout of orders new: ")]
     [InlineData(200, 500, 3, null)]

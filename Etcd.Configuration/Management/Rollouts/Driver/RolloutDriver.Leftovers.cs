@@ -11,12 +11,12 @@ internal sealed partial class RolloutDriver
     {
         _progress = _progress with { WaitsFor = null, BakesUntil = null, Doubt = null };
         AddEvent($"Aborted: {reason}");
-        if (!first.Ended.IsCompleted && !cancellation.IsCancellationRequested)
+        if (first.IsRunning && !cancellation.IsCancellationRequested)
             AddEvent("Instances that start now get the stored settings. Waiting for the program to exit.");
         ReportProgress();
 
         // A deployment tool that is stopped halfway may leave its lock behind.
-        await RunToEndAsync(first, cancellation).ConfigureAwait(false);
+        await first.FinishAsync(cancellation).ConfigureAwait(false);
         string[]? left = await FindLeftoversAsync(cancellation).ConfigureAwait(false);
         if (left is [_, ..] && !cancellation.IsCancellationRequested)
         {
@@ -35,10 +35,11 @@ internal sealed partial class RolloutDriver
 
     private async Task<string[]?> RestartLeftoversAsync(string[] left, CancellationToken cancellation)
     {
-        var restart = new RestartRun(options.Restart!, clock);
+        var restart = new RestartRun(options, clock);
         await using (restart.ConfigureAwait(false))
         {
-            for (long advancedAt = clock.GetTimestamp(); left.Length > 0 || !restart.Ended.IsCompleted;)
+            restart.Start();
+            for (long advancedAt = clock.GetTimestamp(); left.Length > 0 || restart.IsRunning;)
             {
                 // Looked at before the reports, so that those are newer than the program's end.
                 string? failure = restart.Failure;

@@ -6,7 +6,6 @@ namespace Etcd.Configuration.Management;
 internal sealed partial class RolloutDriver
 {
     private RestartOffer? _offer;
-    private RestartRun? _restart;
 
     // The number of instances at the start. As many will report their health.
     private int _replacedCount;
@@ -18,7 +17,7 @@ internal sealed partial class RolloutDriver
         _canaries.ChooseControls(Participants);
     }
 
-    private async Task RestartAsync(CancellationToken cancellation)
+    private async Task RestartAsync(RestartRun restart, CancellationToken cancellation)
     {
         FleetInstance[] predecessors = await CollectBaselinesAsync(cancellation).ConfigureAwait(false);
         var baselines = predecessors.Where(static i => i.Health?.Baseline is not null).GroupBy(static i => i.Service)
@@ -28,8 +27,8 @@ internal sealed partial class RolloutDriver
         while (_published.Candidate != Template())
             await PollAsync(cancellation).ConfigureAwait(false);
 
-        _restart = new RestartRun(options.Restart!, clock);
-        Dictionary<string, StageJudge> judges = await ReplaceAndBakeAsync(predecessors, _restart, cancellation).ConfigureAwait(false);
+        restart.Start();
+        Dictionary<string, StageJudge> judges = await ReplaceAndBakeAsync(predecessors, restart, cancellation).ConfigureAwait(false);
         ConcludeStage("The new instances", 1, judges);
     }
 
@@ -98,7 +97,7 @@ internal sealed partial class RolloutDriver
     }
 
     /// <summary>What must still happen before the bake; null for nothing.</summary>
-    private string? DescribeWait(Replacement replacement, RestartRun restart)
+    private static string? DescribeWait(Replacement replacement, RestartRun restart)
     {
         if (Array.Find(replacement.New, static i => i.NotReady is not null) is { } starting)
             return $"{starting} to become ready ({starting.NotReady})";
@@ -106,14 +105,14 @@ internal sealed partial class RolloutDriver
             return $"{ListNames(replacement.Old)} to be replaced";
         if (replacement.MissingServices.Any() || replacement.New.Length == 0)
             return $"an instance{(replacement.MissingServices.Any() ? $" of {ListNames(replacement.MissingServices)}" : "")} to start with the candidate";
-        return restart.Ended.IsCompleted && restart.Failure is null ? null : "the program to exit";
+        return restart.IsRunning || restart.Failure is not null ? "the program to exit" : null;
     }
 
     private async Task<RolloutFailedException> GiveUpAsync(string awaited, RestartRun restart)
     {
-        string advice = restart.Ended.IsCompleted
-            ? $"The program must restart every service that reads these settings, and each must report that it reads '{_prefix}'."
-            : "The program was stopped.";
+        string advice = restart.IsRunning
+            ? "The program was stopped."
+            : $"The program must restart every service that reads these settings, and each must report that it reads '{_prefix}'.";
         await restart.DisposeAsync().ConfigureAwait(false);
         return new($"Waited {options.RestartTimeout.TotalSeconds:0.#} s for {awaited}. {advice}", EtcdSettingsFailure.Timeout);
     }
@@ -135,20 +134,12 @@ internal sealed partial class RolloutDriver
     {
         AddEvent("No setting changes, so there is nothing to judge. Running the program.");
         ReportProgress();
-        string? failure = await RunToEndAsync(new RestartRun(options.Restart!, clock), cancellation).ConfigureAwait(false);
+        var restart = new RestartRun(options, clock);
+        restart.Start();
+        string? failure = await restart.FinishAsync(cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();
         return failure is null
             ? _progress with { Phase = EtcdRolloutPhase.Committed, Revision = revision }
             : RolloutRecords.Aborted(_progress, failure, EtcdSettingsFailure.RestartFailed);
-    }
-
-    /// <returns>Why the program has failed, or was stopped; null if it has succeeded.</returns>
-    private async Task<string?> RunToEndAsync(RestartRun restart, CancellationToken cancellation)
-    {
-        await using (restart.ConfigureAwait(false))
-        {
-            await restart.Ended.WaitAsync(options.RestartTimeout, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return restart.Ended.IsCompleted ? restart.Failure : $"The program did not exit within {options.RestartTimeout.TotalSeconds:0.#} s, and was stopped.";
-        }
     }
 }

@@ -209,9 +209,10 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(lease.LostToken, cancellation);
         EtcdRolloutProgress end;
         bool mayHaveCommitted = false;
+        var restart = new RestartRun(options, clock);
         try
         {
-            await (_progress.IsByRestart ? RestartAsync(linked.Token) : RunStagesAsync(linked.Token)).ConfigureAwait(false);
+            await (_progress.IsByRestart ? RestartAsync(restart, linked.Token) : RunStagesAsync(linked.Token)).ConfigureAwait(false);
             ReviewEvidence();
             mayHaveCommitted = true;
             end = await Retry.ExecuteAsync(CommitAsync, linked.Token).ConfigureAwait(false);
@@ -220,10 +221,10 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         {
             end = await AbortAsync(ReasonOf(e, cancellation), FailureOf(e, cancellation), mayHaveCommitted).ConfigureAwait(false);
             bool isInterrupted = cancellation.IsCancellationRequested;
-            if (end.AbortReason is { } reason && _restart is not null && IsExpected(e))
+            if (end.AbortReason is { } reason && restart.HasStarted && IsExpected(e))
             {
                 await lease.DisposeAsync().ConfigureAwait(false);
-                await ReplaceLeftoversAsync(_restart, reason, cancellation).ConfigureAwait(false);
+                await ReplaceLeftoversAsync(restart, reason, cancellation).ConfigureAwait(false);
                 end = RolloutRecords.Aborted(_progress, reason, end.Failure!.Value);
             }
 
@@ -236,8 +237,7 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         }
         finally
         {
-            if (_restart is not null)
-                await _restart.DisposeAsync().ConfigureAwait(false);
+            await restart.DisposeAsync().ConfigureAwait(false);
         }
 
         return End(end);

@@ -64,7 +64,9 @@ internal sealed partial class StageJudge
                 throw FailureFor(doubt with { IsAttributed = true });
 
             bool affectsControls = controls.Any(control => HasSymptom(control, symptom));
-            doubts.Add(doubt with { IsAttributed = !symptom.IsTentative && !affectsControls });
+            bool wasSharedOutage = affectsControls && symptom.HasEnded;
+            if (!wasSharedOutage)
+                doubts.Add(doubt with { IsAttributed = !symptom.IsTentative && !affectsControls });
         }
 
         return doubts;
