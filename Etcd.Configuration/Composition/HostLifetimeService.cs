@@ -15,7 +15,7 @@ internal sealed class HostLifetimeService(IServiceProvider services) : IHostedLi
         HostLogging.Connect(services);
         foreach (EtcdConfigurationProvider provider in Providers)
         {
-            provider.Components.Rollouts?.HasHostBegun = true;
+            provider.Components.Rollouts?.OnHostStarting();
             provider.CheckMerges();
         }
 

@@ -74,7 +74,7 @@ internal sealed class ProviderComponents : IAsyncDisposable
 
         // A provider that is built after the host is never validated, and so could not be judged.
         if (Rollouts is not null && source.Registration!.Connected is null)
-            Loader.FindInitialOverlay = FindInitialOverlayAsync;
+            Loader.OnFirstRead = AddCandidateAsync;
 
         var loop = new ReloadLoop(Port, Options, factory, Earlier, provider, Callbacks, new(Validator, Backup, observers), outage, log, Stopping);
         _loop = Background.Run(loop.RunAsync);
@@ -184,11 +184,16 @@ internal sealed class ProviderComponents : IAsyncDisposable
         await _client.DisposeAsync().ConfigureAwait(false);
     }
 
-    private async Task<IOverlay?> FindInitialOverlayAsync(StoreView view, CancellationToken cancellation)
+    private async Task<ReloadEvent.Read> AddCandidateAsync(ReloadEvent.Read read, CancellationToken cancellation)
     {
-        IOverlay? overlay = await Rollouts!.FindInitialOverlayAsync(view, cancellation).ConfigureAwait(false);
-        _processEnd = overlay is null ? null : new(StopReportingAsync);
-        return overlay;
+        if (await Rollouts!.FindOfferAsync(read.View, cancellation).ConfigureAwait(false) is not { } candidate)
+            return read;
+
+        // The candidate may have been committed since the first read.
+        if (await Rollouts.TryTakeAsync(candidate, read.View.Revision, cancellation).ConfigureAwait(false) is not { } overlay)
+            return await Loader.ReadAsync(cancellation).ConfigureAwait(false);
+        _processEnd = new(StopReportingAsync);
+        return read with { InitialOverlay = overlay };
     }
 
     private string[] UsedKeyIds() => SealedSettings.UsedKeyIds(Port.State);

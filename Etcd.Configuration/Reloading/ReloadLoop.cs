@@ -163,11 +163,9 @@ internal sealed class ReloadLoop(
         EtcdConfigurationException? failure = values.FirstFailure;
         try
         {
-            if (State.Settings is { View: { } view } previous
-                && await factory.BuildAsync(view, this).ConfigureAwait(false)
-                    with { Origin = previous.Origin, InitialOverlayId = previous.InitialOverlayId } is var next
-                && next.DiffersFrom(previous))
+            if (State.Settings is { View: { } view } previous && await factory.BuildAsync(view, this).ConfigureAwait(false) is var built && built.DiffersFrom(previous))
             {
+                SettingsSnapshot next = built with { Origin = previous.Origin, InitialOverlayId = previous.InitialOverlayId };
                 await reloadPlugins.Validator.RequireValidAsync(next, this).ConfigureAwait(false);
                 await PublishAsync(State.View ?? view, state => state.Refresh(next)).ConfigureAwait(false);
             }

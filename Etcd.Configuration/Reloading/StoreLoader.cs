@@ -11,8 +11,8 @@ namespace Etcd.Configuration.Reloading;
 /// <summary>Reads all keys, or runs the asynchronous parsers again, and sends the outcome to the loop. Safe for concurrent use.</summary>
 internal sealed class StoreLoader(ReloadPort port, LoadOptions options, StoreReader reader, ChangeFeed feed, AsyncParsers parsers)
 {
-    /// <summary>Finds the changes that a process starts with, given its first view; null if it never has any.</summary>
-    public Func<StoreView, CancellationToken, Task<IOverlay?>>? FindInitialOverlay { private get; set; }
+    /// <summary>Gets the first read, and may add an <see cref="ReloadEvent.Read.InitialOverlay"/>; null for none.</summary>
+    public Func<ReloadEvent.Read, CancellationToken, Task<ReloadEvent.Read>>? OnFirstRead { private get; set; }
 
     /// <summary>A load that the application asked for. It also refreshes parsed values, because a secret may have been rotated.</summary>
     /// <returns>Whether the settings now match etcd.</returns>
@@ -25,8 +25,8 @@ internal sealed class StoreLoader(ReloadPort port, LoadOptions options, StoreRea
         try
         {
             ReloadEvent.Read read = await ReadAsync(cancellation).ConfigureAwait(false);
-            if (!port.State.IsLoaded && FindInitialOverlay is { } find)
-                read = read with { InitialOverlay = await find(read.View, cancellation).ConfigureAwait(false) };
+            if (!port.State.IsLoaded && OnFirstRead is { } prepare)
+                read = await prepare(read, cancellation).ConfigureAwait(false);
             outcome = port.State.IsLoaded && parsers.Any
                 ? read with { Refreshed = await parsers.ParseAsync(read.View, refreshes: true, keeps: true, cancellation).ConfigureAwait(false) }
                 : read;

@@ -54,7 +54,7 @@ internal sealed class CandidateFeed(IEtcdClient client, IReadOnlyList<string> la
         return _known = Candidate.OldestIn(items);
     }
 
-    /// <summary>Returns the candidate at a revision.</summary>
+    /// <summary>Returns the candidate at a revision, or at the latest for 0.</summary>
     /// <exception cref="EtcdException">The read failed.</exception>
     public async Task<Candidate?> ReadAtAsync(long revision, TimeSpan timeout, CancellationToken cancellation)
     {

@@ -18,54 +18,60 @@ internal sealed partial class RolloutParticipant
     private volatile CandidateOverlay? _initial;
     private bool _hasLoggedAbandonment;
 
-    /// <summary>Whether the host has begun to start. A process that ends before that may be a tool, such as a migration.</summary>
-    public bool HasHostBegun { private get; set; }
+    // A process that ends before its host begins to start may be a tool, such as a migration.
+    private volatile bool _hasHostBegun;
 
     /// <summary>See <see cref="RolloutReport.AbandonedStart"/>. Thread-safe.</summary>
     public string? AbandonedStart => _report.AbandonedStart;
 
-    /// <summary>Returns the candidate to start with, if any. Call it before <see cref="RunAsync"/>.</summary>
-    public async Task<IOverlay?> FindInitialOverlayAsync(StoreView view, CancellationToken cancellation)
+    /// <summary>Returns the candidate that a process with these keys should start with, if any.</summary>
+    public async Task<Candidate?> FindOfferAsync(StoreView view, CancellationToken cancellation)
+    {
+        // At the view's revision, so that no commit can fall between the two reads.
+        if (!layers.All(RolloutKeys.HasMirror) || await TryReadAsync(view.Revision, cancellation).ConfigureAwait(false) is not { Restart.IsOpen: true } candidate)
+            return null;
+        CandidateOverlay overlay = runner.OverlayOf(candidate);
+        return overlay.Keys.Any() && overlay.Fits(view) && !candidate.Restart.OldBuilds.Contains(source.BuildId) ? candidate : null;
+    }
+
+    /// <summary>Reports that the process starts with a candidate. Call it before <see cref="RunAsync"/>.</summary>
+    /// <returns>Null if the report has failed, or the candidate has ended.</returns>
+    public async Task<IOverlay?> TryTakeAsync(Candidate candidate, long revision, CancellationToken cancellation)
+    {
+        RolloutReport starting = _report with { Id = candidate.Id, State = CandidateState.Running, StartedWith = candidate.Id, NotReady = HostIsStarting };
+        Task<bool> reported = reporter.ReportEarlyAsync(revision, starting);
+        await ((Task)reported).WaitAsync(source.LoadTimeout, _clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // The candidate still exists after the report, so a driver that aborts it will find this instance.
+        bool isReported = reported.IsCompleted && await reported.ConfigureAwait(false);
+        if (!isReported || (await TryReadAsync(0, cancellation).ConfigureAwait(false))?.Id != candidate.Id)
+        {
+            reporter.Report(_report);
+            return null;
+        }
+
+        (_report, _candidate, _isSampled, _confirmedAt) = (starting, candidate, true, _clock.GetTimestamp());
+        return _initial = runner.OverlayOf(candidate);
+    }
+
+    public void OnHostStarting()
+    {
+        _hasHostBegun = true;
+        if (_initial is not null)
+            Health?.FindWorkers();
+    }
+
+    private async Task<Candidate?> TryReadAsync(long revision, CancellationToken cancellation)
     {
         try
         {
-            // At the view's revision, so that no commit can fall between the two reads.
-            return layers.All(RolloutKeys.HasMirror)
-                && await _feed.ReadAtAsync(view.Revision, source.LoadTimeout, cancellation).ConfigureAwait(false) is { Restart.IsOpen: true } candidate
-                ? await TryTakeAsync(candidate, view, cancellation).ConfigureAwait(false)
-                : null;
+            return await _feed.ReadAtAsync(revision, source.LoadTimeout, cancellation).ConfigureAwait(false);
         }
         catch (EtcdException)
         {
             // With the stored settings, this is one more instance that the rollout must see replaced.
             return null;
         }
-    }
-
-    private async Task<IOverlay?> TryTakeAsync(Candidate candidate, StoreView view, CancellationToken cancellation)
-    {
-        CandidateOverlay overlay = runner.OverlayOf(candidate);
-        if (!overlay.Keys.Any() || !overlay.Fits(view) || candidate.Restart!.OldBuilds.Contains(source.BuildId))
-            return null;
-
-        RolloutReport starting = _report with
-        {
-            Id = candidate.Id,
-            State = CandidateState.Running,
-            StartedWith = candidate.Id,
-            NotReady = HostIsStarting,
-            Build = source.BuildId,
-        };
-        Task<bool> reported = reporter.ReportEarlyAsync(view.Revision, starting);
-        await ((Task)reported).WaitAsync(source.LoadTimeout, _clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!reported.IsCompleted || !await reported.ConfigureAwait(false))
-        {
-            reporter.Report(_report);
-            return null;
-        }
-
-        (_report, _candidate, _initial, _isSampled, _confirmedAt) = (starting, candidate, overlay, true, _clock.GetTimestamp());
-        return overlay;
     }
 
     private async Task SampleSinceStartAsync(Candidate candidate, CancellationToken cancellation)
@@ -90,13 +96,18 @@ internal sealed partial class RolloutParticipant
                 : next with { NotReady = worse is [var check, ..] ? $"its health check '{check}' has not passed" : next.NotReady };
         }
 
-        _report = _report with { Sample = _report.Sample + 1 };
+        // A tool's entry assembly is no version of the service.
+        _report = _report with { Sample = _report.Sample + 1, Build = _hasHostBegun ? source.BuildId : null };
     }
 
     private string? FailureOfStart(string? known)
     {
-        bool hasHostFailed = HasHostBegun && Health is { HasStarted: false };
-        return _initial is null || !IsRunning ? null : known ?? (hasHostFailed ? "Its host failed to start." : null);
+        if (_initial is null || !IsRunning)
+            return null;
+
+        // A worker may fail before the first sample. A host that is told to stop during its start has not failed.
+        bool hasHostFailed = _hasHostBegun && Health is { HasStarted: false, IsStopping: false };
+        return DescribeWorker(_hasHostBegun ? Health?.FailedWorkers.FirstOrDefault() : null) ?? known ?? (hasHostFailed ? "Its host failed to start; see its log." : null);
     }
 
     private void NoteInitialCandidate()

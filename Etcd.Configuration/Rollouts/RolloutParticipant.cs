@@ -38,7 +38,7 @@ internal sealed partial class RolloutParticipant(
     /// <summary>The health signals of the host; null until it is built.</summary>
     public HostHealth? Health { get; set; }
 
-    private string? WorkerFailure => _sampler?.FailedWorker is { } worker ? $"Its background service {worker} has failed." : null;
+    private string? WorkerFailure => DescribeWorker(_sampler?.FailedWorker);
 
     private bool IsRunning => _report.State == CandidateState.Running;
 
@@ -65,6 +65,8 @@ internal sealed partial class RolloutParticipant(
 
         await Task.WhenAll(_feed.WatchAsync(Checks, cancellation), Checks.RunAsync(cancellation), FollowAsync(cancellation)).ConfigureAwait(false);
     }
+
+    private static string? DescribeWorker(string? failed) => failed is null ? null : $"Its background service {failed} has failed.";
 
     private async Task FollowAsync(CancellationToken cancellation)
     {

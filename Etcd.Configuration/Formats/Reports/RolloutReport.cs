@@ -112,7 +112,11 @@ internal sealed record RolloutReport(string Provider)
 
     /// <summary>The rollout whose candidate the process started with, if that has ended without a commit; otherwise null.</summary>
     [JsonIgnore]
-    public string? AbandonedStart => IsStopping || (Id == StartedWith && State == CandidateState.Running) ? null : StartedWith;
+    public string? AbandonedStart => IsFinal || (Id == StartedWith && State == CandidateState.Running) ? null : StartedWith;
+
+    /// <summary>Whether a process that has failed left this report behind.</summary>
+    [JsonIgnore]
+    public bool IsFinal => IsStopping && State == CandidateState.Refused;
 
     public static RolloutReport Of(string provider) => new(provider) { Process = ThisProcess };
 }

@@ -67,7 +67,7 @@ internal sealed class HostHealth : IDisposable
         {
             // Resolving the hosted services before the host has started would create them.
             if (_lifetime?.ApplicationStarted.IsCancellationRequested == true && !IsStopping)
-                _workers ??= [.. _services.GetServices<IHostedService>().OfType<BackgroundService>()];
+                FindWorkers();
             return [.. (_workers ?? []).Where(static worker => worker.ExecuteTask?.IsFaulted == true).Select(static worker => worker.GetType().Name)];
         }
     }
@@ -79,6 +79,9 @@ internal sealed class HostHealth : IDisposable
     }
 
     public static bool HasSignals(IServiceCollection registrations) => registrations.Any(static r => r.ImplementationType == typeof(WorkSignals));
+
+    /// <summary>Call it only once the host has created its hosted services.</summary>
+    public void FindWorkers() => _workers ??= [.. _services.GetServices<IHostedService>().OfType<BackgroundService>()];
 
     /// <summary>Counts the requests that have become slow.</summary>
     public void Flush() => _requests.Slow.Flush();

@@ -26,6 +26,10 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
     // A fault lasts from one bad sample to the next if no good one is between them, but each gap counts only up to this limit.
     private const int SampleSecondsMax = 4;
 
+    // A few short outages add up to an excess below this, so it must last longer.
+    private const double SmallExcess = 0.2;
+    private const int SmallExcessSeconds = 35;
+
     // In the order of RouteWindow.CallsSince. A share is worse from twice the usual one plus the excess. Calls that fail together are not
     // independent, so a spike can be significant, and a fault must also last for some seconds in total. Latency has the most spikes.
     private static readonly Problem[] Problems =
@@ -70,9 +74,14 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
             double tests = Math.Min(_routes.Count, allCalls / route.Calls);
             foreach (Tally tally in route.Tallies.Where(tally => IsWorse(route, tally, Significance + (2 * Math.Log(tests)))))
             {
+                // A route's own past is too short to tell a small excess from what is usual for the whole service.
+                bool isSmall = !tally.Calls.Exceeds(tally.UsualShare, 2, SmallExcess);
+                if (isSmall && !tally.Calls.Exceeds(_usualErrors, 2, tally.Problem.Excess))
+                    continue;
+
                 // A route without any good call has not recovered, however rarely it is called.
                 bool mayContinue = second - tally.LastBad < SpikeSeconds || tally.Calls.FailureRate == 1;
-                bool hasLasted = tally.BadSeconds >= tally.Problem.Seconds;
+                bool hasLasted = tally.BadSeconds >= (isSmall ? SmallExcessSeconds : tally.Problem.Seconds);
                 string evidence = $"{tally.Calls} {tally.Problem.Verb}, against {tally.Before} before";
                 if (hasLasted || mayContinue)
                     symptoms.Add(new($"Calls to {key}", tally.Problem.Effect, evidence, IsTentative: !hasLasted, HasEnded: !mayContinue));

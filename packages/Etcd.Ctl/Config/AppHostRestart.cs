@@ -13,10 +13,10 @@ internal sealed class AppHostRestart(IEtcdClient client, EtcdSettingsStore store
     /// <exception cref="EtcdConfigurationException">No AppHost responds, or its restart has failed.</exception>
     public async Task RunAsync(CancellationToken cancellation)
     {
-        // An AppHost deploys nothing, so there is no reason to restart for settings that are already stored.
-        if (plan.Changes.Count == 0)
-            return;
-        string[] services = [.. (await store.GetAffectedInstancesAsync(plan, cancellation)).Select(static instance => instance.Service).Distinct()];
+        IEnumerable<string> readers = plan.Changes.Count == 0
+            ? (await store.GetInstancesAsync(cancellation)).Select(static report => report.Service)
+            : (await store.GetAffectedInstancesAsync(plan, cancellation)).Select(static instance => instance.Service);
+        string[] services = [.. readers.Distinct()];
         if (services.Length == 0)
             throw new EtcdConfigurationException($"No instance reports that it reads these keys below '{store.Prefix}', so the AppHost has nothing to restart.");
 

@@ -12,11 +12,14 @@ namespace Etcd.Ctl.Config;
 /// <param name="keepsOutputClean">Whether its output must stay out of this command's standard output.</param>
 internal sealed partial class RestartProgram(string[] words, bool keepsOutputClean)
 {
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     // Quotes group, and nothing escapes, so that a Windows path needs no change.
     [GeneratedRegex("""(?:'(?<part>[^']*)'|"(?<part>[^"]*)"|(?<part>[^\s'"]+))+|(?<unclosed>['"])""")]
     private static partial Regex Word { get; }
+
+    [GeneratedRegex(@"^\w+=")]
+    private static partial Regex Assignment { get; }
 
     /// <exception cref="CommandFailedException">The text is not one program with its arguments.</exception>
     public static RestartProgram Parse(string text, bool keepsOutputClean)
@@ -25,7 +28,7 @@ internal sealed partial class RestartProgram(string[] words, bool keepsOutputCle
         string[] unquoted = [.. words.Select(static word => string.Concat(word.Groups["part"].Captures))];
         string? fault = words.Any(static word => word.Groups["unclosed"].Success) ? "has a quote that is not closed"
             : unquoted is [] or ["", ..] ? "needs a program, such as \"kubectl rollout restart deployment/orders\""
-            : words.Any(static word => word.Value is "&&" or "||" or "|" or "&" or ";" or "<" or ">" or ">>" or "2>&1")
+            : Assignment.IsMatch(unquoted[0]) || words.Any(static word => word.Value is "&&" or "||" or "|" or "&" or ";" or "<" or ">" or ">>" or "2>&1")
                 ? "runs one program, without a shell. For more, pass a script, or \"sh -c '...'\""
             : null;
         return fault is null ? new(unquoted, keepsOutputClean) : throw new CommandFailedException(ExitCodes.BadArguments, $"--restart-with {fault}");
@@ -65,9 +68,12 @@ internal sealed partial class RestartProgram(string[] words, bool keepsOutputCle
         }
     }
 
+    // Ctrl+C reaches the program too, and a deployment tool then needs a moment to release its lock.
     private static async Task StopAsync(Process process)
     {
+        Task exit = process.WaitForExitAsync(CancellationToken.None);
+        await exit.WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         process.Kill(entireProcessTree: true);
-        await process.WaitForExitAsync(CancellationToken.None).WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await exit.WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

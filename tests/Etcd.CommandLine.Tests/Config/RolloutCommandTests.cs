@@ -28,7 +28,7 @@ public sealed class RolloutCommandTests : IAsyncLifetime
         [
             "--stages=", "--stages 0", "--stages 1,x", "--stages 50%,25%", "--stages 101%", "--stages 100%,5", "--bake 1m", "--stages 1 --bake -1s", "--check --wait",
             "--allow-untried", "--restart-with=", "--restart-with ''", "--restart-with it's", "--restart-with a\t&&\tb", "--restart-with a --stages 1",
-            "--restart-timeout 1m", "--restart-with a --restart-timeout 0s",
+            "--restart-with TOKEN=abc\tkubectl", "--restart-timeout 1m", "--restart-with a --restart-timeout 0s",
         ];
         foreach (string wrong in flags)
             await RunAsync(ExitCodes.BadArguments, $"{Import} {wrong}");

@@ -119,12 +119,19 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
         });
         if (pod.Mode == "no start")
             builder.Services.AddHostedService<FailingService>();
+        if (pod.Mode == "no worker")
+            builder.Services.AddHostedService<FailingWorker>();
         Configure(builder);
         WebApplication app = pod.App = builder.Build();
         ChangeToken.OnChange(settings.GetReloadToken, () => pod.Seen.Add(pod.Provider.Components.Port.State.Visible.Values.AsReadOnly().GetValueOrDefault("Mode")));
         app.MapGet("/", () => Results.StatusCode(pod.Mode switch { "500" => 500, "401" => 401, _ => 200 }));
         await app.StartAsync(Token);
         pod.IsRunning = true;
+        if (pod.Mode == "no worker")
+        {
+            await UntilAsync(() => app.Lifetime.ApplicationStopping.IsCancellationRequested);
+            throw new InvalidOperationException("Its worker has stopped it.");
+        }
     }
 
     private async Task RollAsync(int generation, Task earlier)
@@ -161,6 +168,15 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
                 pod.Call = pod.CallAsync();
                 await pod.Call;
             }
+        }
+    }
+
+    private sealed class FailingWorker : BackgroundService
+    {
+        protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(1), WaitingClock, stoppingToken);
+            throw new FormatException();
         }
     }
 
@@ -207,7 +223,7 @@ internal sealed record Pod(string Name, string Version, int Generation, VirtualP
         IsRunning = false;
         await Call;
         if (wasRunning)
-            await App.StopAsync();
+            await App.StopAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (Provider is not null)
             await Provider.DisposeAsync();
     }

@@ -49,7 +49,7 @@ internal sealed class RestartModel(World world, VirtualMember[] cluster, Deploym
         }
 
         await ((Task)rollout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (rollout is { IsCompletedSuccessfully: true, Result.Events: [.., "No instance runs the candidate."] })
+        if (rollout is { IsCompletedSuccessfully: true, Result.Events: [.., "No instance runs the candidate." or "No other instance runs the candidate."] })
             Assert.DoesNotContain(orders.Running, pod => pod.Mode == value);
         await world.PassAsync(TimeSpan.FromSeconds(30));
         await orders.Rolled;

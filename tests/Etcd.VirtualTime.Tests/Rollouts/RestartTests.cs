@@ -7,6 +7,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 
 namespace Etcd.VirtualTime.Tests.Rollouts;
 
@@ -39,7 +40,8 @@ public sealed class RestartTests : ConfigurationSuite
     [Theory]
     [InlineData("500", "HTTP requests of orders")]
     [InlineData("401", "got 4xx")]
-    [InlineData("no start", "failed with the candidate: Its host failed to start.")]
+    [InlineData("no start", "failed with the candidate: Its host failed to start; see its log.")]
+    [InlineData("no worker", "failed with the candidate: Its background service FailingWorker has failed.")]
     [InlineData("killed", "started with the candidate, and has stopped reporting.")]
     [InlineData("unready", "Waited 300 s for orders orders-3 to become ready (its health check 'db' has not passed).")]
     [InlineData("degraded", "The health check 'db' became worse")]
@@ -53,7 +55,7 @@ public sealed class RestartTests : ConfigurationSuite
         EtcdRolloutProgress end = await RollOutAsync(mode, orders.RestartAsync);
 
         Assert.Contains(reason, end.AbortReason);
-        Assert.Equal(("No instance runs the candidate.", "red"), (end.Events[^1], await StoredAsync()));
+        Assert.Equal(($"No {(mode == "killed" ? "other " : "")}instance runs the candidate.", "red"), (end.Events[^1], await StoredAsync()));
         Assert.DoesNotContain(orders.Running, pod => pod.Mode == mode);
         await orders.Rolled;
         Assert.Equal(["red", "red", "red"], orders.Running.Select(static pod => pod.Mode));
@@ -338,6 +340,92 @@ public sealed class RestartTests : ConfigurationSuite
         await Task.WhenAll(orders.Running[..stops].Select(static pod => pod.StopAsync()));
 
         Assert.Equal((reason, reason is null ? end : null), ((await rollout).AbortReason, (await rollout).BakesUntil));
+    }
+
+    [Theory]
+    [InlineData(true, null)]
+    [InlineData(false, "Waited 300 s for orders orders-3 to become ready (its health check 'pool' has not passed).")]
+    [Trait("Category", "CI")]
+    public async Task A_successor_that_starts_after_the_last_old_instance_has_stopped_must_pass_too(bool isHealthy, string? reason)
+    {
+        await using Deployment orders = await DeployAsync(2);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", async _ =>
+        {
+            if (orders.All.Count > 2)
+                return;
+            await orders.StartAsync("v1");
+            await Task.WhenAll(orders.All[0].StopAsync(), orders.All[1].StopAsync());
+        });
+        await UntilBakingAsync();
+        await World.PassAsync(TimeSpan.FromSeconds(50));
+
+        orders.Configure = b => b.Services.AddHealthChecks().AddCheck("pool", () => new(isHealthy ? HealthStatus.Healthy : HealthStatus.Unhealthy));
+        await orders.StartAsync("v1");
+        long started = Time.GetTimestamp();
+
+        Assert.Equal(reason, (await rollout).AbortReason);
+        Assert.InRange(Time.GetElapsedTime(started), TimeSpan.FromMinutes(1), TimeSpan.MaxValue);
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_new_instance_that_is_cut_off_is_named_as_one_that_may_still_run()
+    {
+        await using Deployment orders = await DeployAsync(1);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", orders.RestartAsync);
+        await UntilBakingAsync();
+
+        Array.ForEach(orders.Running[0].Links, static link => link.Close());
+
+        Assert.Equal("Warning: orders orders-1 stopped reporting. Restart any that is still running.", (await rollout).Events[^2]);
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_tool_with_another_entry_assembly_is_no_new_version_and_a_retry_after_a_failed_start_is_not_busy()
+    {
+        await using Deployment orders = await DeployAsync(2);
+        Assert.Equal(EtcdSettingsFailure.Unhealthy, (await RollOutAsync("no start", orders.RestartAsync)).Failure);
+
+        EtcdRolloutProgress end = await RollOutAsync("blue", async token =>
+        {
+            await UntilAsync(static () => !SerialPool.IsBlocked);
+            HostApplicationBuilder migration = Host.CreateEmptyApplicationBuilder(null);
+            migration.AddEtcdSource(source =>
+                (source.AddPrefix(Prefix).ConnectionString, source.ReloadOnChange, source.TimeProvider, source.ReportAs, source.BuildId) = (Url, true, Time, "orders", "ef"));
+            Assert.Equal("blue", migration.Configuration["Mode"]);
+            await World.PassAsync(TimeSpan.FromSeconds(5));
+            await ProviderOf(migration.Configuration).DisposeAsync();
+            await orders.RestartAsync(token);
+        });
+
+        Assert.Null(end.AbortReason);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    [Trait("Category", "CI")]
+    public async Task An_instance_whose_candidate_ends_before_its_report_starts_with_what_is_stored(bool isStored)
+    {
+        await using Deployment orders = await DeployAsync(1);
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", static _ => Task.CompletedTask);
+        await UntilAsync(async () => await Store.GetRolloutProgressAsync(Token) is { WaitsFor: not null });
+        var slow = new VirtualProcess(World) { Link = new(TimeSpan.FromSeconds(1), default) };
+        orders.ConfigureSource = source => source.TimeProvider = slow;
+        Task ended = EndAsync();
+
+        Pod late = await orders.StartAsync("v1");
+
+        await Task.WhenAll(ended, rollout);
+        Assert.Equal([isStored ? "blue" : "red"], late.Seen);
+
+        async Task EndAsync()
+        {
+            await UntilAsync(async () => (await Store.GetInstancesAsync(Token)).Count == 2);
+            await (isStored ? Store.ApplyAsync((await PlanAsync(new() { ["Mode"] = "blue" })).Waive(EtcdSettingsWaivers.Check), "bob", null, Token)
+                : (Task)Store.AbortRolloutAsync("bob", null, null, Token));
+        }
     }
 
     [Fact]

@@ -118,7 +118,7 @@ public sealed partial class RolloutTests
         for (int i = 0; i < 150; i++)
             await SendAsync();
 
-        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(70));
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(90));
         while (!rollout.IsCompleted)
             await SendAsync();
 

@@ -9,6 +9,9 @@ internal sealed class Bake(TimeSpan length, TimeProvider clock)
     /// <summary>Whether the operator has been told that a doubt extends it.</summary>
     public bool HasReportedDoubt { get; set; }
 
+    /// <summary>Whether the time is over, and an instance was there at its end.</summary>
+    public bool HasEndedWith(FleetInstance instance) => _samplesAtEnd is { } cohort && instance.Providers.Any(cohort.ContainsKey);
+
     /// <summary>
     /// Whether the time is over, and all canaries have outlived it. One that has just crashed still has a report, and one more sample
     /// may be in flight. A second sample proves that it is alive.

@@ -48,7 +48,7 @@ internal sealed partial class CheckSession(
 
     /// <summary>Notes the verdicts, and returns the reports as if this check were the providers' only rollout.</summary>
     public EtcdInstanceReport[] WithVerdicts(IEnumerable<EtcdInstanceReport> reports, TimeSpan waited) =>
-        [.. reports.Select(report => report.Rollout is { } part ? report with { Rollout = PartOf(report, part, waited) } : report)];
+        [.. reports.Select(report => report.Rollout is { IsFinal: false } part ? report with { Rollout = PartOf(report, part, waited) } : report)];
 
     private string[] ScopesOf(IEnumerable<EtcdInstanceReport> reports) => [.. scopesOf(reports.SelectMany(static r => r.Layers))];
 

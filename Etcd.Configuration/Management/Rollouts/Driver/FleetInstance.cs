@@ -79,6 +79,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
         [
             .. reports.Where(report => string.Join('\n', report.Layers) is var layers
                     && (isAffected.TryGetValue(layers, out bool reads) ? reads : isAffected[layers] = keys.Any(report.Claims)))
+                .Where(report => report.Rollout is not { IsFinal: true } final || final.Id == rollout)
                 .Select(report => WithProof(report, rollout, keys))
                 .GroupBy(static report => (report.Service, report.Instance, report.Rollout?.Process))
                 .Select(group => new FleetInstance(rollout, [.. group])),

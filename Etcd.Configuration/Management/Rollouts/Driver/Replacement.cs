@@ -10,7 +10,9 @@ namespace Etcd.Configuration.Management;
 /// <param name="needsAllServices">False if a service that gets no new instance may keep its old ones.</param>
 internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllServices)
 {
-    private readonly ILookup<string, string?> _buildsBefore = predecessors.ToLookup(static i => i.Service, static i => i.Build);
+    private readonly ILookup<string, string?> _buildsBefore =
+        predecessors.DistinctBy(static i => (i.Service, i.Build)).ToLookup(static i => i.Service, static i => i.Build);
+
     private readonly HashSet<string> _oldBuilds = [];
     private Dictionary<string, Heard> _heard = [];
     private (int FewestOld, int MostReady) _best = (int.MaxValue, 0);
@@ -19,14 +21,20 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     public FleetInstance[] New { get; private set; } = [];
 
     /// <summary>The instances that must be gone before the commit.</summary>
-    public FleetInstance[] Old { get; private set; } = predecessors;
+    public FleetInstance[] Old { get; private set; } = [];
 
     /// <summary>The builds of the services in which another build has started with the candidate.</summary>
     public IReadOnlyCollection<string> OldBuilds => _oldBuilds;
 
+    /// <summary>The new instance whose silence has ended the rollout; usually null.</summary>
+    public string? Silent { get; private set; }
+
     /// <summary>The services that need a new instance, and have none.</summary>
     public IEnumerable<string> MissingServices =>
         needsAllServices ? _buildsBefore.Select(static service => service.Key).Except(New.Select(static i => i.Service)) : [];
+
+    /// <summary>The most new instances that were ready together, up to the number of old ones.</summary>
+    public int Successors => Math.Min(_best.MostReady, predecessors.Length);
 
     /// <summary>The latest sample of each provider that runs the candidate.</summary>
     public Dictionary<string, long> Samples => _heard.ToDictionary(static pair => pair.Key, static pair => pair.Value.Report.Sample);
@@ -37,7 +45,7 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     {
         FleetInstance[] started = [.. participants.Where(static i => i.IsNew)];
         RequireAlive(started, waited, patience);
-        foreach (FleetInstance instance in started.Where(i => !_buildsBefore[i.Service].Contains(i.Build)))
+        foreach (FleetInstance instance in started.Where(i => i.Build is not null && !_buildsBefore[i.Service].Contains(i.Build)))
             _oldBuilds.UnionWith(_buildsBefore[instance.Service].OfType<string>());
 
         // An old version that happened to start with the candidate proves nothing about the new one.
@@ -49,6 +57,9 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
         _best = (Math.Min(_best.FewestOld, participants.Length - New.Length), Math.Max(_best.MostReady, New.Count(static i => i.NotReady is null)));
         return _best != before;
     }
+
+    /// <summary>Whether a service is meant to keep running. One that first appears beside others may be a job.</summary>
+    public bool IsDeployed(string service) => predecessors.Length == 0 || _buildsBefore.Contains(service);
 
     // A process that stops normally deletes its report. That of a crashed one stays unchanged until its lease expires.
     private void RequireAlive(FleetInstance[] started, TimeSpan waited, TimeSpan patience)
@@ -66,9 +77,9 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
         // Starting can take all the CPU time that a container has, so until then only the lease tells.
         Heard? lost = _heard.Values.FirstOrDefault(last => !heard.ContainsKey(last.Report.Provider) && last.Silence >= patience / 2)
             ?? heard.Values.FirstOrDefault(last => last.Report.NotReady is null && last.Silence > patience);
-        _heard = lost is null ? heard
-            : throw new RolloutFailedException(
-                $"{lost.Instance} started with the candidate, and has stopped reporting. It has crashed, hangs or is cut off.", EtcdSettingsFailure.Unhealthy);
+        (_heard, Silent) = (heard, lost?.Instance.ToString());
+        if (Silent is not null)
+            throw new RolloutFailedException($"{Silent} started with the candidate, and has stopped reporting. It has crashed, hangs or is cut off.", EtcdSettingsFailure.Unhealthy);
     }
 
     /// <summary>A provider, with its latest report and the time for which the driver has polled without a newer sample.</summary>

@@ -38,10 +38,10 @@ internal sealed partial class RolloutDriver
     private void ReviewEvidence()
     {
         UntriedKey[] keys = FindUntriedKeys();
-        // A process that starts with a value has tried it, whether or not it reads it. But the name may be misspelt.
-        UntriedKey[] unread = _offer is null ? [] : [.. keys.Where(static key => key.Effect == EtcdSettingEffect.NotRead)];
+        // A process that starts with a value has tried it, whether or not it is known to read it. But the name may be misspelt.
+        RequireAllowed([.. keys.Where(key => !_progress.IsByRestart || key.Effect is not (EtcdSettingEffect.NotRead or EtcdSettingEffect.Unknown))]);
+        UntriedKey[] unread = [.. keys.Where(key => _progress.IsByRestart && key.Effect == EtcdSettingEffect.NotRead)];
         UntriedKey[] untried = [.. keys.Except(unread)];
-        RequireAllowed(untried);
         if (untried.Length > 0)
             AddEvent($"Warning: no canary has tried {ListKeys(untried)}.");
         if (unread.Length > 0)
@@ -76,7 +76,7 @@ internal sealed partial class RolloutDriver
     {
         if (untried.Length == 0 || options.AllowsUntried)
             return;
-        string advice = _offer is not null ? "Leave it out of the change"
+        string advice = _progress.IsByRestart ? "Leave it out of the change"
             : untried.Any(static key => key.Effect == EtcdSettingEffect.NeedsRestart) ? "Roll it out by restart"
             : "Check its name, and send calls that use it. Otherwise roll it out by restart";
         throw new RolloutFailedException($"No canary has tried {ListKeys(untried)}. {advice}, or allow untried changes.", EtcdSettingsFailure.Untried);

@@ -1,16 +1,20 @@
 using Etcd.Client;
-using Etcd.Configuration.Formats;
 
 namespace Etcd.Configuration.Management;
 
 /// <summary>After a rollout by restart is aborted, has the instances that started with its candidate replaced.</summary>
 internal sealed partial class RolloutDriver
 {
+    // The instances that started with the candidate, and went silent instead of stopping. One that is frozen or cut off still runs it.
+    private readonly HashSet<string> _silent = [];
+
     /// <summary>Adds the outcome to the events. Call it once the driver's lease is given up, so that the candidate is bound to end.</summary>
     private async Task ReplaceLeftoversAsync(RestartRun first, string reason, CancellationToken cancellation)
     {
         _progress = _progress with { WaitsFor = null, BakesUntil = null, Doubt = null };
-        AddEvent($"Aborted: {reason}");
+        AddEvent($"Going back. {reason}");
+        if (_replacement?.Silent is { } silent)
+            _silent.Add(silent);
         if (first.IsRunning && !cancellation.IsCancellationRequested)
             AddEvent("Instances that start now get the stored settings. Waiting for the program to exit.");
         ReportProgress();
@@ -25,10 +29,12 @@ internal sealed partial class RolloutDriver
             left = await RestartLeftoversAsync(left, cancellation).ConfigureAwait(false);
         }
 
+        if (_silent.Count > 0)
+            AddEvent($"Warning: {ListNames(_silent)} stopped reporting. Restart any that is still running.");
         AddEvent(left switch
         {
             null => "Warning: it is unknown whether instances still run the candidate. Check their status, and restart those that do.",
-            [] => "No instance runs the candidate.",
+            [] => $"No {(_silent.Count > 0 ? "other " : "")}instance runs the candidate.",
             _ => $"Warning: {ListNames(left)} started with the candidate, and must still be restarted.",
         });
     }
@@ -65,10 +71,16 @@ internal sealed partial class RolloutDriver
             await Task.Delay(options.Interval / 2, clock, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             bool isLastAttempt = cancellation.IsCancellationRequested || clock.GetElapsedTime(start) > 4 * Patience;
             EtcdInstanceReport[]? started = await TryReadStartedAsync().ConfigureAwait(false);
-            if (isLastAttempt || started?.All(static report => report.Rollout!.AbandonedStart is not null) == true)
-                return started?.Select(static report => $"{report.Service} {report.Instance}").Distinct().ToArray();
+            ILookup<bool, string> hasResponded = (started ?? []).ToLookup(static report => report.AbandonedRolloutId is not null, NameOf);
+            if (clock.GetElapsedTime(start) > Patience / 2)
+                _silent.UnionWith(hasResponded[false]);
+            _silent.ExceptWith(hasResponded[true]);
+            if (isLastAttempt || (started is not null && !hasResponded[false].Any()))
+                return started?.Select(NameOf).Distinct().ToArray();
         }
     }
+
+    private static string NameOf(EtcdInstanceReport report) => $"{report.Service} {report.Instance}";
 
     private async Task<EtcdInstanceReport[]?> TryReadStartedAsync()
     {
@@ -82,7 +94,7 @@ internal sealed partial class RolloutDriver
             return
             [
                 .. (await store.ReadClaimsAsync(limit.Token).ConfigureAwait(false))
-                    .Where(report => report.Rollout?.StartedWith == _progress.Id && report.Rollout is not { IsStopping: true, State: CandidateState.Refused }),
+                    .Where(report => report.Rollout?.StartedWith == _progress.Id && !report.Rollout.IsFinal),
             ];
         }
         catch (Exception e) when (e is EtcdException or EtcdConfigurationException or OperationCanceledException)

@@ -6,6 +6,7 @@ namespace Etcd.Configuration.Management;
 internal sealed partial class RolloutDriver
 {
     private RestartOffer? _offer;
+    private Replacement? _replacement;
 
     // The number of instances at the start. As many will report their health.
     private int _replacedCount;
@@ -29,6 +30,7 @@ internal sealed partial class RolloutDriver
 
         restart.Start();
         Dictionary<string, StageJudge> judges = await ReplaceAndBakeAsync(predecessors, restart, cancellation).ConfigureAwait(false);
+        WarnOfMissingInstances(predecessors);
         ConcludeStage("The new instances", 1, judges);
     }
 
@@ -50,47 +52,43 @@ internal sealed partial class RolloutDriver
     /// <summary>Returns once the new instances have replaced all old ones, and have stayed healthy for the bake time.</summary>
     private async Task<Dictionary<string, StageJudge>> ReplaceAndBakeAsync(FleetInstance[] predecessors, RestartRun restart, CancellationToken cancellation)
     {
-        var replacement = new Replacement(predecessors, needsAllServices: !options.AllowsUntried);
+        Replacement replacement = _replacement = new(predecessors, needsAllServices: !options.AllowsUntried);
         Dictionary<string, StageJudge> judges = [];
         Bake? bake = null;
         FleetInstance[] baking = [];
         for (TimeSpan observed = default, stalled = default; ;)
         {
             TimeSpan waited = await PollAsync(cancellation).ConfigureAwait(false);
-            observed += waited;
-            bool hasAdvanced = replacement.Update([.. Participants], waited, Patience);
+            int successors = replacement.Successors;
+            (observed, stalled) = (observed + waited, replacement.Update([.. Participants], waited, Patience) ? default : stalled);
             if (replacement.OldBuilds.Count > _offer!.OldBuilds.Count)
                 (_offer, _template) = (_offer with { OldBuilds = [.. replacement.OldBuilds] }, null);
             if (restart.Failure is { } failure)
                 throw new RolloutFailedException(failure, EtcdSettingsFailure.RestartFailed);
 
-            // An instance that starts or stops during the bake does not begin it again, or it might never end.
-            bool continuesBake = bake is not null && replacement.Old.All(static i => i.IsNew && i.IsStopping);
-            if ((continuesBake ? null : DescribeWait(replacement, restart)) is { } awaited)
+            // A platform may stop the last old instance before it starts the successor, which then needs a bake too. Further instances
+            // do not begin the bake again, or it might never end.
+            if (replacement.Successors > successors || !replacement.Old.All(static i => i.IsNew && i.IsStopping))
+                (bake, _progress) = (null, _progress with { BakesUntil = null });
+            if (bake is null && DescribeWait(replacement, restart) is null)
             {
-                (bake, stalled) = (null, hasAdvanced ? default : stalled + waited);
-                _progress = _progress with { WaitsFor = awaited, BakesUntil = null };
-                if (stalled > options.RestartTimeout)
-                    throw await GiveUpAsync(awaited, restart).ConfigureAwait(false);
+                (bake, baking) = (BeginBake(), [.. replacement.New.Where(i => replacement.IsDeployed(i.Service))]);
+                AddEvent($"No old instance is left, and {CountInstances(replacement.New.Length)} started with the candidate: {ListNames(replacement.New)}.");
             }
-            else if (bake is null)
-            {
-                (bake, baking) = (BeginBake(), replacement.New);
-                AddEvent($"No old instance is left, and {CountInstances(baking.Length)} started with the candidate: {ListNames(baking)}.");
-            }
+
+            bool isOver = bake?.IsOver(IsPromoted(1), replacement.Samples) == true;
+            _progress = _progress with { WaitsFor = bake is null ? DescribeWait(replacement, restart) : DescribeUnready(replacement.New.Where(bake.HasEndedWith)) };
+            if (_progress.WaitsFor is { } awaited && (stalled += waited) > options.RestartTimeout)
+                throw await GiveUpAsync(awaited, replacement, restart).ConfigureAwait(false);
 
             RequireSurvivors(bake is null ? [] : baking, replacement.New);
-            bool hasBaked = bake?.IsOver(IsPromoted(1), replacement.Samples) == true;
-            foreach (IGrouping<string, FleetInstance> service in replacement.New.GroupBy(static i => i.Service))
+            bool hasBaked = isOver && _progress.WaitsFor is null;
+            judges = replacement.New.GroupBy(static i => i.Service).ToDictionary(static service => service.Key, service =>
             {
-                if (!judges.TryGetValue(service.Key, out StageJudge? judge))
-                    judges[service.Key] = judge = StageJudge.ForRestart(service.Key, predecessors.Where(i => i.Service == service.Key), options);
+                StageJudge judge = judges.GetValueOrDefault(service.Key) ?? StageJudge.ForRestart(service.Key, predecessors, options);
                 judge.Observe(observed, [.. service], ControlsOf(service.Key), hasBaked);
-            }
-
-            // A service that had only a short-lived instance has nothing left to judge.
-            foreach (string gone in judges.Keys.Except(replacement.New.Select(static i => i.Service)).ToArray())
-                judges.Remove(gone);
+                return judge;
+            });
             if (HasPassed("The stage", judges, hasBaked ? bake : null))
                 return judges;
         }
@@ -99,8 +97,8 @@ internal sealed partial class RolloutDriver
     /// <summary>What must still happen before the bake; null for nothing.</summary>
     private static string? DescribeWait(Replacement replacement, RestartRun restart)
     {
-        if (Array.Find(replacement.New, static i => i.NotReady is not null) is { } starting)
-            return $"{starting} to become ready ({starting.NotReady})";
+        if (DescribeUnready(replacement.New) is { } unready)
+            return unready;
         if (replacement.Old.Length > 0)
             return $"{ListNames(replacement.Old)} to be replaced";
         if (replacement.MissingServices.Any() || replacement.New.Length == 0)
@@ -108,13 +106,27 @@ internal sealed partial class RolloutDriver
         return restart.IsRunning || restart.Failure is not null ? "the program to exit" : null;
     }
 
-    private async Task<RolloutFailedException> GiveUpAsync(string awaited, RestartRun restart)
+    private static string? DescribeUnready(IEnumerable<FleetInstance> instances) =>
+        instances.FirstOrDefault(static i => i.NotReady is not null) is { } starting ? $"{starting} to become ready ({starting.NotReady})" : null;
+
+    private async Task<RolloutFailedException> GiveUpAsync(string awaited, Replacement replacement, RestartRun restart)
     {
-        string advice = restart.IsRunning
-            ? "The program was stopped."
-            : $"The program must restart every service that reads these settings, and each must report that it reads '{_prefix}'.";
+        string advice = restart.IsRunning ? " The program was stopped."
+            : DescribeUnready(replacement.New) is not null ? ""
+            : $" The program must restart every service that reads these settings, and each must start and report that it reads '{_prefix}'.";
         await restart.DisposeAsync().ConfigureAwait(false);
-        return new($"Waited {options.RestartTimeout.TotalSeconds:0.#} s for {awaited}. {advice}", EtcdSettingsFailure.Timeout);
+        return new($"Waited {options.RestartTimeout.TotalSeconds:0.#} s for {awaited}.{advice}", EtcdSettingsFailure.Timeout);
+    }
+
+    // An instance that never reports has not seen the candidate, so its absence says nothing about that.
+    private void WarnOfMissingInstances(FleetInstance[] predecessors)
+    {
+        foreach ((string service, int before) in predecessors.CountBy(static i => i.Service))
+        {
+            int now = Participants.Count(i => i.Service == service);
+            if (now < before)
+                AddEvent($"Warning: {service} had {CountInstances(before)}, and now has {now}.");
+        }
     }
 
     // A scale-in stops some instances. A candidate that makes its hosts shut down stops all.
@@ -130,16 +142,15 @@ internal sealed partial class RolloutDriver
     }
 
     /// <summary>The program may deploy a new version, so it runs even if no setting changes.</summary>
-    private async Task<EtcdRolloutProgress> RestartUnchangedAsync(long revision, CancellationToken cancellation)
+    /// <returns>The end of the rollout if the program has failed; otherwise null.</returns>
+    private async Task<EtcdRolloutProgress?> RestartUnchangedAsync(CancellationToken cancellation)
     {
-        AddEvent("No setting changes, so there is nothing to judge. Running the program.");
+        AddEvent("Running the program. There is no candidate, so the instances that it starts are not judged.");
         ReportProgress();
         var restart = new RestartRun(options, clock);
         restart.Start();
         string? failure = await restart.FinishAsync(cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();
-        return failure is null
-            ? _progress with { Phase = EtcdRolloutPhase.Committed, Revision = revision }
-            : RolloutRecords.Aborted(_progress, failure, EtcdSettingsFailure.RestartFailed);
+        return failure is null ? null : RolloutRecords.Aborted(_progress, failure, EtcdSettingsFailure.RestartFailed);
     }
 }

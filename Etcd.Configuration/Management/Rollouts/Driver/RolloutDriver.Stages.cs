@@ -221,7 +221,7 @@ internal sealed partial class RolloutDriver
 
     private void RequireNoRefusal()
     {
-        if (_offer is null && Array.Find(_fleet, static i => i.Refusal is not null) is { } rejecting)
+        if (!_progress.IsByRestart && Array.Find(_fleet, static i => i.Refusal is not null) is { } rejecting)
         {
             throw _canaries.Has(rejecting)
                 ? new RolloutFailedException($"{rejecting} dropped the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Unhealthy)

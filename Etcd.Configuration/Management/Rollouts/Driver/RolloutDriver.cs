@@ -60,8 +60,9 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             // Going back to the stored settings needs no stages.
             foreach (string warning in (await store.ApplyAsync(plan, author, comment, cancellation).ConfigureAwait(false)).Warnings.Except(plan.Warnings))
                 AddEvent($"Warning: {warning}");
-            return End(await (_progress.IsByRestart ? RestartUnchangedAsync(now.Revision, cancellation) : JudgeStoredAsync(now, store.Counted(reports), cancellation))
-                .ConfigureAwait(false));
+            if (_progress.IsByRestart && await RestartUnchangedAsync(cancellation).ConfigureAwait(false) is { } failed)
+                return End(failed);
+            return End(await JudgeStoredAsync(now, store.Counted(await store.ReadClaimsAsync(cancellation).ConfigureAwait(false)), cancellation).ConfigureAwait(false));
         }
 
         if ((await store.GetRunningRolloutsAsync(cancellation).ConfigureAwait(false)).Any(plan.Ends))

@@ -18,9 +18,9 @@ internal sealed partial class StageJudge
         .Where(tracked => tracked.Signal.IsTraffic && !IsRunningWork(tracked.Signal))
         .Select(static tracked => tracked.Trend.Canaries));
 
-    /// <summary>Whether the service serves requests, and its canaries got none in this stage. A worker never lacks any.</summary>
+    /// <summary>Whether the service serves requests, and its canaries got no calls in this stage. A worker never lacks any.</summary>
     public bool LacksCalls => _canaries.Select(static canary => canary.Health!).Concat(_predecessors).Any(ServesCalls)
-        && !_signals.Values.Any(static tracked => tracked.Signal.Title is SignalNames.Http or SignalNames.SlowHttp && tracked.Trend.Canaries.Total > 0);
+        && !_signals.Values.Any(static tracked => IsCall(tracked.Signal) && tracked.Trend.Canaries.Total > 0);
 
     /// <summary>Whether there were too few requests without the candidate to compare latencies.</summary>
     public bool LacksReference => JudgedSignals.Any(static tracked =>
@@ -28,6 +28,9 @@ internal sealed partial class StageJudge
 
     private IEnumerable<TrackedSignal> JudgedSignals =>
         _signals.Values.Where(tracked => !IsExpected(tracked.Signal.Effect));
+
+    // The application's own signals count, and so do streams, which only show as slow requests. Its background work does not.
+    private static bool IsCall(Signal signal) => signal is { IsTraffic: true, Work: "" } or { Title: SignalNames.SlowHttp };
 
     private static bool ServesCalls(RolloutReport report) => report.ServesCalls || report.Signals.ContainsKey(SignalNames.Http);
 

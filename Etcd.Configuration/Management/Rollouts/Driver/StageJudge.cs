@@ -41,7 +41,10 @@ internal sealed partial class StageJudge(
 
     /// <summary>Creates the judge for canaries that started with the candidate.</summary>
     public static StageJudge ForRestart(string service, IEnumerable<FleetInstance> predecessors, EtcdRolloutOptions options) =>
-        new(service, [], new Dictionary<string, RolloutReport>(), options) { _predecessors = [.. predecessors.Select(static i => i.Health).OfType<RolloutReport>()] };
+        new(service, [], new Dictionary<string, RolloutReport>(), options)
+        {
+            _predecessors = [.. predecessors.Where(i => i.Service == service).Select(static i => i.Health).OfType<RolloutReport>()],
+        };
 
     /// <summary>Evaluates the instances' latest reports, and updates <see cref="Doubt"/>.</summary>
     /// <param name="now">How long the stage has been observed.</param>
