@@ -21,7 +21,7 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
     private readonly CancellationTokenSource _end = new();
     private int _generation;
     private Task _rolling = Task.CompletedTask;
-    private Task _traffic;
+    private Task? _traffic;
 
     /// <summary>All instances that have ever started.</summary>
     public List<Pod> All { get; } = [];
@@ -63,7 +63,7 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
     }
 
     /// <returns>Null if the start has failed.</returns>
-    public async Task<Pod> StartAsync(string version)
+    public async Task<Pod?> StartAsync(string version)
     {
         _traffic ??= CallAsync();
         await world.PassAsync(Step);
@@ -192,14 +192,14 @@ internal sealed class Deployment(World world, VirtualMember[] cluster, string pr
 internal sealed record Pod(string Name, string Version, int Generation, VirtualPort[] Links)
 {
     /// <summary>The value that it started with.</summary>
-    public string Mode { get; set; }
+    public string? Mode { get; set; }
 
     /// <summary>Every value that was visible in it.</summary>
-    public List<string> Seen { get; } = [];
+    public List<string?> Seen { get; } = [];
 
-    public WebApplication App { get; set; }
+    public WebApplication App { get; set; } = null!;
 
-    public EtcdConfigurationProvider Provider { get; set; }
+    public EtcdConfigurationProvider Provider { get; set; } = null!;
 
     public bool IsRunning { get; set; }
 
@@ -208,7 +208,7 @@ internal sealed record Pod(string Name, string Version, int Generation, VirtualP
     public Task Call { get; set; } = Task.CompletedTask;
 
     /// <returns>Null once it has stopped.</returns>
-    public async Task<HealthReport> HealthAsync() => IsRunning ? await App.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync() : null;
+    public async Task<HealthReport?> HealthAsync() => IsRunning ? await App.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync() : null;
 
     public async Task CallAsync()
     {

@@ -56,7 +56,7 @@ internal sealed class RestartModel(World world, VirtualMember[] cluster, Deploym
 
         bool isStored = await VerifyAsync(value, old);
         if (!rollout.IsCompletedSuccessfully)
-            return Assert.IsType<EtcdConfigurationException>(rollout.Exception.InnerException).Message.Split(' ')[2];
+            return Assert.IsType<EtcdConfigurationException>(rollout.Exception!.InnerException).Message.Split(' ')[2];
         EtcdRolloutProgress end = await rollout;
         Assert.Equal(isStored, end.Phase == EtcdRolloutPhase.Committed);
         Assert.True(isStored || isDisturbed || value != "blue", $"a harmless change was aborted: {end.AbortReason}");
@@ -92,7 +92,7 @@ internal sealed class RestartModel(World world, VirtualMember[] cluster, Deploym
                 await pod.CrashAsync();
                 await orders.StartAsync(orders.Version);
                 return pod.Mode != "red";
-            case 3 when orders.Running.Length > 2:
+            case 3 when pod is not null && orders.Running.Length > 2:
                 await pod.StopAsync();
                 return pod.Mode != "red";
             case 4:

@@ -175,12 +175,12 @@ public sealed class RestartTests : ConfigurationSuite
         await RequireAbandonedAsync(left, end.Id);
         Assert.Equal(["blue", "red"], left.Seen);
         Assert.DoesNotContain("blue", File.ReadAllText(folder.File("good.json")));
-        Assert.Equal("red", (await orders.StartAsync("v1")).Mode);
+        Assert.Equal("red", (await orders.StartAsync("v1"))!.Mode);
 
         // Once the value is stored after all, the instance is right.
         await PutAsync("Mode", "blue");
         await UntilAsync(async () => (await Store.GetRolloutAsync(Token)).Abandoned.Count == 0);
-        Assert.Equal(HealthStatus.Healthy, (await left.HealthAsync()).Status);
+        Assert.Equal(HealthStatus.Healthy, (await left.HealthAsync())!.Status);
     }
 
     [Fact]
@@ -189,7 +189,7 @@ public sealed class RestartTests : ConfigurationSuite
     {
         await using Deployment orders = await DeployAsync(1);
         using var interrupt = new CancellationTokenSource();
-        EtcdRolloutProgress last = null;
+        EtcdRolloutProgress? last = null;
         Task rollout = Store.RollOutAsync(
             await PlanAsync(new() { ["Mode"] = "blue" }), "ann", null, Options(orders.RestartAsync) with { OnProgress = progress => last = progress }, interrupt.Token);
         await UntilBakingAsync();
@@ -197,14 +197,14 @@ public sealed class RestartTests : ConfigurationSuite
         await interrupt.CancelAsync();
 
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => rollout);
-        Assert.Equal(("Warning: orders orders-1 started with the candidate, and must still be restarted.", 1), (last.Events[^1], orders.Restarts));
+        Assert.Equal(("Warning: orders orders-1 started with the candidate, and must still be restarted.", 1), (last!.Events[^1], orders.Restarts));
     }
 
     [Fact]
     [Trait("Category", "CI")]
     public async Task A_new_version_and_its_settings_arrive_together()
     {
-        List<string> validatedByOld = [];
+        List<string?> validatedByOld = [];
         await using var orders = new Deployment(World, [Member], Prefix, "orders");
         orders.Configure = b => b.Services.AddOptions<Shop>().Bind(b.Configuration).Validate(shop =>
         {
@@ -334,7 +334,7 @@ public sealed class RestartTests : ConfigurationSuite
         await using Deployment orders = await DeployAsync(3);
         Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", orders.RestartAsync);
         await UntilBakingAsync();
-        DateTimeOffset? end = (await Store.GetRolloutProgressAsync(Token)).BakesUntil;
+        DateTimeOffset? end = (await Store.GetRolloutProgressAsync(Token))!.BakesUntil;
 
         await orders.ScaleOutAsync(2);
         await Task.WhenAll(orders.Running[..stops].Select(static pod => pod.StopAsync()));
@@ -415,7 +415,7 @@ public sealed class RestartTests : ConfigurationSuite
         orders.ConfigureSource = source => source.TimeProvider = slow;
         Task ended = EndAsync();
 
-        Pod late = await orders.StartAsync("v1");
+        Pod late = (await orders.StartAsync("v1"))!;
 
         await Task.WhenAll(ended, rollout);
         Assert.Equal([isStored ? "blue" : "red"], late.Seen);
@@ -505,7 +505,7 @@ public sealed class RestartTests : ConfigurationSuite
     private async Task RequireAbandonedAsync(Pod pod, string rollout)
     {
         EtcdInstanceReport report = Assert.Single((await Store.GetRolloutAsync(Token)).Abandoned);
-        HealthReportEntry health = (await pod.HealthAsync()).Entries[EtcdConfigurationServicesExtensions.HealthCheckName];
+        HealthReportEntry health = (await pod.HealthAsync())!.Entries[EtcdConfigurationServicesExtensions.HealthCheckName];
         Assert.Equal((pod.Name, rollout, HealthStatus.Degraded), (report.Instance, report.AbandonedRolloutId, health.Status));
         Assert.Contains($"started with the candidate of rollout {rollout}, which was not committed", health.Description);
     }
