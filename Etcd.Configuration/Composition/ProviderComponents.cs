@@ -189,11 +189,21 @@ internal sealed class ProviderComponents : IAsyncDisposable
         if (await Rollouts!.FindOfferAsync(read.View, cancellation).ConfigureAwait(false) is not { } candidate)
             return read;
 
-        // The candidate may have been committed since the first read.
-        if (await Rollouts.TryTakeAsync(candidate, read.View.Revision, cancellation).ConfigureAwait(false) is not { } overlay)
+        if (await Rollouts.TryTakeAsync(candidate, read.View.Revision, cancellation).ConfigureAwait(false) is { } overlay)
+        {
+            _processEnd = new(StopReportingAsync);
+            return read with { InitialOverlay = overlay };
+        }
+
+        try
+        {
+            // The candidate may have been committed since the first read.
             return await Loader.ReadAsync(cancellation).ConfigureAwait(false);
-        _processEnd = new(StopReportingAsync);
-        return read with { InitialOverlay = overlay };
+        }
+        catch (Exception e) when (LoadFailures.IsFailure(e))
+        {
+            return read;
+        }
     }
 
     private string[] UsedKeyIds() => SealedSettings.UsedKeyIds(Port.State);

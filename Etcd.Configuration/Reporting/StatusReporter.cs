@@ -28,7 +28,7 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
     // Without a quorum a revoke cannot succeed, and must not hold up a shutdown.
     private static readonly TimeSpan RevokeTimeout = TimeSpan.FromMilliseconds(500);
 
-    // The process has failed anyway, and the reason is worth more than a quick exit.
+    // A rollout must learn why a process with its candidate has ended, which is worth more than a quick exit.
     private static readonly TimeSpan FinalReportTimeout = TimeSpan.FromSeconds(3);
 
     private readonly IEtcdClient _client;
@@ -175,7 +175,8 @@ internal sealed class StatusReporter : IStateObserver, IAsyncDisposable
         finally
         {
             session?.Orphan();
-            using var limit = new CancellationTokenSource(FinalReport is null ? RevokeTimeout : FinalReportTimeout, _source.TimeProvider.ForRetries);
+            bool isAwaited = FinalReport is not null || _reported.Rollout?.StartedWith is not null;
+            using var limit = new CancellationTokenSource(isAwaited ? FinalReportTimeout : RevokeTimeout, _source.TimeProvider.ForRetries);
             if (session is not null && FinalReport is { } final)
             {
                 string json = JsonSerializer.Serialize(_reported with { Rollout = final }, StoredJson.Stored.EtcdInstanceReport);

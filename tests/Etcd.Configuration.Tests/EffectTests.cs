@@ -248,12 +248,15 @@ public sealed class EffectTests(ConfigurationServerFixture etcd) : ApplicationSu
         WebApplication app = await StartAsync(static b => b.Services.AddFeatureManagement());
         IFeatureManager flags = app.Services.GetRequiredService<IFeatureManager>();
         Assert.True(await flags.IsEnabledAsync("Beta"));
-        EtcdRolloutOptions options = new() { Bake = TimeSpan.Zero };
+
+        // The application gets no calls.
+        EtcdRolloutOptions options = new() { Bake = TimeSpan.Zero, AllowsUntried = true };
 
         Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await Suites.RolloutSuite.ImportOfAsync(Store, file), "ann", null, options, Token);
         await UntilAsync(async () => !await flags.IsEnabledAsync("Beta"));
 
         Assert.Null((await rollout).AbortReason);
+        Assert.DoesNotContain((await rollout).Events, static text => text.Contains("no canary has tried", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -25,6 +25,9 @@ internal sealed class HealthSampler(HostHealth? health)
     private string[] _failedBefore = [];
     private HostBaseline? _predecessors;
 
+    // A connection that fails once looks like a value that a library refuses, so these are only named.
+    private string[] _errorsAtStart = [];
+
     // See HostBaseline.Checks.
     private IReadOnlyDictionary<string, int> _before = new Dictionary<string, int>();
 
@@ -43,6 +46,7 @@ internal sealed class HealthSampler(HostHealth? health)
         var past = HostBaseline.Merge(usual is null ? [] : [usual]);
         var sampler = new HealthSampler(health) { _steadyRates = [], _errorsSince = 0, _predecessors = past, _before = past.Checks! };
         sampler._routes = new([], past.Routes!, WarmUpSeconds);
+        sampler._errorsAtStart = past.HasAllErrors ? [.. health.Errors.FindUnknownTo(past).Take(SymptomsMax)] : [];
         sampler._signals.CountAllAsCandidate();
         sampler._details.CountAllAsCandidate();
         (sampler._runningAtSwitch, sampler._running) = (sampler._running, sampler._running.ToDictionary(static work => work.Key, static _ => 0));
@@ -138,7 +142,7 @@ internal sealed class HealthSampler(HostHealth? health)
     {
         null => ["health checks, requests and logged errors, because its source is not registered with a host"],
         { SeesErrors: true } when LacksPastErrors => [.. health.Unseen, "logged errors, because it is not known which ones are usual"],
-        _ => health.Unseen,
+        _ => health.Unseen.Concat(_errorsAtStart.Select(static logger => $"a new error that {logger} logged during the start")),
     };
 
     // A service that keeps running never has a result. It counts as one success, or a single restart would be a failure rate of 100%.

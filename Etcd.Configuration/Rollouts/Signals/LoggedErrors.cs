@@ -95,6 +95,13 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
         bool IsInherited(Kind kind) => predecessors?.Errors?.Contains(kind.Hash) == true;
     }
 
+    /// <summary>Names the errors so far that other instances have never logged.</summary>
+    public string[] FindUnknownTo(HostBaseline predecessors)
+    {
+        lock (_gate)
+            return [.. _kinds.Keys.Where(kind => !predecessors.Errors!.Contains(kind.Hash)).Select(static kind => kind.Logger)];
+    }
+
     public void Dispose()
     {
     }
@@ -122,7 +129,9 @@ internal sealed class LoggedErrors(TimeProvider time) : ILoggerProvider
 
     private sealed record Kind(string Category, int EventId)
     {
-        public string Subject => $"The logger {Category} (event {EventId})";
+        public string Logger => $"{Category} (event {EventId})";
+
+        public string Subject => $"The logger {Logger}";
 
         public string Hash => HostBaseline.HashOf($"{Category} {EventId}");
     }

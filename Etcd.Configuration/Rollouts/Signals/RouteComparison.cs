@@ -40,7 +40,7 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
         new(SignalNames.Latency, "took over 1600 ms", Excess: 0.4, Seconds: 25),
     ];
 
-    private readonly double _usualErrors = CallCounts.Sum(usual.Values.Select(static past => new CallCounts(past[0], past[1]))).FailureRate;
+    private readonly double _usualErrors = TypicalShareOf([.. usual.Values.Select(static past => new CallCounts(past[0], past[1]))]);
     private readonly Dictionary<RouteKey, Route> _routes = [];
     private long? _firstCall;
 
@@ -74,13 +74,13 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
             double tests = Math.Min(_routes.Count, allCalls / route.Calls);
             foreach (Tally tally in route.Tallies.Where(tally => IsWorse(route, tally, Significance + (2 * Math.Log(tests)))))
             {
-                // A route's own past is too short to tell a small excess from what is usual for the whole service.
+                // A route's own past is too short to tell a small excess from what is usual for the other routes.
                 bool isSmall = !tally.Calls.Exceeds(tally.UsualShare, 2, SmallExcess);
                 if (isSmall && !tally.Calls.Exceeds(_usualErrors, 2, tally.Problem.Excess))
                     continue;
 
-                // A route without any good call has not recovered, however rarely it is called.
-                bool mayContinue = second - tally.LastBad < SpikeSeconds || tally.Calls.FailureRate == 1;
+                // A route has not recovered until it has had good calls, however rarely it is called.
+                bool mayContinue = second - tally.LastBad < SpikeSeconds || tally.LastBad == route.LastCall;
                 bool hasLasted = tally.BadSeconds >= (isSmall ? SmallExcessSeconds : tally.Problem.Seconds);
                 string evidence = $"{tally.Calls} {tally.Problem.Verb}, against {tally.Before} before";
                 if (hasLasted || mayContinue)
@@ -91,14 +91,21 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
         return symptoms;
     }
 
-    /// <summary>Finds the routes with too few calls up to the last sample. Those that had the most calls before come first.</summary>
+    /// <summary>Finds the routes with too few calls, now or before. Those that had the most calls before come first.</summary>
     /// <param name="endpoints">The host's routes, whether or not they were called.</param>
     public QuietRoutes? FindQuiet(IEnumerable<RouteKey> endpoints)
     {
         HashSet<RouteKey> called = [.. _routes.Keys, .. _routes.Keys.Select(static key => key with { Method = RouteKey.AnyMethod })];
-        RouteKey[] quiet = [.. _routes.Keys.Where(key => _routes[key].Calls < CallsMin), .. endpoints.Except(called)];
+        RouteKey[] quiet = [.. _routes.Keys.Where(key => _routes[key] is { Calls: < CallsMin } or { HasUnjudgedCalls: true }), .. endpoints.Except(called)];
         IEnumerable<RouteKey> named = quiet.OrderByDescending(key => start.GetValueOrDefault(key).Total).Take(NamesMax);
         return quiet.Length == 0 ? null : new(quiet.Length, [.. named.Select(static key => key.ToString())]);
+    }
+
+    // Each route has the same window, so a rare one that always fails would weigh as much as the busiest.
+    private static double TypicalShareOf(CallCounts[] routes)
+    {
+        double median = routes.Select(static route => route.FailureRate).Order().ElementAtOrDefault((routes.Length - 1) / 2);
+        return CallCounts.Sum(routes.Where(route => route.FailureRate <= median + SmallExcess)).FailureRate;
     }
 
     private static bool IsWorse(Route route, Tally tally, double significance)
@@ -126,7 +133,9 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
     {
         Route route = _routes.GetValueOrDefault(key) ?? (_routes[key] = new(TalliesFor(key)));
         bool isWarm = second - (_firstCall ??= second) >= warmUpSeconds;
-        foreach ((Tally tally, CallCounts calls) in route.Tallies.Zip(window.CallsSince(seen)))
+        CallCounts[] problems = window.CallsSince(seen);
+        route.HasUnjudgedCalls |= problems.Skip(route.Tallies.Length).Any(static calls => calls.Failed > 0);
+        foreach ((Tally tally, CallCounts calls) in route.Tallies.Zip(problems))
         {
             if (!isWarm && tally.Problem.Effect == SignalNames.Latency)
                 continue;
@@ -159,6 +168,9 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
         public long Seen { get; set; }
 
         public long LastCall { get; set; }
+
+        /// <summary>Whether it has had a problem for which it lacks a past.</summary>
+        public bool HasUnjudgedCalls { get; set; }
     }
 
     /// <summary>How often one route has had one kind of problem.</summary>

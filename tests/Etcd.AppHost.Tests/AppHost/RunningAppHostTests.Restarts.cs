@@ -17,7 +17,9 @@ public sealed partial class RunningAppHostTests
         try
         {
             CommandResult bad = await RollOutByRestartAsync("pay2.test");
-            Assert.True(bad.ExitCode == 1 && bad.Stderr.Contains("orders-0", StringComparison.Ordinal), $"{bad}");
+            Assert.True(bad.ExitCode == 1, $"{bad}");
+            // Either the instance or the AppHost reports the crash first.
+            Assert.Matches("orders-0 (failed with the candidate: It crashed with System.UriFormatException|has exited during its start)", bad.Stderr);
             await UntilAsync(async () => await ProvidersAsync() is ["pay.example", "pay.example", "pay.example"]);
 
             CommandResult good = await RollOutByRestartAsync("https://pay2.example");

@@ -17,7 +17,7 @@ public sealed class HangingCheckTests(ConfigurationServerFixture etcd) : Applica
         var release = new TaskCompletionSource();
         WebApplication app = await StartAsync(_ => release.Task, static source => source.StaleAfter = TimeSpan.FromSeconds(6));
         Task<EtcdRolloutProgress> rollout =
-            Store.RollOutAsync(await ImportOfAsync(Store, "Color=blue"), "ann", null, new() { Bake = TimeSpan.FromDays(1) }, Token);
+            Store.RollOutAsync(await ImportOfAsync(Store, "Color=blue"), "ann", null, new() { Bake = TimeSpan.FromDays(1), AllowsUntried = true }, Token);
         await UntilAsync(() => app.Configuration["Color"] == "blue");
 
         Task<EtcdRolloutProgress> hanging = CheckAsync("Mode=hang");

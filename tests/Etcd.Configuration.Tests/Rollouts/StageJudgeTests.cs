@@ -34,7 +34,7 @@ public sealed class StageJudgeTests
     [Trait("Category", "Slow")]
     public void Single_routes_and_logged_errors_do_not_roll_back_more()
     {
-        string[] aborts = [.. Enumerable.Range(9_530_001, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
+        string[] aborts = [.. Enumerable.Range(10_640_001, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of 1000 were rolled back.\n{string.Join('\n', aborts)}");
         Assert.InRange(aborts.Length, 0, 9);

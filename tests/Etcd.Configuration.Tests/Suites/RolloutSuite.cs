@@ -34,7 +34,7 @@ public abstract partial class RolloutSuite : ConfigurationSuite
         Assert.Equal((EtcdRolloutPhase.Committed, end.Revision, end.Id, null), (end.Phase, entry.Revision, entry.RolloutId, entry.AbortReason));
         Assert.All(instances, root => Assert.Equal("blue", root["Color"]));
         Assert.All(seen, values => Assert.DoesNotContain("red", values.SkipWhile(value => value != "blue")));
-        Assert.Contains("Stage 1 of 3 (1) was promoted: there were no calls, and health checks and logs are no worse.", end.Events);
+        Assert.Contains("Stage 1 of 3 (1) was promoted: there were no calls, and no other signal is worse.", end.Events);
         Assert.Equal(0, await Client.Kv.CountAsync(EtcdRange.Prefix(Store.CandidatePrefix), null, Token));
     }
 

@@ -20,6 +20,9 @@ internal sealed partial class Shop : IAsyncDisposable
     private string _initialExport = "";
     private int _started;
 
+    // The instances that served when the latest command began.
+    private ServiceInstance[] _predecessors = [];
+
     private Shop(InProcessMember member, Dictionary<string, string> initial, string[] arguments) =>
         (_member, _initial, _arguments, Proxy) = (member, initial, arguments, FaultProxy.Start(member.Url));
 
@@ -75,6 +78,8 @@ internal sealed partial class Shop : IAsyncDisposable
     /// <summary>Its standard input stays open. Of two equal flags, the later one counts.</summary>
     public CapturedProcess Import(string file, params string[] flags)
     {
+        _predecessors = Supervisor.Serving;
+
         // On a busy machine, latency would decide by chance.
         CapturedProcess command = CtlProgram.Own.StartReading(
             ["--endpoints", Proxy.Url, "config", "import", Prefix, file, "--restart-with", Program.CommandLine, "--bake=2s", "--expect=latency", .. flags]);
@@ -139,7 +144,7 @@ internal sealed partial class Shop : IAsyncDisposable
     {
         CommandResult result = await command.WaitForExitAsync(2 * Patience, Cancel);
         Assert.True(result.ExitCode == 1 && Regex.IsMatch(result.Stderr, $"no setting has changed: .*{reason}"), $"Expected '{reason}', got {result}");
-        Assert.Contains(result.Stdout.Contains("stopped reporting", StringComparison.Ordinal) ? "No other instance runs" : "No instance runs", result.Stdout);
+        Assert.Contains(reason.Contains("stopped reporting", StringComparison.Ordinal) ? "No other instance runs" : "No instance runs", result.Stdout);
         Assert.All(Supervisor.Serving.SelectMany(static instance => instance.Responses), response => Assert.Equal(OriginalBehavior.Orders, response));
         await AssertNothingStoredAsync();
         await AssertServesAsync(OriginalBehavior);
@@ -151,7 +156,8 @@ internal sealed partial class Shop : IAsyncDisposable
     {
         CommandResult result = await command.WaitForExitAsync(2 * Patience, Cancel);
         Assert.True(result.ExitCode == 0, $"{result}");
-        Assert.Empty(Supervisor.Serving.Intersect(Original));
+        Assert.Empty(Supervisor.Serving.Intersect(_predecessors));
+        Assert.All(_predecessors, instance => Assert.All(instance.Responses, response => Assert.Equal(OriginalBehavior.Orders, response)));
         await AssertInEffectAsync(key, expected);
     }
 

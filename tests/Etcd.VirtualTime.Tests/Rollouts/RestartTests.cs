@@ -363,21 +363,25 @@ public sealed class RestartTests : ConfigurationSuite
         await orders.StartAsync("v1");
         long started = Time.GetTimestamp();
 
+        // The platform gives up on an instance that does not become ready.
+        await World.PassAsync(TimeSpan.FromSeconds(30));
+        await (isHealthy ? Task.CompletedTask : orders.All[3].StopAsync());
+
         Assert.Equal(reason, (await rollout).AbortReason);
         Assert.InRange(Time.GetElapsedTime(started), TimeSpan.FromMinutes(1), TimeSpan.MaxValue);
     }
 
     [Fact]
     [Trait("Category", "CI")]
-    public async Task A_new_instance_that_is_cut_off_is_named_as_one_that_may_still_run()
+    public async Task New_instances_that_are_cut_off_are_named_because_they_may_still_run()
     {
-        await using Deployment orders = await DeployAsync(1);
+        await using Deployment orders = await DeployAsync(2);
         Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", orders.RestartAsync);
         await UntilBakingAsync();
 
-        Array.ForEach(orders.Running[0].Links, static link => link.Close());
+        Array.ForEach([.. orders.Running.SelectMany(static pod => pod.Links)], static link => link.Close());
 
-        Assert.Equal("Warning: orders orders-1 stopped reporting. Restart any that is still running.", (await rollout).Events[^2]);
+        Assert.Equal("Warning: orders orders-2, orders orders-3 stopped reporting. Restart any that is still running.", (await rollout).Events[^2]);
     }
 
     [Fact]

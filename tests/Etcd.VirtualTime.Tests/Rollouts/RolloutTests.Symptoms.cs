@@ -118,7 +118,7 @@ public sealed partial class RolloutTests
         for (int i = 0; i < 150; i++)
             await SendAsync();
 
-        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1", TimeSpan.FromSeconds(90));
+        Task<EtcdRolloutProgress> rollout = RollOutAsync("blue", "1,100%", TimeSpan.FromSeconds(90));
         while (!rollout.IsCompleted)
             await SendAsync();
 
@@ -135,6 +135,29 @@ public sealed partial class RolloutTests
             await Task.WhenAll(apps.Select(static app => CheckOutAsync(app, otherCalls: 20)));
             await Task.Delay(TimeSpan.FromMilliseconds(250), Time, Token);
         }
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_route_without_a_past_is_named_if_it_refuses_calls()
+    {
+        EtcdRolloutProgress end = await RollOutByRestartAsync(
+            (name, isNew) => StartHostAsync(name, map: app => _ = isNew ? app.MapPost("/checkout", static () => Results.Unauthorized()) : null),
+            static (app, _) => CheckOutAsync(app, otherCalls: 124));
+
+        Assert.Contains("Warning: too few calls to judge these routes of orders: POST /checkout.", end.Events);
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_new_error_during_the_start_is_named()
+    {
+        EtcdRolloutProgress end = await RollOutByRestartAsync(
+            (name, isNew) => StartHostAsync(name, map: app => app.Services.GetRequiredService<ILoggerFactory>().CreateLogger(isNew ? "Cache" : "Mail")
+                .Log(LogLevel.Error, 3, "The value is ignored", null, static (text, _) => text)),
+            static (app, _) => RequestAsync(app));
+
+        Assert.Contains("Warning: not judged in orders: a new error that Cache (event 3) logged during the start.", end.Events);
     }
 
     [Theory]

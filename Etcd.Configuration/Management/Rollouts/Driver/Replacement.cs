@@ -13,6 +13,8 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     private readonly ILookup<string, string?> _buildsBefore =
         predecessors.DistinctBy(static i => (i.Service, i.Build)).ToLookup(static i => i.Service, static i => i.Build);
 
+    private readonly Dictionary<string, int> _countsBefore = predecessors.CountBy(static i => i.Service).ToDictionary();
+    private readonly Dictionary<string, FleetInstance> _unready = [];
     private readonly HashSet<string> _oldBuilds = [];
     private Dictionary<string, Heard> _heard = [];
     private (int FewestOld, int MostReady) _best = (int.MaxValue, 0);
@@ -26,8 +28,14 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     /// <summary>The builds of the services in which another build has started with the candidate.</summary>
     public IReadOnlyCollection<string> OldBuilds => _oldBuilds;
 
-    /// <summary>The new instance whose silence has ended the rollout; usually null.</summary>
-    public string? Silent { get; private set; }
+    /// <summary>The new instances that have stopped reporting without stopping.</summary>
+    public IReadOnlyList<string> Silent { get; private set; } = [];
+
+    /// <summary>
+    /// For each service that lacks instances, the last successor that was not ready. It stays here until one becomes ready, because a
+    /// platform keeps stopping and starting such an instance.
+    /// </summary>
+    public IEnumerable<FleetInstance> UnreadySuccessors => _unready.Values;
 
     /// <summary>The services that need a new instance, and have none.</summary>
     public IEnumerable<string> MissingServices =>
@@ -44,6 +52,7 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     public bool Update(FleetInstance[] participants, TimeSpan waited, TimeSpan patience)
     {
         FleetInstance[] started = [.. participants.Where(static i => i.IsNew)];
+        NoteUnreadySuccessors(started);
         RequireAlive(started, waited, patience);
         foreach (FleetInstance instance in started.Where(i => i.Build is not null && !_buildsBefore[i.Service].Contains(i.Build)))
             _oldBuilds.UnionWith(_buildsBefore[instance.Service].OfType<string>());
@@ -59,7 +68,21 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     }
 
     /// <summary>Whether a service is meant to keep running. One that first appears beside others may be a job.</summary>
-    public bool IsDeployed(string service) => predecessors.Length == 0 || _buildsBefore.Contains(service);
+    public bool IsDeployed(string service) => predecessors.Length == 0 || _countsBefore.ContainsKey(service);
+
+    private void NoteUnreadySuccessors(FleetInstance[] started)
+    {
+        foreach (IGrouping<string, FleetInstance> service in started.GroupBy(static i => i.Service))
+        {
+            FleetInstance[] ready = [.. service.Where(static i => i.NotReady is null)];
+            if (ready.SelectMany(static i => i.Providers).Any(provider => _heard.GetValueOrDefault(provider) is not { Report.NotReady: null }))
+                _unready.Remove(service.Key);
+
+            // A tool has no build.
+            if (ready.Length < _countsBefore.GetValueOrDefault(service.Key) && service.Except(ready).FirstOrDefault(static i => i.Build is not null) is { } unready)
+                _unready[service.Key] = unready;
+        }
+    }
 
     // A process that stops normally deletes its report. That of a crashed one stays unchanged until its lease expires.
     private void RequireAlive(FleetInstance[] started, TimeSpan waited, TimeSpan patience)
@@ -75,11 +98,15 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
         }
 
         // Starting can take all the CPU time that a container has, so until then only the lease tells.
-        Heard? lost = _heard.Values.FirstOrDefault(last => !heard.ContainsKey(last.Report.Provider) && last.Silence >= patience / 2)
-            ?? heard.Values.FirstOrDefault(last => last.Report.NotReady is null && last.Silence > patience);
-        (_heard, Silent) = (heard, lost?.Instance.ToString());
-        if (Silent is not null)
-            throw new RolloutFailedException($"{Silent} started with the candidate, and has stopped reporting. It has crashed, hangs or is cut off.", EtcdSettingsFailure.Unhealthy);
+        Heard[] expired = [.. _heard.Values.Where(last => !heard.ContainsKey(last.Report.Provider) && last.Silence >= patience / 2)];
+        Heard? lost = expired.FirstOrDefault() ?? heard.Values.FirstOrDefault(last => last.Report.NotReady is null && last.Silence > patience);
+        _heard = heard;
+        Silent = [.. expired.Concat(heard.Values.Where(last => last.Silence >= patience / 2)).Select(static last => $"{last.Instance}")];
+        if (lost is not null)
+        {
+            throw new RolloutFailedException(
+                $"{lost.Instance} started with the candidate, and has stopped reporting. It has crashed, hangs or is cut off.", EtcdSettingsFailure.Unhealthy);
+        }
     }
 
     /// <summary>A provider, with its latest report and the time for which the driver has polled without a newer sample.</summary>

@@ -7,6 +7,9 @@ internal sealed partial class RolloutDriver
 {
     private const int UntriedShown = 20;
 
+    // An instance that is still starting has nothing to tell.
+    private IEnumerable<FleetInstance> Witnesses => Participants.Where(static i => i.NotReady is null);
+
     private void WarnOfUnknownEffects()
     {
         IEnumerable<string> known =
@@ -30,7 +33,7 @@ internal sealed partial class RolloutDriver
         }
 
         var calls = CallCounts.Sum(judges.Values.Select(static judge => judge.CallCounts));
-        string evidence = calls.Total == 0 ? "there were no calls, and health checks and logs are no worse" : $"{calls} calls failed in this stage";
+        string evidence = calls.Total == 0 ? "there were no calls, and no other signal is worse" : $"{calls} calls failed in this stage";
         AddEvent($"{name} {(IsPromoted(stage) ? "was promoted" : "passed")}: {evidence}.");
     }
 
@@ -46,10 +49,10 @@ internal sealed partial class RolloutDriver
             AddEvent($"Warning: no canary has tried {ListKeys(untried)}.");
         if (unread.Length > 0)
             AddEvent($"Warning: check the spelling of {ListKeys(unread)}.");
-        string[] work = [.. UntriedChanges.Work(Participants)];
+        string[] work = [.. UntriedChanges.Work(Witnesses)];
         if (work.Length > 0)
             AddEvent($"Warning: no canary has run {string.Join(", ", work)}.");
-        foreach (IGrouping<string, FleetInstance> service in Participants.Where(static i => i.Role == EtcdRolloutRole.Canary).GroupBy(static i => i.Service))
+        foreach (IGrouping<string, FleetInstance> service in Witnesses.Where(static i => i.Role == EtcdRolloutRole.Canary).GroupBy(static i => i.Service))
             WarnOfUnjudged(service.Key, [.. service.Select(static i => i.Health!)]);
     }
 
@@ -70,7 +73,7 @@ internal sealed partial class RolloutDriver
         }
     }
 
-    private UntriedKey[] FindUntriedKeys() => [.. UntriedChanges.Keys(_progress.Keys, [.. Participants])];
+    private UntriedKey[] FindUntriedKeys() => [.. UntriedChanges.Keys(_progress.Keys, [.. Witnesses])];
 
     private void RequireAllowed(UntriedKey[] untried)
     {

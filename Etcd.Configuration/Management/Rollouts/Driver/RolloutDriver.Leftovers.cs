@@ -13,13 +13,14 @@ internal sealed partial class RolloutDriver
     {
         _progress = _progress with { WaitsFor = null, BakesUntil = null, Doubt = null };
         AddEvent($"Going back. {reason}");
-        if (_replacement?.Silent is { } silent)
-            _silent.Add(silent);
+        _silent.UnionWith(_replacement!.Silent);
         if (first.IsRunning && !cancellation.IsCancellationRequested)
             AddEvent("Instances that start now get the stored settings. Waiting for the program to exit.");
         ReportProgress();
 
-        // A deployment tool that is stopped halfway may leave its lock behind.
+        // A deployment tool that is stopped halfway may leave its lock behind. The reports of silent instances expire while it runs.
+        if (first.IsRunning)
+            await FindLeftoversAsync(cancellation).ConfigureAwait(false);
         await first.FinishAsync(cancellation).ConfigureAwait(false);
         string[]? left = await FindLeftoversAsync(cancellation).ConfigureAwait(false);
         if (left is [_, ..] && !cancellation.IsCancellationRequested)

@@ -77,7 +77,11 @@ internal sealed partial class RolloutDriver
             }
 
             bool isOver = bake?.IsOver(IsPromoted(1), replacement.Samples) == true;
-            _progress = _progress with { WaitsFor = bake is null ? DescribeWait(replacement, restart) : DescribeUnready(replacement.New.Where(bake.HasEndedWith)) };
+            _progress = _progress with
+            {
+                WaitsFor = bake is null ? DescribeWait(replacement, restart)
+                    : DescribeUnready(replacement.New.Where(bake.HasEndedWith).Concat(replacement.UnreadySuccessors)),
+            };
             if (_progress.WaitsFor is { } awaited && (stalled += waited) > options.RestartTimeout)
                 throw await GiveUpAsync(awaited, replacement, restart).ConfigureAwait(false);
 
@@ -97,7 +101,7 @@ internal sealed partial class RolloutDriver
     /// <summary>What must still happen before the bake; null for nothing.</summary>
     private static string? DescribeWait(Replacement replacement, RestartRun restart)
     {
-        if (DescribeUnready(replacement.New) is { } unready)
+        if (DescribeUnready(replacement.New.Concat(replacement.UnreadySuccessors)) is { } unready)
             return unready;
         if (replacement.Old.Length > 0)
             return $"{ListNames(replacement.Old)} to be replaced";
@@ -112,7 +116,7 @@ internal sealed partial class RolloutDriver
     private async Task<RolloutFailedException> GiveUpAsync(string awaited, Replacement replacement, RestartRun restart)
     {
         string advice = restart.IsRunning ? " The program was stopped."
-            : DescribeUnready(replacement.New) is not null ? ""
+            : DescribeUnready(replacement.New.Concat(replacement.UnreadySuccessors)) is not null ? ""
             : $" The program must restart every service that reads these settings, and each must start and report that it reads '{_prefix}'.";
         await restart.DisposeAsync().ConfigureAwait(false);
         return new($"Waited {options.RestartTimeout.TotalSeconds:0.#} s for {awaited}.{advice}", EtcdSettingsFailure.Timeout);

@@ -10,6 +10,7 @@ internal sealed partial class RolloutDriver
     private const int ReportsPerInterval = 250;
 
     private readonly CanarySet _canaries = new();
+    private readonly HashSet<(string, string, string)> _sharedSymptoms = [];
     private Dictionary<string, RolloutReport>? _baselines;
     private (EtcdRolloutProgress? Progress, Candidate? Candidate) _published;
     private Candidate? _template;
@@ -114,7 +115,7 @@ internal sealed partial class RolloutDriver
         for (TimeSpan observed = default; ;)
         {
             foreach (string service in Chosen.Select(static i => i.Service).Where(service => !judges.ContainsKey(service)))
-                judges[service] = new StageJudge(service, RunningCanariesOf(service), _baselines!, options);
+                judges[service] = new StageJudge(service, RunningCanariesOf(service), _baselines!, options) { SharedSymptoms = _sharedSymptoms };
 
             TimeSpan waited = await PollAsync(cancellation).ConfigureAwait(false);
             observed += waited;

@@ -64,7 +64,9 @@ internal sealed partial class StageJudge
                 throw FailureFor(doubt with { IsAttributed = true });
 
             bool affectsControls = controls.Any(control => HasSymptom(control, symptom));
-            bool wasSharedOutage = affectsControls && symptom.HasEnded;
+            if (affectsControls)
+                SharedSymptoms.Add((service, symptom.Subject, symptom.Effect));
+            bool wasSharedOutage = symptom.HasEnded && SharedSymptoms.Contains((service, symptom.Subject, symptom.Effect));
             if (!wasSharedOutage)
                 doubts.Add(doubt with { IsAttributed = !symptom.IsTentative && !affectsControls });
         }

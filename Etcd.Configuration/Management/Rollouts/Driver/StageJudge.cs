@@ -34,6 +34,12 @@ internal sealed partial class StageJudge(
     /// <summary>The reason why the stage must not pass yet, or null if it may pass.</summary>
     public Doubt? Doubt { get; private set; }
 
+    /// <summary>
+    /// The symptoms that unchanged instances have had too. An instance reports on all its calls with the candidate, so the judges of
+    /// later stages need them when no unchanged instance is left.
+    /// </summary>
+    public HashSet<(string Service, string Subject, string Effect)> SharedSymptoms { private get; init; } = [];
+
     private bool HasBaked => _bakedAt is not null;
 
     /// <summary>The name for the canaries in messages.</summary>
@@ -96,7 +102,10 @@ internal sealed partial class StageJudge(
     {
         if (HasBaked && CallCounts.Total < options.CallsMin)
             return new Doubt($"The canaries of {service} have had {CallCounts.Total} calls, and {options.CallsMin} are required.");
-        return HasBaked && LacksCalls && !options.AllowsUntried ? new Doubt($"The canaries of {service} have had no calls.") { IsUntried = true } : null;
+        if (!HasBaked || !LacksCalls || options.AllowsUntried)
+            return null;
+        string unseen = string.Concat(_canaries.SelectMany(static i => i.Health!.Unseen ?? []).Distinct().Select(static signal => $" Not seen: {signal}."));
+        return new Doubt($"The canaries of {service} have had no calls.{unseen}") { IsUntried = true };
     }
 
     /// <summary>Notes since when each kind of doubt has lasted without interruption.</summary>

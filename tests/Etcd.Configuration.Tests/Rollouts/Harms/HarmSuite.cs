@@ -52,7 +52,8 @@ public abstract class HarmSuite(ConfigurationServerFixture etcd) : ApplicationSu
                 await store.PlanEditAsync(new Dictionary<string, string?> { [harm.Key] = Expand(harm.Bad) }, Token),
                 "ann",
                 null,
-                new() { Bake = Patience, CheckTimeout = Patience, Patience = Patience, DoubtTimeout = TimeSpan.FromSeconds(6) },
+                // Only the harm may abort it, not a lack of evidence.
+                new() { Bake = Patience, CheckTimeout = Patience, Patience = Patience, DoubtTimeout = TimeSpan.FromSeconds(6), AllowsUntried = true },
                 Token);
 
             // The first canary may not get the work.
@@ -62,7 +63,7 @@ public abstract class HarmSuite(ConfigurationServerFixture etcd) : ApplicationSu
             await store.PromoteRolloutAsync(cancellationToken: Token);
             EtcdRolloutProgress end = await rollout;
             calls = _served;
-            await UntilAsync(() => end.Phase == EtcdRolloutPhase.Committed || (_harmed > 0 && _served >= calls + 10));
+            await UntilAsync(() => end.Phase == EtcdRolloutPhase.Committed || (_harmed > 0 && _served >= calls + 10), $"harm and recovery, after: {end.AbortReason}");
             return end;
         }
         finally
