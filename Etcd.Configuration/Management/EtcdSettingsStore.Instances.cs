@@ -40,7 +40,7 @@ public sealed partial class EtcdSettingsStore
         FleetSnapshot fleet = await CompareAsync(Counted(claims), cancellationToken).ConfigureAwait(false);
         return WithEffects(WithCanaries(RolloutOf(fleet, []), fleet.Reports), fleet.EffectsOf(fleet.NotableKeys())) with
         {
-            Abandoned = [.. fleet.Reports.Where(static report => report.AbandonedRolloutId is not null).DistinctBy(static r => (r.Service, r.Instance))],
+            Abandoned = AbandonedIn(fleet.Reports),
             OtherReaders = Others(claims, []),
         };
     }
@@ -86,6 +86,7 @@ public sealed partial class EtcdSettingsStore
                 fleet ??= await CompareAsync([.. reports.Where(report => keys.Any(report.Reads))], cancellationToken).ConfigureAwait(false);
                 return WithEffects(rollout, fleet.EffectsOf(keys)) with
                 {
+                    Abandoned = AbandonedIn(reports),
                     Vanished = departureTracker.Vanished,
                     Stopped = departureTracker.Stopped,
                     OtherReaders = Others(claims, result.Changes),
@@ -131,6 +132,9 @@ public sealed partial class EtcdSettingsStore
         ILookup<bool, EtcdInstanceReport> waits = rollout.Applied.ToLookup(report => waiting.Contains((report.Service, report.Instance)));
         return rollout with { Applied = [.. waits[false]], NeedsRestart = [.. waits[true]], Effects = effects };
     }
+
+    private static EtcdInstanceReport[] AbandonedIn(IEnumerable<EtcdInstanceReport> reports) =>
+        [.. reports.Where(static report => report.AbandonedRolloutId is not null).DistinctBy(static r => (r.Service, r.Instance))];
 
     private static EtcdRollout WithCanaries(EtcdRollout rollout, IEnumerable<EtcdInstanceReport> reports)
     {

@@ -76,6 +76,10 @@ internal sealed record RolloutReport(string Provider)
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<Symptom>? Symptoms { get; init; }
 
+    /// <summary>The routes that look worse with the candidate, whether or not that is significant on this instance; null for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<SuspectRoute>? SuspectRoutes { get; init; }
+
     /// <summary>The host's elections, schedules and partitions, and whether each runs here; null without a host.</summary>
     public IReadOnlyDictionary<string, bool>? Work { get; init; }
 
@@ -137,6 +141,12 @@ internal readonly record struct SignalReport(CallCounts Current, CallCounts Cand
 /// <param name="IsTentative">Whether it may still be a spike. A tentative symptom only keeps the stage from ending.</param>
 /// <param name="HasEnded">Whether it only shows in earlier calls.</param>
 internal sealed record Symptom(string Subject, string Effect, string Evidence, bool IsObjection = false, bool IsTentative = false, bool HasEnded = false);
+
+/// <param name="Route">Its method and template.</param>
+/// <param name="Effect">The kind of problem, as in <see cref="Symptom"/>.</param>
+/// <param name="Calls">Its calls with the candidate. Those with the problem count as failed.</param>
+/// <param name="Before">The same for its past.</param>
+internal sealed record SuspectRoute(string Route, string Effect, CallCounts Calls, CallCounts Before);
 
 /// <param name="Count">How many there are.</param>
 /// <param name="Names">The first few, such as <c>POST /checkout</c>.</param>

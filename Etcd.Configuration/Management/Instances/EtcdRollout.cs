@@ -46,6 +46,9 @@ public sealed record EtcdRollout(
     /// <summary>The number of instances.</summary>
     public int Total => Applied.Count + Rejected.Count + Pending.Count + Failing.Count + NeedsRestart.Count + Canaries.Count + Vanished.Count;
 
-    /// <summary>Whether there are instances, and all of them have accepted the settings. Some may still have an old value, or be canaries.</summary>
-    public bool IsComplete => Total > 0 && Applied.Count + NeedsRestart.Count + Canaries.Count == Total;
+    /// <summary>
+    /// Whether there are instances, all of them have accepted the settings, and none is <see cref="Abandoned"/>. Some may still have an old value,
+    /// or be canaries.
+    /// </summary>
+    public bool IsComplete => Total > 0 && Abandoned.Count == 0 && Applied.Count + NeedsRestart.Count + Canaries.Count == Total;
 }

@@ -96,6 +96,7 @@ internal sealed class HealthSampler(HostHealth? health)
         health?.Flush();
         Dictionary<string, long[]>? seconds = health?.Signals.ReadSeconds();
         Symptom[] symptoms = FindSymptoms();
+        SuspectRoute[] suspects = [.. _routes.FindSuspects().Take(SymptomsMax)];
         HostEndpoints.Listing? endpoints = health?.Endpoints;
         string[] unseen = _steadyRates is null ? [] : [.. FindUnseen()];
         return report with
@@ -107,6 +108,7 @@ internal sealed class HealthSampler(HostHealth? health)
             Rates = _steadyRates is null || ++_rateSamples > RateSamplesMax ? null
                 : _steadyRates.ToDictionary(static rate => rate.Key, rate => new CallRate(rate.Value, seconds![rate.Key].Take(5).Average())),
             Symptoms = symptoms.Length == 0 ? null : symptoms,
+            SuspectRoutes = suspects.Length == 0 ? null : suspects,
             ServesCalls = endpoints?.ServesCalls == true,
             QuietRoutes = _steadyRates is null ? null : _routes.FindQuiet(endpoints?.Routes ?? []),
             Unseen = unseen.Length == 0 ? null : unseen,

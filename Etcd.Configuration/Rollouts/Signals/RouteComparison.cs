@@ -91,6 +91,14 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
         return symptoms;
     }
 
+    /// <summary>Finds the routes that may be worse on all canaries together, up to the last sample. Those with the most bad calls come first.</summary>
+    public IEnumerable<SuspectRoute> FindSuspects() =>
+        from route in _routes
+        from tally in route.Value.Tallies
+        where tally.Problem.Effect != SignalNames.Latency && IsHigher(route.Value, tally)
+        orderby tally.Calls.Failed descending
+        select new SuspectRoute($"{route.Key}", tally.Problem.Effect, tally.Calls, tally.Before);
+
     /// <summary>Finds the routes with too few calls, now or before. Those that had the most calls before come first.</summary>
     /// <param name="endpoints">The host's routes, whether or not they were called.</param>
     public QuietRoutes? FindQuiet(IEnumerable<RouteKey> endpoints)
@@ -108,16 +116,16 @@ internal sealed class RouteComparison(Dictionary<RouteKey, RouteWindow> start, I
         return CallCounts.Sum(routes.Where(route => route.FailureRate <= median + SmallExcess)).FailureRate;
     }
 
-    private static bool IsWorse(Route route, Tally tally, double significance)
-    {
-        if (tally.Calls.Failed < CallsMin)
-            return false;
+    private static bool IsWorse(Route route, Tally tally, double significance) => tally.Calls.Failed >= CallsMin && IsHigher(route, tally)
+        && GTest(tally.Calls, ExpectedShare(route, tally), Math.Max(tally.Before.Total, ReferenceMin)) >= significance;
 
-        // Calls that used to fail say nothing about what is usual once they succeed. They may well be redirected, or take longer.
+    private static bool IsHigher(Route route, Tally tally) => tally.Calls.Exceeds(ExpectedShare(route, tally), 2, tally.Problem.Excess);
+
+    // Calls that used to fail say nothing about what is usual once they succeed. They may well be redirected, or take longer.
+    private static double ExpectedShare(Route route, Tally tally)
+    {
         double repaired = route.Tallies.Take(2).Sum(static failures => failures.Before.FailureRate - failures.Calls.FailureRate);
-        double usualShare = Math.Min(1, tally.UsualShare + (tally.Problem.Effect == SignalNames.Errors ? 0 : Math.Max(0, repaired)));
-        return tally.Calls.Exceeds(usualShare, 2, tally.Problem.Excess)
-            && GTest(tally.Calls, usualShare, Math.Max(tally.Before.Total, ReferenceMin)) >= significance;
+        return Math.Min(1, tally.UsualShare + (tally.Problem.Effect == SignalNames.Errors ? 0 : Math.Max(0, repaired)));
     }
 
     private static double GTest(CallCounts calls, double usualShare, long usualCalls)

@@ -51,7 +51,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
     private static string AdviceFor(EtcdRolloutProgress end) => end switch
     {
         { Stage: 0 } => "",
-        { Failure: EtcdSettingsFailure.Untried, IsByRestart: false } =>
+        { Failure: EtcdSettingsFailure.Untried, IsByRestart: false } when end.AbortReason!.Contains("by restart", StringComparison.Ordinal) =>
             "\n  for a key that is read at startup, replace --stages with --restart-with \"kubectl rollout restart deployment/NAME\", or locally with --restart-with apphost"
             + "\n  to commit it untried, pass --allow-untried",
         { Failure: EtcdSettingsFailure.Untried } => "\n  to commit it untried, pass --allow-untried",

@@ -79,6 +79,7 @@ internal static class RolloutOutput
     {
         { Failing: [var first, ..] } => $"{rollout.Failing.Count} of {rollout.Total} instances use the settings, and fail with them: {KeyText.Of(first.Problem!)}",
         { Rejected: [var first, ..] } => $"{rollout.Rejected.Count} of {rollout.Total} instances rejected the settings: {ReasonOf(first)}",
+        { Abandoned.Count: > 0 } => $"{rollout.Abandoned.Count} of {rollout.Total} instances started with a candidate that was not committed; restart them",
         { Vanished.Count: > 0 } => $"{rollout.Vanished.Count} of {rollout.Total} instances vanished, and may still use the earlier settings. A retry will not see them",
         { Total: 0 } => "no instance reports these settings; check the prefix, "
             + "and set ReportStatus in the application's AddEtcdConfiguration",

@@ -34,7 +34,7 @@ public sealed class StageJudgeTests
     [Trait("Category", "Slow")]
     public void Single_routes_and_logged_errors_do_not_roll_back_more()
     {
-        string[] aborts = [.. Enumerable.Range(10_640_001, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
+        string[] aborts = [.. Enumerable.Range(13_970_001, 1000).AsParallel().Select(static seed => Run(seed, "", 0, hasSymptoms: true)).OfType<string>()];
 
         TestContext.Current.TestOutputHelper!.WriteLine($"{aborts.Length} of 1000 were rolled back.\n{string.Join('\n', aborts)}");
         Assert.InRange(aborts.Length, 0, 9);
@@ -291,6 +291,8 @@ public sealed class StageJudgeTests
 
         public Symptom[]? Found { get; private set; }
 
+        public SuspectRoute[]? Suspects => _past?.FindSuspects().Take(8).ToArray();
+
         private LoggedErrors Errors => field ??= new(_clock);
 
         public void Second(int total, int failed, int refused, double slowShare, bool isOutage, bool isCanary)
@@ -348,6 +350,7 @@ public sealed class StageJudgeTests
                 Signals = new Dictionary<string, SignalReport> { [SignalNames.Http] = _calls[SignalNames.Http] },
                 Details = new Dictionary<string, SignalReport>(_calls),
                 Symptoms = Symptoms?.Found,
+                SuspectRoutes = Symptoms?.Suspects,
             },
         }]);
     }

@@ -16,7 +16,7 @@ public sealed class KilledAfterReplacingTests
     {
         await using Shop shop = await Shop.StartAsync(replicas: 1);
         CapturedProcess command = shop.RollOut(Key, Value, "--bake=1h");
-        await command.WaitForLineAsync("No old instance is left", Cancel);
+        await command.WaitForLineAsync("The bake begins", Cancel);
 
         await shop.KillAsync(command);
 
@@ -29,7 +29,7 @@ public sealed class KilledAfterReplacingTests
         await using Shop shop = await Shop.StartAsync(replicas: 1);
         shop.Supervisor.PauseAfter(starts: 1);
         CapturedProcess command = shop.RollOut(Key, Value, "--bake=1h");
-        await command.WaitForLineAsync("No old instance is left", Cancel);
+        await command.WaitForLineAsync("The bake begins", Cancel);
         Assert.Equal(0, (await shop.EtcdctlAsync("config", "abort", Shop.Prefix)).ExitCode);
         await shop.UntilProgramRanAsync(command, times: 2);
 

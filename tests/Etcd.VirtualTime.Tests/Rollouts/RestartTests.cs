@@ -96,7 +96,8 @@ public sealed class RestartTests : ConfigurationSuite
         orders.Configure = static builder => builder.Configuration.AddInMemoryCollection([new("Fixed", "1")]);
 
         Assert.Contains(
-            $"Warning: check the spelling of {Prefix}Moed (orders has not read it).", (await RollOutAsync(new() { ["Moed"] = "1" }, Options(orders.RestartAsync))).Events);
+            $"Warning: check the name of {Prefix}Moed (orders has not read it), and test the code that uses it.",
+            (await RollOutAsync(new() { ["Moed"] = "1" }, Options(orders.RestartAsync))).Events);
         EtcdRolloutProgress end = await RollOutAsync(new() { ["Fixed"] = "2" }, Options(orders.RestartAsync));
 
         Assert.StartsWith($"No canary has tried {Prefix}Fixed (orders overrides it).", end.AbortReason);
@@ -152,6 +153,12 @@ public sealed class RestartTests : ConfigurationSuite
 
         Assert.Equal("Warning: orders orders-1 started with the candidate, and must still be restarted.", end.Events[^1]);
         await RequireAbandonedAsync(Assert.Single(orders.Running), end.Id);
+
+        // The stored file succeeds only with a program that replaces them.
+        Assert.False((await Store.WaitForPropagationAsync(new(0, []), TimeSpan.FromSeconds(1), Token)).IsComplete);
+        Assert.Equal(EtcdSettingsFailure.Timeout, (await RollOutAsync("red", static _ => Task.CompletedTask)).Failure);
+        Assert.Null((await RollOutAsync("red", orders.RestartAsync)).Failure);
+        Assert.Equal("red", Assert.Single(orders.Running).Mode);
     }
 
     [Fact]

@@ -137,6 +137,54 @@ public sealed partial class RolloutTests
         }
     }
 
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(5, true)]
+    [InlineData(20, true)]
+    [Trait("Category", "CI")]
+    public async Task A_rare_route_that_fails_two_calls_in_seven_aborts_however_many_canaries_share_them(int size, bool isByRestart)
+    {
+        var random = new Random(size);
+        await PutAsync("Color", "red");
+        List<WebApplication> apps = [];
+        await StartAllAsync("old");
+        await UntilReportsAsync(size);
+        for (int i = 0; i < 5 * size + 40; i++)
+            await SendAsync();
+
+        EtcdRolloutOptions options = new() { Stages = [EtcdRolloutStage.Percent(100)], Restart = isByRestart ? ReplaceAsync : null, RestartTimeout = TimeSpan.FromSeconds(20) };
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await PlanAsync("blue"), "ann", null, options, Token);
+        while (!rollout.IsCompleted)
+            await SendAsync();
+
+        Assert.Contains("Calls to POST /checkout of orders", (await rollout).AbortReason);
+
+        async Task StartAllAsync(string name)
+        {
+            for (int i = 0; i < size; i++)
+            {
+                apps.Add(await StartHostAsync($"{name}{i}", map: app =>
+                    app.MapPost("/checkout", () => Results.StatusCode(app.Configuration["Color"] == "blue" && random.Next(7) < 2 ? 500 : 200))));
+            }
+        }
+
+        async Task ReplaceAsync(CancellationToken cancellation)
+        {
+            WebApplication[] old = [.. apps];
+            await StartAllAsync($"new{random.Next()}-");
+            apps.RemoveRange(0, size);
+            await Task.Delay(TimeSpan.FromSeconds(1), Time, cancellation);
+            await Task.WhenAll(old.Select(app => app.StopAsync(cancellation)));
+        }
+
+        // Once a second, as one call in 50.
+        async Task SendAsync()
+        {
+            await CheckOutAsync(apps[random.Next(apps.Count)], otherCalls: 49);
+            await Task.Delay(TimeSpan.FromSeconds(1), Time, Token);
+        }
+    }
+
     [Fact]
     [Trait("Category", "CI")]
     public async Task A_route_without_a_past_is_named_if_it_refuses_calls()

@@ -88,8 +88,7 @@ internal sealed class FleetInstance(string rollout, IReadOnlyList<EtcdInstanceRe
 
     public EtcdRolloutInstance Describe() => new(Service, Name, Role)
     {
-        Problem = Refusal ?? Obstacle ?? NotReady
-            ?? (Health is { WorseChecks: [_, ..] worse } ? $"Failing health checks: {string.Join(", ", worse)}" : null),
+        Problem = Refusal ?? Obstacle ?? (Health is { WorseChecks: [_, ..] worse } ? $"Failing health checks: {string.Join(", ", worse)}" : null),
         Calls = CallCounts.Total,
         Failures = CallCounts.Failed,
     };

@@ -48,7 +48,7 @@ internal sealed partial class RolloutDriver
         if (untried.Length > 0)
             AddEvent($"Warning: no canary has tried {ListKeys(untried)}.");
         if (unread.Length > 0)
-            AddEvent($"Warning: check the spelling of {ListKeys(unread)}.");
+            AddEvent($"Warning: check the name of {ListKeys(unread)}, and test the code that uses it.");
         string[] work = [.. UntriedChanges.Work(Witnesses)];
         if (work.Length > 0)
             AddEvent($"Warning: no canary has run {string.Join(", ", work)}.");

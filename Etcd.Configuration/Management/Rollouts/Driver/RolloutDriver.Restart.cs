@@ -73,7 +73,7 @@ internal sealed partial class RolloutDriver
             if (bake is null && DescribeWait(replacement, restart) is null)
             {
                 (bake, baking) = (BeginBake(), [.. replacement.New.Where(i => replacement.IsDeployed(i.Service))]);
-                AddEvent($"No old instance is left, and {CountInstances(replacement.New.Length)} started with the candidate: {ListNames(replacement.New)}.");
+                AddEvent($"The bake begins, with {CountInstances(replacement.New.Length)} that started with the candidate: {ListNames(replacement.New)}.");
             }
 
             bool isOver = bake?.IsOver(IsPromoted(1), replacement.Samples) == true;
@@ -146,7 +146,7 @@ internal sealed partial class RolloutDriver
     }
 
     /// <summary>The program may deploy a new version, so it runs even if no setting changes.</summary>
-    /// <returns>The end of the rollout if the program has failed; otherwise null.</returns>
+    /// <returns>The end of the rollout if the program has failed, or has left instances on an aborted candidate; otherwise null.</returns>
     private async Task<EtcdRolloutProgress?> RestartUnchangedAsync(CancellationToken cancellation)
     {
         AddEvent("Running the program. There is no candidate, so the instances that it starts are not judged.");
@@ -155,6 +155,25 @@ internal sealed partial class RolloutDriver
         restart.Start();
         string? failure = await restart.FinishAsync(cancellation).ConfigureAwait(false);
         cancellation.ThrowIfCancellationRequested();
-        return failure is null ? null : RolloutRecords.Aborted(_progress, failure, EtcdSettingsFailure.RestartFailed);
+        if (failure is not null)
+            return RolloutRecords.Aborted(_progress, failure, EtcdSettingsFailure.RestartFailed);
+
+        // Importing the stored file is how one recovers from a killed command.
+        int fewest = int.MaxValue;
+        for (long advancedAt = clock.GetTimestamp(); ; await Task.Delay(options.Interval, clock, cancellation).ConfigureAwait(false))
+        {
+            string[] left = [.. (await store.GetInstancesAsync(cancellation).ConfigureAwait(false)).Where(static r => r.AbandonedRolloutId is not null).Select(NameOf)];
+            if (left.Length == 0)
+                return null;
+            if (left.Length < fewest)
+            {
+                (fewest, advancedAt) = (left.Length, clock.GetTimestamp());
+                AddEvent($"Waiting for {ListNames(left)} to be replaced.");
+                ReportProgress();
+            }
+
+            if (clock.GetElapsedTime(advancedAt) > options.RestartTimeout)
+                return RolloutRecords.Aborted(_progress, $"{ListNames(left)} started with an aborted candidate, and must still be restarted.", EtcdSettingsFailure.Timeout);
+        }
     }
 }

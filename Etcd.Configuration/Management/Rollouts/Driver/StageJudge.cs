@@ -64,7 +64,7 @@ internal sealed partial class StageJudge(
         _bakedAt = hasBaked ? _bakedAt ?? now : null;
         RecordCalls(now, TakeNewSamples(canaries), TakeNewSamples(controls));
 
-        Doubt[] doubts = FindDoubts(controls);
+        Doubt[] doubts = FindDoubts(now, controls);
         TrackDoubts(now, doubts);
         // Without controls, a jump may be a spike on all instances. That is likely if an earlier stage has passed.
         bool mayFailEarly = !hasBaked && (controls.Length > 0 || _isFirstStage);
@@ -92,9 +92,9 @@ internal sealed partial class StageJudge(
     }
 
     /// <summary>Returns the current doubts. Those that are attributed to the candidate come first.</summary>
-    private Doubt[] FindDoubts(FleetInstance[] controls)
+    private Doubt[] FindDoubts(TimeSpan now, FleetInstance[] controls)
     {
-        Doubt?[] doubts = [JudgeHealthChecks(controls), .. JudgeTrends(controls), .. JudgeSymptoms(controls), JudgeCallCount()];
+        Doubt?[] doubts = [JudgeHealthChecks(controls), .. JudgeTrends(controls), .. JudgeSymptoms(controls), .. JudgeRoutes(now, controls), JudgeCallCount()];
         return [.. doubts.OfType<Doubt>().OrderBy(static doubt => !doubt.IsAttributed)];
     }
 
