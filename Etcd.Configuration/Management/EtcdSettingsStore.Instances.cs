@@ -86,7 +86,7 @@ public sealed partial class EtcdSettingsStore
                 fleet ??= await CompareAsync([.. reports.Where(report => keys.Any(report.Reads))], cancellationToken).ConfigureAwait(false);
                 return WithEffects(rollout, fleet.EffectsOf(keys)) with
                 {
-                    Abandoned = AbandonedIn(reports),
+                    Abandoned = AbandonedIn(fleet.Reports),
                     Vanished = departureTracker.Vanished,
                     Stopped = departureTracker.Stopped,
                     OtherReaders = Others(claims, result.Changes),
@@ -101,7 +101,9 @@ public sealed partial class EtcdSettingsStore
     internal async Task<EtcdInstanceReport[]> ReadClaimsAsync(CancellationToken cancellation) =>
         [.. (await Reports.ReadAsync(0, cancellation).ConfigureAwait(false)).Where(report => report.ClaimsPartOf(Prefix))];
 
-    internal EtcdInstanceReport[] Counted(IEnumerable<EtcdInstanceReport> claims) => [.. claims.Where(report => report.Overlaps(Prefix))];
+    // The last report of a process that has failed is only for its rollout.
+    internal EtcdInstanceReport[] Counted(IEnumerable<EtcdInstanceReport> claims) =>
+        [.. claims.Where(report => report.Overlaps(Prefix) && report.Rollout is not { IsFinal: true })];
 
     private EtcdInstanceReport[] Others(IEnumerable<EtcdInstanceReport> claims, IReadOnlyList<EtcdSettingChange> changes) =>
     [

@@ -65,7 +65,7 @@ public sealed partial class SealingTests
             ["--endpoints", etcd.ClientUrl, "config", "import", Layer, "-", "--format=env", "--dry-run"], $"ConnectionStrings__Db={resealed}", 1));
         await File.AppendAllTextAsync(_private, next.ExportPkcs8PrivateKeyPem(), Cancel);
         await UntilStatusAsync($"{newId}: held by 2 of 2 instances, unused");
-        await ImportAsync(resealed, "--wait");
+        await ImportAsync(resealed, "--wait", "--overwrite-manual-edits");
         await UntilStatusAsync($"{oldId}: held by 2 of 2 instances, unused");
         File.Move(_folder.Write("next.key", next.ExportPkcs8PrivateKeyPem()), _private, overwrite: true);
         await UntilAsync(async () => !(await ConfigAsync("status", "-w=json")).Contains(oldId, StringComparison.Ordinal));

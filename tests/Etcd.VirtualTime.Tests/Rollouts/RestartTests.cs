@@ -292,6 +292,7 @@ public sealed class RestartTests : ConfigurationSuite
         Assert.StartsWith($"orders orders-1 failed with the candidate: The change to '{Prefix}Mode' is not valid", end.AbortReason);
         Assert.StartsWith($"The application cannot start with the candidate of rollout {end.Id}.", Assert.Single(orders.FailedStarts));
         Assert.Equal(1, orders.Restarts);
+        Assert.DoesNotContain(await Store.GetInstancesAsync(Token), static report => report.Instance == "orders-1");
     }
 
     [Theory]

@@ -187,6 +187,45 @@ public sealed partial class RolloutTests
 
     [Fact]
     [Trait("Category", "CI")]
+    public async Task An_outage_of_a_route_stays_excused_once_the_old_instances_are_gone()
+    {
+        bool isDown = false;
+        await PutAsync("Color", "red");
+        List<WebApplication> apps = [await StartAsync("old")];
+        await UntilReportsAsync(1);
+        for (int i = 0; i < 40; i++)
+            await SendAsync();
+
+        Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(await PlanAsync("blue"), "ann", null, new() { Restart = ReplaceAsync }, Token);
+        while (!rollout.IsCompleted)
+            await SendAsync();
+
+        Assert.Null((await rollout).AbortReason);
+
+        Task<WebApplication> StartAsync(string name) => StartHostAsync(name, map: app => app.MapPost("/checkout", () => Results.StatusCode(isDown ? 500 : 200)));
+
+        async Task ReplaceAsync(CancellationToken cancellation)
+        {
+            apps.AddRange(await StartAsync("a"), await StartAsync("b"));
+            isDown = true;
+            await Task.Delay(TimeSpan.FromSeconds(18), Time, cancellation);
+            isDown = false;
+            await Task.Delay(TimeSpan.FromSeconds(5), Time, cancellation);
+            WebApplication old = apps[0];
+            apps.RemoveAt(0);
+            await Task.Delay(TimeSpan.FromSeconds(1), Time, cancellation);
+            await old.StopAsync(cancellation);
+        }
+
+        async Task SendAsync()
+        {
+            await Task.WhenAll(apps.ToArray().Select(static app => CheckOutAsync(app, otherCalls: 60)));
+            await Task.Delay(TimeSpan.FromMilliseconds(500), Time, Token);
+        }
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
     public async Task A_route_without_a_past_is_named_if_it_refuses_calls()
     {
         EtcdRolloutProgress end = await RollOutByRestartAsync(

@@ -14,7 +14,7 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
         predecessors.DistinctBy(static i => (i.Service, i.Build)).ToLookup(static i => i.Service, static i => i.Build);
 
     private readonly Dictionary<string, int> _countsBefore = predecessors.CountBy(static i => i.Service).ToDictionary();
-    private readonly Dictionary<string, FleetInstance> _unready = [];
+    private readonly Dictionary<string, (FleetInstance Instance, bool HasFailed)> _unready = [];
     private readonly HashSet<string> _oldBuilds = [];
     private Dictionary<string, Heard> _heard = [];
     private (int FewestOld, int MostReady) _best = (int.MaxValue, 0);
@@ -32,10 +32,10 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     public IReadOnlyList<string> Silent { get; private set; } = [];
 
     /// <summary>
-    /// For each service that lacks instances, the last successor that was not ready. It stays here until one becomes ready, because a
+    /// For each service that lacks instances, the last successor that has failed to become ready. It stays here until one does, because a
     /// platform keeps stopping and starting such an instance.
     /// </summary>
-    public IEnumerable<FleetInstance> UnreadySuccessors => _unready.Values;
+    public IEnumerable<FleetInstance> UnreadySuccessors => _unready.Values.Where(static last => last.HasFailed).Select(static last => last.Instance);
 
     /// <summary>The services that need a new instance, and have none.</summary>
     public IEnumerable<string> MissingServices =>
@@ -79,8 +79,14 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
                 _unready.Remove(service.Key);
 
             // A tool has no build.
-            if (ready.Length < _countsBefore.GetValueOrDefault(service.Key) && service.Except(ready).FirstOrDefault(static i => i.Build is not null) is { } unready)
-                _unready[service.Key] = unready;
+            if (ready.Length >= _countsBefore.GetValueOrDefault(service.Key) || service.Except(ready).FirstOrDefault(static i => i.Build is not null) is not { } unready)
+                continue;
+
+            // A scale-in may stop one instance during its start. A health check that fails, or a second attempt, is a failure.
+            bool hasHostStarted = unready.Health!.Work is not null;
+            bool isRetry = _unready.TryGetValue(service.Key, out (FleetInstance Instance, bool HasFailed) last)
+                && (last.HasFailed || !last.Instance.Providers.SequenceEqual(unready.Providers));
+            _unready[service.Key] = (unready, hasHostStarted || isRetry);
         }
     }
 

@@ -160,8 +160,9 @@ internal sealed partial class RolloutDriver
 
         // Importing the stored file is how one recovers from a killed command.
         int fewest = int.MaxValue;
-        for (long advancedAt = clock.GetTimestamp(); ; await Task.Delay(options.Interval, clock, cancellation).ConfigureAwait(false))
+        for (long advancedAt = clock.GetTimestamp(); ;)
         {
+            await Task.Delay(options.Interval, clock, cancellation).ConfigureAwait(false);
             string[] left = [.. (await store.GetInstancesAsync(cancellation).ConfigureAwait(false)).Where(static r => r.AbandonedRolloutId is not null).Select(NameOf)];
             if (left.Length == 0)
                 return null;

@@ -137,6 +137,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
             }
         }
 
+        if (reports.FirstOrDefault(static report => report.AbandonedRolloutId is not null) is { } abandoned)
+            AddEvent($"Warning: {NameOf(abandoned)} started with a candidate that was not committed, and must be restarted.");
         if (reports.FirstOrDefault(static report => report.Problem is not null) is { } failing)
             AddEvent($"Warning: the options of {failing.Service} {failing.Instance} fail with the stored settings: {failing.Problem}");
         return options.Stages.Count == 0

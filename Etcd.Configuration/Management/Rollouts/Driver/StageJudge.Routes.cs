@@ -32,12 +32,19 @@ internal sealed partial class StageJudge
 
             // Instances that started with the candidate all have the same past.
             CallCounts before = _predecessors.Length > 0 ? route.First().Before : CallCounts.Sum(route.Select(static s => s.Before));
-            double usual = Math.Max(before.FailureRate, Extrapolate([.. unchanged[route.Key]], controls.Length).FailureRate);
+            CallCounts onControls = Extrapolate([.. unchanged[route.Key]], controls.Length);
+            double usual = Math.Max(before.FailureRate, onControls.FailureRate);
             RouteTrend trend = _routes[route.Key] = _routes.GetValueOrDefault(route.Key)?.With(calls, usual, now) ?? new(calls, 0, now);
-            bool hasLasted = trend.BadSeconds >= RouteBadSecondsMin;
-            bool mayContinue = HasBaked && trend.BadSeconds > 0 && now - trend.LastBad < RouteSpikeTime;
+            string subject = $"Calls to {route.Key.Route}";
+            if (onControls.Failed > 1 && onControls.Exceeds(before.FailureRate, 2, RouteExcess))
+                SharedSymptoms.Add((service, subject, route.Key.Effect));
+
+            bool hasEnded = trend.BadSeconds == 0 || now - trend.LastBad >= RouteSpikeTime;
+            bool wasSharedOutage = hasEnded && SharedSymptoms.Contains((service, subject, route.Key.Effect));
+            bool hasLasted = trend.BadSeconds >= RouteBadSecondsMin && !wasSharedOutage;
+            bool mayContinue = HasBaked && !hasEnded;
             if (_canaries.Length > 1 && (hasLasted || mayContinue) && calls.Exceeds(usual, 2, RouteExcess) && calls.DiffersFrom(before))
-                yield return new($"Calls to {route.Key.Route} of {service}: about {calls} went wrong, against {before} before.", route.Key.Effect, hasLasted);
+                yield return new($"{subject} of {service}: about {calls} went wrong, against {before} before.", route.Key.Effect, hasLasted);
         }
     }
 
