@@ -69,6 +69,7 @@ public sealed class WipedStoreTests : ConfigurationSuite
 
         // Filled key by key: the first ones alone would take others away.
         await PutAsync("Color", "red");
+        await UntilAsync(() => _loadFailures.Count >= 2);
         await PutAsync("New", "x");
         await UntilAsync(() => _loadFailures.Count >= 3);
         Assert.False(await provider.ReloadAsync(Token));
