@@ -34,6 +34,7 @@ public sealed class OverviewPageTests : IAsyncLifetime
         await settings.GetByRole(AriaRole.Switch, new() { Name = "Open" }).ClickAsync();
         await settings.GetByLabel("Roll out gradually").CheckAsync();
         await settings.GetByLabel("Bake time").FillAsync("3600");
+        await settings.GetByLabel("Commit even if a key is not tried").CheckAsync();
         await settings.Button("Start rollout").ClickAsync();
         await Expect(orders).ToContainTextAsync("stage 1 of");
         // Until then the button is disabled, which Playwright cannot tell of a custom element.
