@@ -6,8 +6,8 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Configuration.Validation;
 
 /// <summary>
-/// Runs a host's validation: every options type that is bound to configuration or has a validator, the feature filters, and the
-/// validators of the whole configuration.
+/// Runs a host's validation: every options type that is bound to configuration or has a validator, the feature filters, the log
+/// levels, and the validators of the whole configuration.
 /// </summary>
 internal sealed class HostValidation
 {
@@ -44,6 +44,7 @@ internal sealed class HostValidation
         if (only is null && _services.GetService<IConfiguration>() is { } whole)
         {
             failures.AddRange(_filters?.Run(services, whole, provider, candidate) ?? []);
+            failures.AddRange(LogLevelValidator.Run(whole, provider, candidate));
             failures.AddRange(_hooks.SelectMany(hook => hook.Run(services, whole, provider, candidate)));
         }
 

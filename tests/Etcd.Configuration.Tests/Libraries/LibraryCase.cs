@@ -45,9 +45,6 @@ internal sealed record Change(ChangeKind Kind, string[] Settings)
     /// <summary>Some code keeps a copy of the value while other code reads it again. No provider can see that.</summary>
     public bool IsCopied { get; private init; }
 
-    /// <summary>The library reads the value again, and ignores it without a trace. Only a start refuses it.</summary>
-    public bool IsIgnoredOnReload { get; private init; }
-
     public static Change Good(params string[] settings) => new(ChangeKind.Good, settings);
 
     public static Change Live(params string[] settings) => Followed(settings) with { IsLive = true };
@@ -61,8 +58,6 @@ internal sealed record Change(ChangeKind Kind, string[] Settings)
     public Change PassesCheck(BlindSpot because) => this with { BlindSpot = because };
 
     public Change Copied() => this with { IsCopied = true };
-
-    public Change IgnoredOnReload() => PassesCheck(Libraries.BlindSpot.ReadByChangeListener) with { IsIgnoredOnReload = true };
 
     public override string ToString() => $"{Kind} {string.Join(' ', Settings)}";
 }

@@ -28,7 +28,15 @@ internal static class NLogCases
             }),
             Map = static app => app.MapGet("/info", static (ILoggerFactory logs) => logs.CreateLogger("Shop").IsEnabled(LogLevel.Information)),
             Observe = static visit => visit.GetAsync("/info"),
-            Changes = [Followed($"{Rule}:minLevel=Info"), Refused($"{Rule}:minLevel=Loud").IgnoredOnReload(), Misspelt("NLog:rule:0:minLevel=Info").PassesCheck(BlindSpot.ReadByChangeListener)],
+            Changes =
+            [
+                Followed($"{Rule}:minLevel=Info"),
+                Followed($"{Rule}:minLevel=information"),
+                Followed($"{Rule}:minLevel=${{literal:text=Info}}"),
+                Refused($"{Rule}:minLevel=Loud"),
+                Refused($"{Rule}:maxLevel=Critical"),
+                Misspelt("NLog:rule:0:minLevel=Info").PassesCheck(BlindSpot.ReadByChangeListener),
+            ],
         },
     ];
 }

@@ -73,10 +73,7 @@ internal sealed class Oracle(LibraryCase library, Change change, HostVariant var
         Observation fresh = Note("fresh", await VisitFreshAsync());
         JudgeCase(before, fresh);
         JudgeCheck(check.Phase == EtcdRolloutPhase.Checked, fresh);
-        bool hasWarned = rollout.Events.Any(static text => text.Contains("Only a rollout by restart proves", StringComparison.Ordinal));
-        Require(
-            !isCommitted || fresh.IsServed || change.IsCopied || (change.IsIgnoredOnReload && hasWarned),
-            "The rollout committed, but a fresh instance refuses the change.");
+        Require(!isCommitted || fresh.IsServed || change.IsCopied, "The rollout committed, but a fresh instance refuses the change.");
         Require(isCommitted || !change.MustCommit, "The rollout of a live value was aborted.");
         string[] keys = [.. stored.Changes.Select(static c => c.Key)];
         await JudgeFactsAsync(keys, running, before, fresh);

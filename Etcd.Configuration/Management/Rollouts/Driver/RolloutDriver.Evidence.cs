@@ -61,7 +61,7 @@ internal sealed partial class RolloutDriver
         foreach (string signal in canaries.SelectMany(static report => report.Unseen ?? []).Distinct())
             AddEvent($"Warning: not judged in {service}: {signal}.");
 
-        // A library may ignore a value on reload that makes it fail at startup, as Serilog does with an unknown level.
+        // A library may ignore a value on reload that makes it fail at startup.
         if (canaries.Select(static report => report.ReadAtStartup).FirstOrDefault(static key => key is not null) is { } key)
             AddEvent($"Warning: {service} also reads {key} at startup. Only a rollout by restart proves that it starts with the new value.");
 
