@@ -264,6 +264,29 @@ public sealed class RestartTests : ConfigurationSuite
 
     [Fact]
     [Trait("Category", "CI")]
+    public async Task A_failed_deployment_ends_without_waiting_so_that_a_pipeline_can_roll_it_back()
+    {
+        await using Deployment orders = await DeployAsync(2);
+        orders.Version = "v2";
+        int runs = 0;
+        long start = Time.GetTimestamp();
+
+        // As "kubectl apply" does, a second run changes nothing.
+        EtcdRolloutProgress end = await RollOutAsync("500", token => runs++ == 0 ? orders.RestartAsync(token) : Task.CompletedTask);
+
+        Assert.Equal((2, "red"), (runs, await StoredAsync()));
+        Assert.InRange(Time.GetElapsedTime(start), TimeSpan.Zero, new EtcdRolloutOptions().RestartTimeout / 2);
+        Assert.Contains(end.Events, static text => text.EndsWith("Roll that version back now.", StringComparison.Ordinal));
+        Assert.EndsWith("must still be restarted.", end.Events[^1]);
+
+        orders.Version = "v1";
+        await orders.RestartAsync(Token);
+        await orders.Rolled;
+        Assert.All(orders.Running, static pod => Assert.Equal(("v1", "red"), (pod.Version, pod.Mode)));
+    }
+
+    [Fact]
+    [Trait("Category", "CI")]
     public async Task A_new_version_keeps_the_candidate_if_it_cannot_use_the_stored_settings()
     {
         await using Deployment orders = await DeployAsync(1);

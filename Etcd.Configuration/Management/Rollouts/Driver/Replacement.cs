@@ -28,6 +28,8 @@ internal sealed class Replacement(FleetInstance[] predecessors, bool needsAllSer
     /// <summary>The builds of the services in which another build has started with the candidate.</summary>
     public IReadOnlyCollection<string> OldBuilds => _oldBuilds;
 
+    public bool HasNewVersion => _oldBuilds.Count > 0;
+
     /// <summary>The new instances that have stopped reporting without stopping.</summary>
     public IReadOnlyList<string> Silent { get; private set; } = [];
 

@@ -14,6 +14,8 @@ internal sealed partial class RolloutDriver
         _progress = _progress with { WaitsFor = null, BakesUntil = null, Doubt = null };
         AddEvent($"Going back. {reason}");
         _silent.UnionWith(_replacement!.Silent);
+        if (_replacement.HasNewVersion)
+            AddEvent("Warning: the program has deployed a new version, whose settings are not stored. Roll that version back now.");
         if (first.IsRunning && !cancellation.IsCancellationRequested)
             AddEvent("Instances that start now get the stored settings. Waiting for the program to exit.");
         ReportProgress();
@@ -49,11 +51,14 @@ internal sealed partial class RolloutDriver
             for (long advancedAt = clock.GetTimestamp(); left.Length > 0 || restart.IsRunning;)
             {
                 // Looked at before the reports, so that those are newer than the program's end.
-                string? failure = restart.Failure;
+                (bool hasExited, string? failure) = (!restart.IsRunning, restart.Failure);
                 if (await FindLeftoversAsync(cancellation).ConfigureAwait(false) is not { } now)
                     return null;
                 (advancedAt, left) = (now.Length < left.Length ? clock.GetTimestamp() : advancedAt, now);
-                if (failure is not null || cancellation.IsCancellationRequested || clock.GetElapsedTime(advancedAt) > options.RestartTimeout)
+
+                // Deploying a version again seldom replaces anything, and a pipeline can roll it back only once this command has ended.
+                bool isFutile = hasExited && _replacement!.HasNewVersion;
+                if (failure is not null || isFutile || cancellation.IsCancellationRequested || clock.GetElapsedTime(advancedAt) > options.RestartTimeout)
                     break;
             }
 
