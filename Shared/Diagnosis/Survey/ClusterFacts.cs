@@ -82,7 +82,7 @@ internal sealed class ClusterFacts
     /// <summary>Given endpoints at which different processes have one member ID, as do clusters that were founded with the same flags.</summary>
     public IEnumerable<IGrouping<ulong, Observation>> DuplicateIds => Endpoints.Where(static e => e is { IsGiven: true, First: { IsRunning: true, Metrics: not null } })
         .Select(static e => e.First).GroupBy(static o => o.Id)
-        .Where(static same => same.DistinctBy(static o => o.Metrics!.Value("process_start_time_seconds")).Skip(1).Any());
+        .Where(static same => AreSeparateProcesses([.. same]));
 
     /// <summary>
     /// Pairs of members that have a leader, but were not connected to each other at the start of the survey and are not now. Both must
@@ -139,4 +139,9 @@ internal sealed class ClusterFacts
 
     public string NameOf(EndpointFacts endpoint) => endpoint.Last.Id != 0 && !Outsiders.Contains(endpoint) ? NameOf(endpoint.Last.Id)
         : Members.FirstOrDefault(m => m.ClientURLs.Any(endpoint.Last.IsAt))?.Name ?? endpoint.Last.Endpoint;
+
+    // The system counts a start time in steps of 10 ms, so processes that start together may share it.
+    private static bool AreSeparateProcesses(Observation[] observations) =>
+        observations.DistinctBy(static o => o.Metrics!.Value("process_start_time_seconds")).Skip(1).Any()
+        || observations.Select(static o => o.OwnClientUrls).OfType<string>().Distinct().Skip(1).Any();
 }

@@ -36,6 +36,10 @@ internal sealed record Observation(string Endpoint)
     /// <summary>Zero if unknown.</summary>
     public ulong Id => Status?.Header.MemberId ?? IdIn(Metrics);
 
+    /// <summary>The URLs that it advertises by its own member list; null if they are unknown.</summary>
+    public string? OwnClientUrls =>
+        Members?.Members.FirstOrDefault(member => member.ID == Id) is { ClientURLs.Count: > 0 } own ? string.Join(',', own.ClientURLs) : null;
+
     public bool HasLeader => Status is { } status ? status.Leader != 0 : Metrics?.Value("etcd_server_has_leader") > 0;
 
     public bool IsLeader => Status is { } status ? status.Leader == Id : Metrics?.Value("etcd_server_is_leader") > 0;
