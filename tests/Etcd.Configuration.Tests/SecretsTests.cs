@@ -180,6 +180,38 @@ public sealed class SecretsTests
     [InlineData("PasswordlessLogin", false)]
     public void A_name_can_be_judged_alone(string name, bool isSecret) => Assert.Equal(isSecret, EtcdSecrets.LooksSecret(name, null));
 
+    [Theory]
+    [InlineData("GlobalConfiguration:RequestIdKey", "X-Request-Id", false)]
+    [InlineData("Billing:DefaultPlanKey", "free", false)]
+    [InlineData("Search:Auth", "APIKey", false)]
+    [InlineData("Authorization:AccessTokenLifeTime", "00:30:00", false)]
+    [InlineData("Identity:Password:History", "4", false)]
+    [InlineData("Webhooks:Sinks:0:Name", "Run Task", false)]
+    [InlineData("ConnectionStrings:Redis", "localhost", false)]
+    [InlineData("ConnectionStrings:Blobs", "UseDevelopmentStorage=true", false)]
+    [InlineData("ConnectionStrings:Db", "Host=db;Username=app;Password=", false)]
+    [InlineData("ConnectionStrings:Db", "Host=db;Password=a", true)]
+    [InlineData("ConnectionStrings:Db", "pwd=hunter", true)]
+    [InlineData("Db:Password", "hunter", true)]
+    [InlineData("DB_PASS_PROD", "hunter", true)]
+    [InlineData("Passwords:ann", "hunter", true)]
+    [InlineData("Partner:ApiKeys:0", "hunter", true)]
+    [InlineData("Card:Pin", "1234", true)]
+    [InlineData("Jwt:Key", "my long key", true)]
+    [InlineData("Auth:Key", "ThisIsMySecretKey", true)]
+    [InlineData("Auth:Key", "a phrase that is long enough to sign with", true)]
+    [InlineData("Consul:Token", "txpcKiUhbVoudgRrCxDTrKRVWG", true)]
+    [InlineData("Consul:Token", "hunter2", true)]
+    public void Only_a_probable_secret_is_reported_as_plaintext(string name, string value, bool isReported) =>
+        Assert.Equal(isReported ? [name] : [], EtcdSecrets.FindPlaintext(new Dictionary<string, string?> { [name] = value }));
+
+    [Theory]
+    [InlineData("X-Api-Key", true)]
+    [InlineData("X-Region", false)]
+    public void A_header_is_reported_as_plaintext_by_its_label(string header, bool isReported) => Assert.Equal(
+        isReported ? ["Transforms:0:Set"] : [],
+        EtcdSecrets.FindPlaintext(new Dictionary<string, string?> { ["Transforms:0:RequestHeader"] = header, ["Transforms:0:Set"] = "hunter" }));
+
     // For "db pass": dbpass, DBPASS, DbPass, dbPass and Dbpass, and the same with each separator.
     private static IEnumerable<string> Spellings(string words) =>
         from separator in (string[])["", "_", "-", "."]

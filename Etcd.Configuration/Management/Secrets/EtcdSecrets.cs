@@ -23,6 +23,23 @@ public static class EtcdSecrets
         return value is null ? SecretNames.Matches(name, null) : Mask(name, value, isLabeledSecret: null) != value;
     }
 
+    /// <summary>
+    /// Names the settings that probably hold a secret in plaintext. Unlike <see cref="LooksSecret"/>, this leaves out doubtful cases, such as
+    /// <c>RequestIdKey=X-Request-Id</c>.
+    /// </summary>
+    /// <param name="settings">The settings of one file, by their names.</param>
+    public static IReadOnlyList<string> FindPlaintext(IReadOnlyDictionary<string, string?> settings)
+    {
+        ArgumentNullException.ThrowIfNull(settings);
+        ILookup<string, string?> values = settings.ToLookup(static s => s.Key, static s => s.Value, StringComparer.OrdinalIgnoreCase);
+        return
+        [
+            .. from setting in settings
+               where IsInClear(new(setting.Key, null, setting.Value) { IsLabeledSecret = SecretLabels.Judge(setting.Key, label => values[label]) })
+               select setting.Key,
+        ];
+    }
+
     /// <summary>The value without its secrets. Every preview, diff and page gets its text from here.</summary>
     /// <param name="name">The setting's name or key.</param>
     /// <param name="value">Its value.</param>
@@ -43,9 +60,17 @@ public static class EtcdSecrets
     /// Whether to warn that a secret is stored in plaintext. This is narrower than masking, which also hides values that it cannot
     /// classify.
     /// </summary>
-    internal static bool IsInClear(EtcdSettingChange change) => !string.IsNullOrWhiteSpace(change.NewValue)
-        && SecretValues.WithoutSealed(change.NewValue) is var clear
-        && Mask(change.Key, clear, change.IsLabeledSecret ?? SecretLabels.IsProbablySecret(change.Key, clear)) != clear;
+    internal static bool IsInClear(EtcdSettingChange change)
+    {
+        if (string.IsNullOrWhiteSpace(change.NewValue) || SecretValues.IsMeasure(change.NewValue))
+            return false;
+
+        string clear = SecretValues.WithoutSealed(change.NewValue);
+        bool isLabeled = change.IsLabeledSecret ?? SecretLabels.IsProbablySecret(change.Key, clear);
+        // A connection string may have an empty password.
+        bool hidesText = Mask(change.Key, clear, isLabeled) is var masked && masked != clear && masked.Replace(Hidden, "", StringComparison.Ordinal) != clear;
+        return hidesText && (isLabeled || SecretNames.IsUnambiguous(change.Key) || !SecretValues.IsOrdinaryText(clear));
+    }
 
     private static string MaskText(string name, string value, bool? isLabeledSecret)
     {

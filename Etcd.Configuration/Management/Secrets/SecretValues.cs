@@ -41,6 +41,19 @@ internal static partial class SecretValues
     [GeneratedRegex(@"sealed:jwe:[\w.-]+")]
     private static partial Regex SealedValue { get; }
 
+    // A small number, or a TimeSpan.
+    [GeneratedRegex(@"\A([0-9]{1,3}|([0-9]+\.)?[0-9]{1,2}:[0-9]{2}:[0-9]{2})\z", AnyCase)]
+    private static partial Regex Measure { get; }
+
+    // Words without digits, shorter than a signing key of 32 bytes. Random letters soon have a run that is no word.
+    [GeneratedRegex(@"\A(?=.{1,31}\z)(?!.*(?i:secret|passw))(?>[A-Za-z][a-z]+|[A-Z]{2,}(?![a-z])|[A-Za-z](?![A-Za-z])|[ ._=-])+\z", RegexOptions.ExplicitCapture)]
+    private static partial Regex Words { get; }
+
+    public static bool IsMeasure(string value) => Measure.IsMatch(value);
+
+    /// <summary>Whether a value reads like a name, such as X-Request-Id or AzureIdentity.</summary>
+    public static bool IsOrdinaryText(string value) => Words.IsMatch(value) && !AreIn(value);
+
     /// <summary>Replaces each sealed value in a text with a boolean, which is never classified as a secret.</summary>
     public static string WithoutSealed(string text) => SealedValue.Replace(text, "true");
 
