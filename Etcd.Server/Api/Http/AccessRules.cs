@@ -1,3 +1,4 @@
+using System.Net;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Gateway;
 using Microsoft.AspNetCore.Builder;
@@ -15,6 +16,9 @@ internal sealed class AccessRules
 {
     /// <summary>Allows all hosts or all origins.</summary>
     public static readonly IReadOnlySet<string> Everything = new HashSet<string>(StringComparer.Ordinal) { Any };
+
+    /// <summary>The value of --cors and of --host-whitelist that admits what belongs to this machine, and refuses all else.</summary>
+    public const string Local = "local";
 
     private const string Any = "*";
 
@@ -37,7 +41,7 @@ internal sealed class AccessRules
     public Task InvokeAsync(RequestDelegate next, HttpContext http)
     {
         string host = HostName(http.Request.Host.Value ?? "");
-        if (!http.Request.IsHttps && !IsAllowed(_hosts, host))
+        if (!http.Request.IsHttps && !IsAllowed(_hosts, host) && !(_hosts.Contains(Local) && IsPrivateName(host)))
         {
             return HttpResponses.ErrorAsync(http, StatusCodes.Status421MisdirectedRequest, UnknownHost(host));
         }
@@ -47,11 +51,27 @@ internal sealed class AccessRules
             return HttpResponses.ErrorAsync(http, StatusCodes.Status400BadRequest, GatewayCertificates.Refusal);
         }
 
+        // Missing CORS headers keep a page from reading a response, but not from posting a write or opening a WebSocket.
+        if (_origins.Contains(Local) && http.Request.Headers.Origin is { Count: > 0 } origin && !IsLocalPage(origin.ToString()))
+        {
+            return HttpResponses.ErrorAsync(http, StatusCodes.Status403Forbidden, "Only pages on localhost may call this server; see --cors.");
+        }
+
         AddCors(http);
         return HttpMethods.IsOptions(http.Request.Method) ? Task.CompletedTask : next(http);
     }
 
     private static bool IsAllowed(IReadOnlySet<string> set, string name) => set.Count == 0 || set.Contains(Any) || set.Contains(name);
+
+    // Browsers resolve the names below localhost themselves, to the loopback address (RFC 6761).
+    private static bool IsLocalhost(string host) => $".{host}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsLocalPage(string origin) => origin.Split("://") is ["http" or "https", var authority]
+        && HostName(authority) is var host && (IsLocalhost(host) || host is "127.0.0.1" or "::1" or "[::1]");
+
+    // Nobody can register these, and so point them at this machine. Containers reach their host by names such as host.docker.internal.
+    private static bool IsPrivateName(string host) =>
+        IsLocalhost(host) || host.EndsWith(".internal", StringComparison.OrdinalIgnoreCase) || IPAddress.TryParse(host, out _);
 
     // A value that is not host and port is compared as it is, like in etcd.
     private static string HostName(string host)
@@ -84,7 +104,7 @@ internal sealed class AccessRules
     {
         StringValues origin = http.Request.Headers.Origin;
         string? allowed = _origins.Count == 0 || _origins.Contains(Any) ? Any
-            : IsAllowed(_origins, origin.ToString()) ? origin.ToString()
+            : (_origins.Contains(Local) ? origin.Count > 0 : _origins.Contains(origin.ToString())) ? origin.ToString()
             : null;
         if (allowed is not null)
         {

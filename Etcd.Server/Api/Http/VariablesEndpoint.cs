@@ -22,8 +22,7 @@ internal static class VariablesEndpoint
         using (var json = new Utf8JsonWriter(text, new JsonWriterOptions { Indented = true }))
         {
             json.WriteStartObject();
-            // Flags such as --managed-users and --user-limits name users.
-            if (api.Metrics is { HidesCallers: false, CommandLine: { } arguments })
+            if (api.Metrics is { HidesCallers: not true, CommandLine: { } arguments })
                 WriteCommandLine(json, arguments);
 
             json.WriteNumber("file_descriptor_limit", ProcessMetrics.DescriptorsMax() ?? 0);

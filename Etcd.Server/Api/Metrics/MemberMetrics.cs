@@ -22,8 +22,8 @@ internal sealed record MemberMetrics
     /// <summary>A read is slow if it takes longer (--warning-apply-duration).</summary>
     public TimeSpan SlowRead { get; init; } = TimeSpan.FromMilliseconds(Limits.SlowApplyMilliseconds);
 
-    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers).</summary>
-    public bool HidesCallers { get; init; }
+    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers); null for while authentication is enabled.</summary>
+    public bool? HidesCallers { get; init; }
 
     /// <summary>The command line for /debug/vars, with secrets masked; null for none.</summary>
     public IReadOnlyList<string>? CommandLine { get; init; }

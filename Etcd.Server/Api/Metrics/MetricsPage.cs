@@ -11,7 +11,7 @@ internal sealed class MetricsPage(ApiContext api)
     public static string WriteIdle(MemberState state, (long Revision, long LastWrite)? withdrawn = null) =>
         Collect(MemberStateMetrics.Idle(state, withdrawn)).ToString();
 
-    internal PrometheusWriter Collect() => Collect(new MetricCatalog(api) { HidesCallers = api.Metrics.HidesCallers }.All);
+    internal PrometheusWriter Collect() => Collect(new MetricCatalog(api) { HidesCallers = api.Metrics.HidesCallers ?? api.Auth.IsEnabled }.All);
 
     private static PrometheusWriter Collect(IEnumerable<Metric> figures)
     {

@@ -123,7 +123,7 @@ internal static class EffectiveSettings
         new("enable-log-rotation", o.EnableLogRotation),
         new("audit-log", o.AuditLog),
         new("metrics", o.Metrics == MetricsDetail.Extensive ? "extensive" : "basic"),
-        new("hide-callers", o.HidesCallers),
+        new("hide-callers", o.HidesCallers ?? (object)"with authentication"),
         new("distributed-tracing-address", o.DistributedTracing.IsEnabled ? o.DistributedTracing.Address : ""),
     ];
 

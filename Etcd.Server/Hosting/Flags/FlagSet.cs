@@ -34,6 +34,9 @@ internal sealed record Flag<TOptions>(
     /// <summary>Whether the value must never be shown.</summary>
     public bool IsSecret { get; private init; }
 
+    /// <summary>Whether the value names users, so that anonymous clients must not see it.</summary>
+    public bool NamesUsers { get; init; }
+
     /// <summary>Whether the value may look like a URL with credentials, and must still be taken as it is.</summary>
     public bool IsVerbatim { get; init; }
 
@@ -95,14 +98,14 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
         return new Result(options, set, warnings);
     }
 
-    /// <summary>Returns a valid command line of flags as it was typed, with its secrets masked.</summary>
+    /// <summary>Returns a valid command line of flags as it was typed, with its secrets and user names masked.</summary>
     public string[] Redact(IReadOnlyList<string> arguments)
     {
         string[] shown = [.. arguments];
         for (int i = 0; i < shown.Length && shown[i] != "--"; i++)
         {
             (Flag<TOptions> flag, string value) = Take(arguments, ref i);
-            if (flag.IsSecret || Redaction.HasUrlCredentials(value))
+            if (flag.IsSecret || flag.NamesUsers || Redaction.HasUrlCredentials(value))
                 shown[i] = shown[i][..^value.Length] + Redaction.Mask;
         }
 

@@ -56,8 +56,12 @@ internal static class FlagValues
     };
 
     /// <summary>Parses CORS origins.</summary>
-    public static IReadOnlySet<string> Origins(string text) =>
-        text.Length == 0 || text == "*" ? AccessRules.Everything : EtcdUrl.ParseList(text).Select(u => u.Text).ToHashSet(StringComparer.Ordinal);
+    public static IReadOnlySet<string> Origins(string text) => text switch
+    {
+        "" or "*" => AccessRules.Everything,
+        AccessRules.Local => new HashSet<string>(StringComparer.Ordinal) { text },
+        _ => EtcdUrl.ParseList(text).Select(u => u.Text).ToHashSet(StringComparer.Ordinal),
+    };
 
     /// <summary>Parses a TLS version; None if empty.</summary>
     public static SslProtocols TlsVersion(string text) => text switch

@@ -383,8 +383,8 @@ internal sealed record ServerOptions
     /// <summary>The level of detail of the metrics (--metrics).</summary>
     public MetricsDetail Metrics { get; init; }
 
-    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers).</summary>
-    public bool HidesCallers { get; init; }
+    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers); null for while authentication is enabled.</summary>
+    public bool? HidesCallers { get; init; }
 
     /// <summary>The program and its arguments, with secrets masked; null for a member inside another program.</summary>
     public IReadOnlyList<string>? CommandLine { get; init; }

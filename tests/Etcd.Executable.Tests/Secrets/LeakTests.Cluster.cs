@@ -292,8 +292,10 @@ public sealed partial class LeakTests
         }
 
         _secretMarkers.AssertNoLeak();
-        Assert.Contains("app:readwrite", await GetAsync(http, ClientUrl(0) + "/debug/vars"), StringComparison.Ordinal);
-        Assert.DoesNotContain("app:readwrite", await GetAsync(http, ClientUrl(1) + "/debug/vars"), StringComparison.Ordinal);
+        string variables = await GetAsync(http, ClientUrl(0) + "/debug/vars");
+        Assert.Contains("managed-users", variables, StringComparison.Ordinal);
+        Assert.DoesNotContain("app:readwrite", variables, StringComparison.Ordinal);
+        Assert.DoesNotContain("cmdline", await GetAsync(http, ClientUrl(1) + "/debug/vars"), StringComparison.Ordinal);
     }
 
     private async Task<string> GetAsync(HttpClient http, string url)

@@ -39,7 +39,7 @@ public sealed class FairShareCallTests : IAsyncLifetime
     [Fact]
     public async Task Calls_bytes_watches_and_leases_are_counted_by_user_or_address()
     {
-        await StartAsync();
+        await StartAsync("--hide-callers=false");
         await Kv.PutAsync(Put("k", 999), _noisy);
         await Kv.TxnAsync(new() { Success = { new RequestOp { RequestPut = Put("k", 99) } } }, _noisy);
         long lease = (await Leases.LeaseGrantAsync(new() { TTL = 3600 }, _noisy)).ID;
@@ -64,9 +64,9 @@ public sealed class FairShareCallTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Hidden_callers_keep_their_series_and_only_root_sees_their_names()
+    public async Task With_authentication_callers_keep_their_series_and_only_root_sees_their_names()
     {
-        await StartAsync("--hide-callers");
+        await StartAsync();
         await Kv.PutAsync(Put("k", 999), _noisy);
         _host.Member.Api.Metrics.Peers.CountReceiveFailure("127.0.0.1");
 

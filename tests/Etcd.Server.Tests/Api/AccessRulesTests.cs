@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.WebSockets;
 using Etcd.Server.Hosting.Flags;
 
 namespace Etcd.Server.Tests.Api;
@@ -32,6 +33,24 @@ public sealed class AccessRulesTests
         Assert.Equal(HttpStatusCode.OK, (await AskAsync(host, "/version", "etcd.example")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await AskAsync(host, "/version", "etcd.example:80")).StatusCode);
         Assert.Equal(HttpStatusCode.OK, (await AskAsync(host, "/version", "[::1]:2379")).StatusCode);
+    }
+
+    [Theory]
+    [InlineData("localhost:2379", true)]
+    [InlineData("etcd-0.dev.localhost:2379", true)]
+    [InlineData("host.docker.internal:2379", true)]
+    [InlineData("172.17.0.1:2379", true)]
+    [InlineData("[::1]:2379", true)]
+    [InlineData("page.example:2379", false)]
+    [InlineData("localhost.page.example", false)]
+    [InlineData("notlocalhost", false)]
+    public async Task Local_hosts_are_those_that_nobody_can_register(string name, bool isAllowed)
+    {
+        await using ApiHost host = await ApiHost.StartAsync(options => options with { HostWhitelist = Set("local") });
+
+        using HttpResponseMessage response = await AskAsync(host, "/version", name);
+
+        Assert.Equal(isAllowed ? HttpStatusCode.OK : HttpStatusCode.MisdirectedRequest, response.StatusCode);
     }
 
     /// <summary>The package that serves calls takes their type in all letters, so it is one for what stands before it, too.</summary>
@@ -93,6 +112,36 @@ public sealed class AccessRulesTests
                 Assert.Equal(["accept, content-type, authorization"], each.Headers.GetValues("Access-Control-Allow-Headers"));
             }
         }
+    }
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData("http://localhost:5173", true)]
+    [InlineData("https://shop.dev.localhost:7001", true)]
+    [InlineData("http://127.0.0.1", true)]
+    [InlineData("http://[::1]:8080", true)]
+    [InlineData("https://page.example", false)]
+    [InlineData("http://localhost.page.example", false)]
+    [InlineData("http://loopback", false)]
+    [InlineData("null", false)]
+    public async Task With_local_origins_other_pages_can_neither_read_nor_write(string? origin, bool isAllowed)
+    {
+        await using ApiHost host = await ApiHost.StartAsync(options => options with { Cors = ServerFlags.Parse(["--cors=local"], new Dictionary<string, string>()).Options.Cors });
+
+        // A browser sends such a request without asking first.
+        using var put = new HttpRequestMessage(HttpMethod.Post, "/v3/kv/put") { Content = new StringContent("""{"key":"YQ==","value":"c2VjcmV0"}""") };
+        put.Headers.TryAddWithoutValidation("Origin", origin is null ? [] : [origin]);
+        using HttpResponseMessage written = await host.Http.SendAsync(put, Cancel);
+        using HttpResponseMessage stored = await host.Http.PostAsync("/v3/kv/range", new StringContent("""{"key":"YQ=="}"""), Cancel);
+        using var socket = new ClientWebSocket();
+        if (origin is not null)
+            socket.Options.SetRequestHeader("Origin", origin);
+        Exception? refusal = await Record.ExceptionAsync(() => socket.ConnectAsync(new($"ws://{host.Http.BaseAddress!.Authority}/v3/watch"), Cancel));
+
+        Assert.Equal(isAllowed ? HttpStatusCode.OK : HttpStatusCode.Forbidden, written.StatusCode);
+        Assert.Equal(isAllowed ? origin : null, written.Headers.TryGetValues("Access-Control-Allow-Origin", out IEnumerable<string>? values) ? values.Single() : null);
+        Assert.Equal(isAllowed, (await stored.Content.ReadAsStringAsync(Cancel)).Contains("c2VjcmV0", StringComparison.Ordinal));
+        Assert.Equal(isAllowed, refusal is null);
     }
 
     [Fact]

@@ -121,7 +121,6 @@ public sealed class BootstrapFlagsTests
     [InlineData("--archive=s3://bucket/ann@example.test")]
     [InlineData("--advertise-client-urls=http://[::1]:1,http://a:1,unix://etcd@1:0")]
     [InlineData("--initial-cluster=a@x=http://a:1,b@x=http://b:1")]
-    [InlineData("--user-limits=ann@example.test:watches=1,bob@example.test:watches=2")]
     [InlineData("--peer-cert-allowed-cn=system:node@a")]
     [InlineData("--join-secret-file=join-secret")]
     public void A_value_that_only_resembles_a_secret_is_accepted_and_shown(string flag)
@@ -129,6 +128,17 @@ public sealed class BootstrapFlagsTests
         string[] arguments = [flag, "-join-secret", "--name=a", "--initial-root-password=http://u:p@h", "--pre-vote"];
         Assert.Equal(4, ServerFlags.Flags.Parse(new(), arguments, new Dictionary<string, string>()).Set.Count);
         Assert.Equal([flag, "-join-secret", "***", "--initial-root-password=***", "--pre-vote"], ServerFlags.Flags.Redact(arguments));
+    }
+
+    [Theory]
+    [InlineData("--user-limits", "ann@example.test:watches=1,bob@example.test:watches=2")]
+    [InlineData("--managed-users", "ann:read:orders/")]
+    [InlineData("--managed-token-users", "ann")]
+    [InlineData("--auth-issuers", """{"issuers":[]}""")]
+    public void A_value_that_names_users_is_accepted_but_not_shown(string flag, string value)
+    {
+        Assert.Single(ServerFlags.Flags.Parse(new(), [flag, value], new Dictionary<string, string>()).Set);
+        Assert.Equal([flag, "***"], ServerFlags.Flags.Redact([flag, value]));
     }
 
     private static ServerOptions Parse(params string[] flags) => ServerFlags.Parse(flags, new Dictionary<string, string>()).Options;
