@@ -58,6 +58,7 @@ internal static class MemberBuilder
             .WithEnvironment(LocalRuntime.Configure)
             .WithEnvironment(context =>
             {
+                context.EnvironmentVariables.AddLocalAccess(it.Parent);
                 if (it.Parent.Executable is null)
                     context.EnvironmentVariables.AddFairShares(it.Parent);
             })

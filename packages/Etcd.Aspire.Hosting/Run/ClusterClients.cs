@@ -20,6 +20,9 @@ internal sealed class ClusterClients : IAsyncDisposable
         if (_clients.TryGetValue(cluster, out EtcdClient? known))
             return known;
 
+        if (await cluster.FindPasswordFaultAsync(cancellationToken) is { } fault)
+            throw new DistributedApplicationException(fault);
+
         string connection = await cluster.OwnConnectionString.GetValueAsync(cancellationToken) ?? "";
         var options = EtcdClientOptions.Parse(connection);
         // Notice a member that hangs while there is time left to ask another one. etcd allows no pings at shorter intervals.
@@ -73,7 +76,7 @@ internal sealed class ClusterClients : IAsyncDisposable
         }
         catch (Exception e) when (e is EtcdException or DistributedApplicationException)
         {
-            // Aspire's exception says that the password has no value.
+            // The password may have no value.
             return new(member, null);
         }
     }

@@ -14,6 +14,9 @@ internal sealed class ClusterHealthCheck(EtcdClusterResource cluster, ClusterCli
 
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
+        if (await cluster.FindPasswordFaultAsync(cancellationToken) is { } fault)
+            return QuietHealthCheck.Fail(fault, isLasting: true);
+
         ClusterReport report = await clients.GetReportAsync(cluster, cancellationToken);
         // Never "degraded": resources that wait for the cluster would then wait for every member.
         if (report.Failure is { } failure)
