@@ -38,6 +38,9 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
 
     public Dialects Dialect { get; set; }
 
+    /// <summary>The path of its issuer. That of Okta's org server is empty, and that of a custom one is /oauth2/ID.</summary>
+    public string IssuerPath { get; set; } = "";
+
     /// <summary>How many refresh tokens it has redeemed.</summary>
     public int Refreshes { get; private set; }
 
@@ -59,7 +62,7 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
     /// <summary>The key browser's variables for this provider.</summary>
     public Dictionary<string, string> BrowserVariables => new()
     {
-        ["ETCD_BROWSER_OIDC_ISSUER"] = Url,
+        ["ETCD_BROWSER_OIDC_ISSUER"] = Url + IssuerPath,
         ["ETCD_BROWSER_OIDC_CLIENT_ID"] = "browser",
         ["ETCD_BROWSER_OIDC_CLIENT_SECRET"] = ClientSecret,
         ["ETCD_BROWSER_OIDC_PARAMETER"] = "resource=urn:etcd",
@@ -72,6 +75,8 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
         "--initial-root-password=secret", "--bcrypt-cost=4", "--managed-users=editors:readwrite:config", "--managed-token-users=editors",
         $$"""--auth-issuers={"issuers":[{{Entry("urn:etcd")}},{{Entry("browser")}}]}""",
     ];
+
+    private bool IsOktaCustomServer => Dialect == Dialects.Okta && IssuerPath.StartsWith("/oauth2/", StringComparison.Ordinal);
 
     public static async Task<FakeIdentityProvider> StartAsync()
     {
@@ -102,9 +107,9 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
     private async Task<IResult> RespondAsync(HttpRequest request) => request.Path.Value switch
     {
         _ when Fault == Faults.Down => Results.StatusCode(StatusCodes.Status503ServiceUnavailable),
-        "/.well-known/openid-configuration" => Results.Json(new
+        var path when path == $"{IssuerPath}/.well-known/openid-configuration" => Results.Json(new
         {
-            issuer = Url,
+            issuer = Url + IssuerPath,
             jwks_uri = $"{Url}/keys",
             authorization_endpoint = $"{Url}/login",
             token_endpoint = $"{Url}/token",
@@ -126,6 +131,7 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
         bool isOffline = Dialect == Dialects.Google ? query["access_type"] == "offline" : Dialect == Dialects.Keycloak || scopes.Contains("offline_access");
         return Fault == Faults.Denied ? "error=access_denied&error_description=Unknown%20%3Cb%3Eaudience"
             : Dialect == Dialects.Google && scopes.Contains("offline_access") ? "error=invalid_scope&error_description=No%20offline_access"
+            : IsOktaCustomServer && scopes.Contains("groups") ? "error=invalid_scope&error_description=The%20scope%20is%20not%20configured"
             : $"code={NewGrant(new SignIn(query["nonce"]!, scopes, isOffline))}";
     }
 
@@ -160,7 +166,7 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
             Dialects.Keycloak => Sign(Url, "etcd", signIn.Nonce, scopes),
             _ => RandomNumberGenerator.GetHexString(32),
         };
-        (string id, string refresh) = (Sign(Url, "browser", signIn.Nonce, scopes), NewGrant(signIn));
+        (string id, string refresh) = (Sign(Url + IssuerPath, "browser", signIn.Nonce, scopes), NewGrant(signIn));
         Array.ForEach([access, id, refresh], Issued.Enqueue);
         string json = JsonSerializer.Serialize(new Dictionary<string, string?>
         {
@@ -179,6 +185,9 @@ internal sealed class FakeIdentityProvider : IAsyncDisposable
             Dialects.EntraId => ("roles", groups),
             Dialects.Keycloak => ("realm_access", new Dictionary<string, object> { ["roles"] = groups }),
             Dialects.Google => ("hd", "example.com"),
+
+            // The org server leaves groups out of an ID token that comes with an access token, as in the code flow.
+            Dialects.Okta => ("groups", IsOktaCustomServer ? groups : []),
             _ => ("groups", (object)(Dialect == Dialects.Standard || scopes.Contains("groups") ? groups : [])),
         };
         return new JsonWebTokenHandler().CreateToken(new SecurityTokenDescriptor

@@ -29,7 +29,8 @@ public sealed class ProviderRecipeTests
             .Replace("CLIENT", "browser", StringComparison.Ordinal).Split('|').Select(static cell => cell.Trim().Replace("`", "", StringComparison.Ordinal))];
         await using FakeIdentityProvider provider = await StartAsync();
         (provider.Dialect, provider.TokenLife) = (dialect, TimeSpan.FromSeconds(10));
-        string issuer = provider.Url + (row[2].Contains("sts.windows.net", StringComparison.Ordinal) ? "/v1/" : "");
+        provider.IssuerPath = dialect == Dialects.Okta ? new Uri(row[2]).AbsolutePath.TrimEnd('/') : "";
+        string issuer = provider.Url + provider.IssuerPath + (row[2].Contains("sts.windows.net", StringComparison.Ordinal) ? "/v1/" : "");
         object[] rules = [new { claims = JsonElement.Parse(row[4]), user = "editors" }];
         string issuers = JsonSerializer.Serialize(new { issuers = new[] { new { issuer, audience = row[3], rules } } });
         await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Ours, [.. provider.ServerFlags[..^1], $"--auth-issuers={issuers}"], Cancel);
