@@ -22,7 +22,7 @@ public static class EtcdDistributedLockServiceCollectionExtensions
     /// <example>
     /// <code>
     /// services.AddEtcdClient("http://localhost:2379");
-    /// services.AddEtcdDistributedLock();
+    /// services.AddEtcdDistributedLock(prefix: "Orders/");
     /// </code>
     /// </example>
     public static IServiceCollection AddEtcdDistributedLock(this IServiceCollection services, string? clientKey = null, string? prefix = null)

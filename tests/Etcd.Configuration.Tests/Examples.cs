@@ -24,7 +24,7 @@ internal static class Examples
     {
         await using var client = new EtcdClient("http://localhost:2379");
         await using var locks = new EtcdLocks(client);
-        await using EtcdLock held = await locks.AcquireAsync("report");
+        await using EtcdLock held = await locks.AcquireAsync("Orders/report");
         await WriteReportAsync(held.LostToken);
     }
 

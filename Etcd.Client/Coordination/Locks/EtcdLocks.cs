@@ -12,7 +12,7 @@ namespace Etcd.Client;
 /// <code>
 /// await using var client = new EtcdClient("http://localhost:2379");
 /// await using var locks = new EtcdLocks(client);
-/// await using EtcdLock held = await locks.AcquireAsync("report");
+/// await using EtcdLock held = await locks.AcquireAsync("Orders/report");
 /// </code>
 /// </example>
 public sealed class EtcdLocks : IEtcdLocks, IAsyncDisposable, IDisposable

@@ -44,10 +44,10 @@ internal static partial class ReadmeSamples
     public static IReadOnlyList<ReadmeSample> All { get; } =
     [
         .. from project in JsonNode.Parse(Read("Etcd.Packages.slnf"))!["solution"]!["projects"]!.AsArray()
-           let readme = string.Join('/', ((string)project!).Split('\\')[..^1]) + "/README.md"
-           let text = Read(readme)
-           from Match block in Block().Matches(text)
-           select new ReadmeSample(readme, text.AsSpan(0, block.Index).Count('\n') + 2, block.Groups[1].Value),
+           from sample in In(string.Join('/', ((string)project!).Split('\\')[..^1]) + "/README.md")
+           select sample,
+        // The front page's other samples are shortened ones of the packages.
+        In("README.md").Single(static sample => sample.Code.Contains("locks.AcquireAsync", StringComparison.Ordinal)),
     ];
 
     public static string Read(string path) => File.ReadAllText(Path.Combine(Repository.Root, path));
@@ -64,6 +64,12 @@ internal static partial class ReadmeSamples
         Assert.True(result.Success, string.Join('\n', result.Diagnostics.Where(static found => found.Severity == DiagnosticSeverity.Error)));
         var assembly = Assembly.Load(image.ToArray());
         return samples.Index().ToDictionary(static sample => sample.Item.Id, sample => assembly.GetType($"Sample{sample.Index}")!);
+    }
+
+    private static IEnumerable<ReadmeSample> In(string readme)
+    {
+        string text = Read(readme);
+        return Block().Matches(text).Select(block => new ReadmeSample(readme, text.AsSpan(0, block.Index).Count('\n') + 2, block.Groups[1].Value));
     }
 
     private static SyntaxTree Wrap(ReadmeSample sample, int number)

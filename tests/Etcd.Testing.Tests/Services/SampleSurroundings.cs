@@ -69,7 +69,7 @@ internal abstract partial class SampleSurroundings
 
     protected static Task CleanUpAsync(CancellationToken lost) => WorkAsync(lost);
 
-    protected static Task WriteReportAsync() => Task.CompletedTask;
+    protected static Task WriteReportAsync(CancellationToken lost = default) => WorkAsync(lost);
 
     private string WriteCertificate()
     {
