@@ -34,14 +34,14 @@ auth:
 # Each user gets the Secret NAME-user-USER, with a connection string. docs/reference/chart.md lists the fields.
 # Once this is set, even to {}, the members delete managed users that it does not list.
 # users:
-#   orders: {service: Orders, serviceAccount: orders, namespace: shop, locks: ["[service]/"], readWrite: [orders/]}
+#   orders: {service: Orders, serviceAccount: orders, namespace: shop, readWrite: [orders/]}
 #   report: {read: [orders/]}
 #   orders-team: {owns: [Orders], views: [Billing], password: false}
 #   platform: {editSettings: [config/common/], views: [Orders, Billing], password: false}
 
-# Writes the audit log to the members' standard output.
+# Writes the audit log to the members' standard output, unless extraArgs or extraEnv gives it another place.
 audit:
-  enabled: false
+  enabled: true
 
 # The web UI. It has no credentials of its own: people sign in with single sign-on, or with their etcd password.
 browser:
@@ -79,8 +79,9 @@ join:
 # A certificate must cover *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, for both server and client authentication.
 tls:
   client:
-    # Recommended: the members issue and renew their own certificates, from a CA that the chart generates.
-    auto: false
+    # Without a certificate of yours, the members issue and renew their own, from a CA that the chart generates.
+    # To serve only plaintext instead, including passwords and tokens:
+    # auto: false
     # To move a running cluster to TLS, go through these in turn (docs/kubernetes.md):
     #   preferred   members serve both protocols, and connection strings have http
     #   allowed     connection strings have https
@@ -128,8 +129,10 @@ autoCompaction:
   # A duration or a number of revisions. 0 keeps all history.
   retention: 1h
 
-# Continuous backup. Set either s3.url or existingClaim.
+# Continuous backup. Set one of s3.url, existingClaim and none.
 archive:
+  # Run without a backup.
+  none: false
   s3:
     # s3://bucket/prefix
     url: ""

@@ -6,7 +6,7 @@ compares the release with the running one.
 {{/* What the next upgrade must know, as JSON. A release that hands out nothing and serves one protocol may switch in one step. */}}
 {{- define "etcd.accessAnnotations" -}}
 {{- $annotations := dict }}
-{{- if or .Values.tls.client.auto .Values.users (include "etcd.listenUrls" . | contains ",") }}
+{{- if or (include "etcd.autoTls" .) .Values.users (include "etcd.listenUrls" . | contains ",") }}
 {{- $_ := set $annotations "etcd-dotnet/plaintext" (include "etcd.plaintext" .) }}
 {{- end }}
 {{- $passwords := list }}
@@ -30,14 +30,18 @@ compares the release with the running one.
 {{- $isRolledOut := and (eq (int $live.status.observedGeneration) (int $live.metadata.generation))
   (ge (min (int $live.status.updatedReplicas) (int $live.status.readyReplicas)) (int $live.spec.replicas)) }}
 {{- if and (or $noted (include "etcd.accessAnnotations" . | fromJson)) (gt (max (sub $to $from) (sub $from $to)) 1) }}
-Clients use {{ lt $from $to | ternary "plaintext" "TLS" }}. Change that step by step. The next step has TLS on, with tls.client.plaintext={{ lt $from $to | ternary 1 -1 | add $from | index $stages }}
+{{- $turnsOn := ternary "" "tls.client.auto=true," (or (ne $from 0) (not (include "etcd.autoTls" .))) }}
+Clients use {{ lt $from $to | ternary "plaintext" "TLS" }}. Change that step by step. For the next step, which has TLS on, add: --set {{ $turnsOn }}tls.client.plaintext={{ lt $from $to | ternary 1 -1 | add $from | index $stages }}
+{{- if and $turnsOn (not (hasKey .Values.tls.client "auto")) }}
+To keep serving only plaintext instead, add: --set tls.client.auto=false
+{{- end }}
 {{- else if and (eq (min $from $to) 1) (eq (max $from $to) 2) (not $isRolledOut) }}
 Some members may not serve both protocols yet. Wait until all are updated and ready.
 {{- end }}
 {{- $pod := toJson $live.spec.template }}
 {{- $hadUsers := dig "metadata" "annotations" "etcd-dotnet/has-users" "" $live }}
 {{- $keepsSecret := $pod | contains (include "etcd.tlsSecret" (list . "client") | printf `"secretName":%q`) }}
-{{- if and (or .Values.tls.client.auto (contains "/etc/etcd/issuing-ca" $pod) (and $hadUsers (not $keepsSecret))) (gt (min $from $to) 0) }}
+{{- if and (or (include "etcd.autoTls" .) (contains "/etc/etcd/issuing-ca" $pod) (and $hadUsers (not $keepsSecret))) (gt (min $from $to) 0) }}
 {{- $old := lookup "v1" "ConfigMap" .Release.Namespace (print (include "etcd.name" .) "-ca") | dig "data" "ca.crt" "" | include "etcd.certificates" | fromJsonArray }}
 {{- $new := include "etcd.caBundle" . | include "etcd.certificates" | fromJsonArray }}
 {{- if not (has (first $new) $old) }}
@@ -55,6 +59,7 @@ The services' tokens have the audience {{ . }}. Keep it in auth.kubernetes.audie
 {{- end }}
 {{- end }}
 {{- include "etcd.userLockouts" (list . $live $isRolledOut) }}
+{{- include "etcd.lostLocks" (list . $live) }}
 {{- end }}
 
 {{/* (list ROOT VARIABLES): the values of a container's passwords and issuers by name, as JSON. */}}
@@ -100,6 +105,55 @@ The password of users.{{ $name }} would end before all members accept its tokens
 users.{{ $name }} would lose {{ splitList `"` . | first }}. Keep its namespace and serviceAccount.
 {{- end }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* (list ROOT LIVE): a service that may use all locks loses those of other names only if the values say so. */}}
+{{- define "etcd.lostLocks" -}}
+{{- $granted := list }}
+{{- range (first (last .).spec.template.spec.containers).env }}
+{{- if eq .name "ETCD_MANAGED_USERS" }}{{ $granted = .value | default "" | splitList "," }}{{ end }}
+{{- end }}
+{{- $users := include "etcd.users" (first .) | fromJson }}
+{{- range $name, $user := $users }}
+{{- $kept := include "etcd.grants" (list $name $users) | splitList "," }}
+{{- $losesLocks := false }}
+{{- range include "etcd.lockKeys" (list "" "") | fromJsonArray }}
+{{- $grant := print $name ":readwrite:" . }}
+{{- if and (has $grant $granted) (not (has $grant $kept)) }}{{ $losesLocks = true }}{{ end }}
+{{- end }}
+{{- if and $losesLocks $user.service (not (hasKey $user "locks")) }}
+users.{{ $name }} would lose the locks, elections, schedules and partitions whose names do not begin with {{ $user.service }}/.
+  To keep them, add: --set-json 'users.{{ $name }}.locks=[""]'
+  If it uses none, add: --set-json 'users.{{ $name }}.locks=["[service]/"]'
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* Without the cluster, those checks cannot run. A line for each default that might then cut off a running installation's clients. */}}
+{{- define "etcd.uncheckedDefaults" -}}
+{{- if not (include "etcd.seesCluster" .) }}
+{{- if and (include "etcd.generatedCas" . | fromJsonArray) (not (hasKey .Values.tls.client "auto")) }}
+For TLS, set tls.client.existingCaSecret and caBundle, and tls.client.plaintext=preferred if clients use plaintext. To serve only plaintext, set tls.client.auto=false.
+{{- end }}
+{{- range $name, $user := include "etcd.users" . | fromJson }}
+{{- if and $user.service (not (hasKey $user "locks")) }}
+Set users.{{ $name }}.locks to ["[service]/"] for the locks whose names begin with {{ $user.service }}/, or to [""] to keep all locks.
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+For the StatefulSet's metadata. A rendering with a generated root password or join secret is good only for an installation, and the uid keeps
+it from being anything else (see etcd.copyOfGenerated). The API server quotes the uid in its refusal. Any other rendering may be an upgrade.
+*/}}
+{{- define "etcd.requireCheckedDefaults" -}}
+{{- with include "etcd.uncheckedDefaults" . }}
+{{- $message := print "The chart cannot see the cluster, so it cannot tell whether its defaults would lock clients out." . }}
+{{- if pick (include "etcd.generated" $ | fromJson) (include "etcd.rootSecret" $) (include "etcd.joinSecret" $) -}}
+uid: {{ replace "\n" " " $message | quote }}
+{{- else }}{{ fail $message }}{{ end }}
 {{- end }}
 {{- end }}
 

@@ -74,7 +74,7 @@ securityContext:
   secret: {secretName: {{ quote . }}}
 {{- end }}
 {{- /* Only etcdctl reads this. An upgrade may delete it while pods of the previous release must still be able to restart. */}}
-{{- if (get (first .).Values.tls (last .)).auto -}}
+{{- if and (eq (last .) "client") (include "etcd.autoTls" (first .)) -}}
 - name: {{ last . }}-tls
   configMap: {name: {{ include "etcd.name" (first .) }}-ca, optional: true}
 {{- end }}

@@ -46,6 +46,14 @@
 {{- end }}
 {{- end }}
 
+{{/* The names in extraEnv, and those of the variables that match the flags in extraArgs, as JSON. */}}
+{{- define "etcd.extraVariables" -}}
+{{- $names := list }}
+{{- range .Values.extraEnv }}{{ $names = append $names (toString .name) }}{{ end }}
+{{- range .Values.extraArgs }}{{ $names = append $names (splitList "=" . | first | trimAll "-" | replace "-" "_" | upper | print "ETCD_") }}{{ end }}
+{{- toJson $names }}
+{{- end }}
+
 {{/* Variables, so that extraEnv can override them. */}}
 {{- define "etcd.fairShares" -}}
 {{- $limits := list }}
@@ -73,11 +81,13 @@
 {{/* As JSON. Variables reach one member at a time, so a mistake stops the rollout. A mounted file would change on all members at once. */}}
 {{- define "etcd.accessVariables" -}}
 {{- $variables := dict }}
-{{- if .Values.tls.client.auto }}
+{{- if include "etcd.autoTls" . }}
 {{- $variables = dict "ETCD_ISSUING_CA_FILE" "/etc/etcd/issuing-ca/tls.crt" "ETCD_ISSUING_CA_KEY_FILE" "/etc/etcd/issuing-ca/tls.key"
   "ETCD_ISSUED_CERT_HOSTS" (include "etcd.serviceHosts" .) }}
 {{- end }}
-{{- if .Values.audit.enabled }}{{ $_ := set $variables "ETCD_AUDIT_LOG" "stdout" }}{{ end }}
+{{- if and .Values.audit.enabled (not (include "etcd.extraVariables" . | fromJsonArray | has "ETCD_AUDIT_LOG")) }}
+{{- $_ := set $variables "ETCD_AUDIT_LOG" "stdout" }}
+{{- end }}
 {{- if and .Values.auth.enabled (kindIs "map" .Values.users) }}
 {{- $grants := "" }}
 {{- $tokenUsers := list }}
@@ -99,7 +109,7 @@
 
 {{/* The volumes that those variables name, by their folder in /etc/etcd. No start waits for what only an issuer needs. */}}
 {{- define "etcd.accessVolumes" -}}
-{{- if .Values.tls.client.auto }}
+{{- if include "etcd.autoTls" . }}
 issuing-ca:
   secret: {secretName: {{ include "etcd.issuingCaSecret" . | quote }}}
 {{- end }}

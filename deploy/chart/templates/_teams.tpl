@@ -7,7 +7,9 @@
 {{- $all := list }}
 {{- range $found | default (list dict) }}
 {{- $root := .settingsPrefix | default "config/" | trimSuffix "/" }}
-{{- $all = append $all (dict "root" $root "environments" (.environments | default list) "locks" (dig "locks" (list "[service]/") .)) }}
+{{- $locks := list }}
+{{- range dig "locks" (list "") . }}{{ $locks = append $locks (. | default "[service]/") }}{{ end }}
+{{- $all = append $all (dict "root" $root "environments" (.environments | default list) "locks" $locks) }}
 {{- end }}
 {{- toJson $all }}
 {{- end }}

@@ -1,8 +1,13 @@
 {{/* TLS on the client port. */}}
 
+{{/* Not empty if the members issue their own certificates. They do if the values give them none, and do not ask for plaintext. */}}
+{{- define "etcd.autoTls" -}}
+{{ if dig "auto" (include "etcd.tlsSecret" (list . "client") | empty) .Values.tls.client }}true{{ end }}
+{{- end }}
+
 {{/* The stage of the move to TLS: the value tls.client.plaintext, or "only" without a certificate. */}}
 {{- define "etcd.plaintext" -}}
-{{ if or .Values.tls.client.auto (include "etcd.tlsSecret" (list . "client")) }}{{ .Values.tls.client.plaintext }}{{ else }}only{{ end }}
+{{ if or (include "etcd.autoTls" .) (include "etcd.tlsSecret" (list . "client")) }}{{ .Values.tls.client.plaintext }}{{ else }}only{{ end }}
 {{- end }}
 
 {{/* (list ROOT USE): the client URL of the pod named POD, for its "own" etcdctl, for "clients", or as "advertised". They change in this order. */}}
@@ -26,7 +31,7 @@
 {{/* The names of the generated CAs' Secrets, as JSON. */}}
 {{- define "etcd.generatedCas" -}}
 {{- $names := list }}
-{{- if and .Values.tls.client.auto (not .Values.tls.client.existingCaSecret) }}
+{{- if and (include "etcd.autoTls" .) (not .Values.tls.client.existingCaSecret) }}
 {{- range .Values.tls.client.caVersions }}{{ $names = append $names (printf "%s-ca-%d" (include "etcd.name" $) (int .)) }}{{ end }}
 {{- end }}
 {{- toJson $names }}
@@ -54,7 +59,7 @@
 {{- range include "etcd.certificates" (print $pem ($tls.caBundle | default "")) | fromJsonArray | uniq }}
 {{- print . "\n" }}
 {{- else }}
-{{- if or $tls.auto $supplied }}{{ fail "the chart cannot read the CA that clients must trust: put its certificate in tls.client.caBundle" }}{{ end }}
+{{- if or (include "etcd.autoTls" .) $supplied }}{{ fail "the chart cannot read the CA that clients must trust: put its certificate in tls.client.caBundle" }}{{ end }}
 {{- end }}
 {{- end }}
 

@@ -54,7 +54,7 @@
 {{- $read = append $read "services/" }}
 {{- $write = concat $write (list (print "config-status/" $service "/") (print "services/" (first $) "/")) }}
 {{- end }}
-{{- range dig "locks" (empty $user.service | ternary list (list "")) $user }}
+{{- range dig "locks" (empty $user.service | ternary list (list "[service]/")) $user }}
 {{- $write = concat $write (include "etcd.lockKeys" (list ($user.service | default "") .) | fromJsonArray) }}
 {{- end }}
 {{- range $user.editSettings }}

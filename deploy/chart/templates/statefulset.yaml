@@ -5,6 +5,7 @@ kind: StatefulSet
 metadata:
   name: {{ include "etcd.name" . }}
   {{- include "etcd.metadata" . | nindent 2 }}
+  {{- with include "etcd.requireCheckedDefaults" . }}{{ nindent 2 . }}{{ end }}
   annotations:
     etcd-dotnet/pod-checksum: {{ include "etcd.podChecksum" . | quote }}
     {{- with include "etcd.accessAnnotations" . | fromJson }}{{ toYaml . | nindent 4 }}{{ end }}

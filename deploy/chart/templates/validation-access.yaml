@@ -1,5 +1,6 @@
 {{- /* Rules for TLS, users, issuers and the browser. A new cluster's members start together, so what the server would refuse is refused here. */}}
 {{- $tls := .Values.tls.client }}
+{{- $auto := include "etcd.autoTls" . }}
 {{- $browser := .Values.browser }}
 {{- $oidc := $browser.oidc }}
 {{- $plaintext := $tls.plaintext }}
@@ -8,8 +9,8 @@
 {{- $audiences := list }}
 {{- range $issuers }}{{ $audiences = append $audiences (include "etcd.text" .audience) }}{{ end }}
 {{- range $message, $isBroken := dict
-  "tls.client takes either auto, existingSecret or issuerRef" (and $tls.auto (include "etcd.tlsSecret" (list . "client")))
-  "tls.client.existingCaSecret or caVersions needs auto" (and (or $tls.existingCaSecret $hasVersions) (not $tls.auto))
+  "tls.client takes either auto, existingSecret or issuerRef" (and $auto (include "etcd.tlsSecret" (list . "client")))
+  "tls.client.existingCaSecret or caVersions needs auto" (and (or $tls.existingCaSecret $hasVersions) (not $auto))
   "tls.client takes either existingCaSecret or caVersions" (and $tls.existingCaSecret $hasVersions)
   "tls.client.plaintext or caBundle needs auto, existingSecret or issuerRef" (and (or $tls.caBundle (ne $plaintext "refused")) (eq (include "etcd.plaintext" .) "only"))
   "tls.client.caBundle takes only whole PEM certificates" (and $tls.caBundle (not (regexMatch "^(\\s*-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----)+\\s*$" $tls.caBundle)))
@@ -83,12 +84,9 @@
 {{- /* Linux starts no program with a variable of 128 KiB. */}}
 {{- if gt (len $value) 130000 }}{{ fail (printf "%s would exceed 130,000 bytes: declare fewer users, prefixes or rules" $name) }}{{ end }}
 {{- end }}
-{{- $taken := concat (keys $variables) (empty $tls.auto | ternary list (list "ETCD_CERT_FILE" "ETCD_KEY_FILE" "ETCD_AUTO_TLS" "ETCD_ISSUING_CA")) }}
-{{- $extra := list }}
-{{- range .Values.extraEnv }}{{ $extra = append $extra (toString .name) }}{{ end }}
-{{- range .Values.extraArgs }}{{ $extra = append $extra (splitList "=" . | first | trimPrefix "-" | replace "-" "_" | upper | print "ETCD") }}{{ end }}
-{{- range $extra }}
+{{- $taken := concat (keys $variables) (empty $auto | ternary list (list "ETCD_CERT_FILE" "ETCD_KEY_FILE" "ETCD_AUTO_TLS" "ETCD_ISSUING_CA")) }}
+{{- range include "etcd.extraVariables" . | fromJsonArray }}
 {{- if or (has . $taken) (and $variables.ETCD_MANAGED_USERS (hasPrefix "ETCD_MANAGED_" .)) }}
-{{- fail (printf "%s in extraEnv, or its flag in extraArgs, conflicts with tls.client.auto, users, auth.issuers or audit: remove either (for users, see docs/kubernetes.md first)" .) }}
+{{- fail (printf "%s in extraEnv, or its flag in extraArgs, conflicts with the chart's TLS, users or auth.issuers: remove it, or set tls.client.auto=false, or remove that value (for users, see docs/kubernetes.md first)" .) }}
 {{- end }}
 {{- end }}

@@ -15,7 +15,7 @@
 {{- if and .Values.tls.client.clientCertAuth (not (include "etcd.tlsSecret" (list . "client"))) }}
 {{- fail "tls.client.clientCertAuth needs existingSecret or issuerRef" }}
 {{- end }}
-{{- if and .Values.tls.client.extraDnsNames (not (or .Values.tls.client.issuerRef .Values.tls.client.auto)) }}
+{{- if and .Values.tls.client.extraDnsNames (not (or .Values.tls.client.issuerRef (include "etcd.autoTls" .))) }}
 {{- fail "tls.client.extraDnsNames needs auto or issuerRef" }}
 {{- end }}
 {{- if and .Values.join.existingSecret (include "etcd.tlsSecret" (list . "peer")) }}
@@ -33,10 +33,19 @@
 {{- end }}
 {{- end }}
 {{- with .Values.archive }}
+{{- if kindIs "bool" .autoRestore }}
+{{- fail "archive.autoRestore no longer exists. Delete it from your values. In place of --reuse-values, which keeps the previous chart's defaults, pass: --reset-then-reuse-values --set archive.autoRestore=null" }}
+{{- end }}
 {{- if and .s3.url .existingClaim }}
 {{- fail "archive takes either s3.url or existingClaim" }}
 {{- end }}
 {{- if and (or .s3.endpoint .s3.region .s3.existingSecret) (not .s3.url) }}
 {{- fail "archive.s3 needs a url" }}
+{{- end }}
+{{- $hasArchive := or .s3.url .existingClaim (include "etcd.extraVariables" $ | fromJsonArray | has "ETCD_ARCHIVE") }}
+{{- if and $hasArchive .none }}
+{{- fail "archive.none contradicts the archive that the values name. To use that, add: --set archive.none=false" }}
+{{- else if not (or $hasArchive .none) }}
+{{- fail "The cluster needs a continuous backup: set archive.s3.url or archive.existingClaim. To run without one, add: --set archive.none=true" }}
 {{- end }}
 {{- end }}
