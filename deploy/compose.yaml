@@ -1,5 +1,5 @@
-# Three members with authentication. Set ETCD_ROOT_PASSWORD and ETCD_JOIN_SECRET in a .env file beside this one (docs/deploy.md).
-# With the two lines of "etcdctl make-ca" in it, they require TLS. ETCD_KEEP_SCHEME=http keeps serving plaintext clients too.
+# Three members with TLS, authentication, an audit log and a continuous backup. They need a .env file beside this one (docs/deploy.md).
+# With ETCD_KEEP_SCHEME=http in it, they serve plaintext clients too.
 name: etcd
 
 x-environment: &environment
@@ -7,8 +7,14 @@ x-environment: &environment
   ETCD_INITIAL_CLUSTER: etcd-0=https://etcd-0:2380,etcd-1=https://etcd-1:2380,etcd-2=https://etcd-2:2380
   ETCD_INITIAL_ROOT_PASSWORD: ${ETCD_ROOT_PASSWORD:?set it in .env}
   ETCD_JOIN_SECRET: ${ETCD_JOIN_SECRET:?set it in .env, to at least 16 random characters}
+  ETCD_ISSUING_CA: >-
+    ${ETCD_ISSUING_CA:?TLS needs a CA. Append the output of 'docker run --rm ${ETCD_IMAGE:-etcd-dotnet:0.4.0} etcdctl make-ca' to .env.
+    If the cluster already has clients, also add ETCD_KEEP_SCHEME=http, or they are cut off. Then update one member at a time, as with
+    'docker compose up --wait etcd-0'. Once the clients use https and the CA, remove ETCD_KEEP_SCHEME and update each member again}
+  ETCD_ARCHIVE: ${ETCD_ARCHIVE_VOLUME:+/var/etcd/archive}
+  ETCD_AUDIT_LOG: ${ETCD_AUDIT_LOG-stdout}
   ETCD_DATA_DIR: /var/lib/etcd/data
-  ETCD_LISTEN_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://0.0.0.0:2379${ETCD_KEEP_SCHEME:+${ETCD_ISSUING_CA:+,https://0.0.0.0:2379}}
+  ETCD_LISTEN_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-https}://0.0.0.0:2379${ETCD_KEEP_SCHEME:+,https://0.0.0.0:2379}
   ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
   ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:2381
   ETCD_AUTO_COMPACTION_RETENTION: 1h
@@ -17,14 +23,15 @@ x-environment: &environment
   ETCD_QUOTA_AUTO_DISARM: "true"
   ETCD_USER_LIMITS: ${ETCD_USER_LIMITS:-}
   # Variables without a value come from .env, if it has them.
-  ETCD_ISSUING_CA:
   ETCD_ISSUED_CERT_HOSTS:
   ETCD_AUTH_ISSUERS:
-  ETCD_AUDIT_LOG:
   # For "docker compose exec etcd-0 etcdctl".
   ETCDCTL_CACERT_DATA:
   ETCDCTL_USER: root
   ETCDCTL_PASSWORD: ${ETCD_ROOT_PASSWORD}
+
+# Without an archive, this is an empty anonymous volume.
+x-archive: &archive ${ETCD_ARCHIVE_VOLUME:+etcd-archive:}/var/etcd
 
 # No depends_on between members: a new cluster waits for all of them.
 x-member: &member
@@ -47,30 +54,30 @@ services:
     environment:
       <<: *environment
       ETCD_NAME: etcd-0
-      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://etcd-0:2379
+      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-https}://etcd-0:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-0:2380
     ports: ["127.0.0.1:2379:2379"]
-    volumes: ["data-0:/var/lib/etcd"]
+    volumes: ["data-0:/var/lib/etcd", *archive]
 
   etcd-1:
     <<: *member
     environment:
       <<: *environment
       ETCD_NAME: etcd-1
-      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://etcd-1:2379
+      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-https}://etcd-1:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-1:2380
     ports: ["127.0.0.1:22379:2379"]
-    volumes: ["data-1:/var/lib/etcd"]
+    volumes: ["data-1:/var/lib/etcd", *archive]
 
   etcd-2:
     <<: *member
     environment:
       <<: *environment
       ETCD_NAME: etcd-2
-      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-http${ETCD_ISSUING_CA:+s}}://etcd-2:2379
+      ETCD_ADVERTISE_CLIENT_URLS: ${ETCD_KEEP_SCHEME:-https}://etcd-2:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: https://etcd-2:2380
     ports: ["127.0.0.1:32379:2379"]
-    volumes: ["data-2:/var/lib/etcd"]
+    volumes: ["data-2:/var/lib/etcd", *archive]
 
   # It has no credentials of its own: people sign in.
   browser:
@@ -82,7 +89,7 @@ services:
     security_opt: [no-new-privileges]
     environment:
       ConnectionStrings__etcd: >-
-        Endpoints=http${ETCD_ISSUING_CA:+s}://etcd-0:2379,http${ETCD_ISSUING_CA:+s}://etcd-1:2379,http${ETCD_ISSUING_CA:+s}://etcd-2:2379;
+        Endpoints=https://etcd-0:2379,https://etcd-1:2379,https://etcd-2:2379;
         ${ETCDCTL_CACERT_DATA:+CaData=${ETCDCTL_CACERT_DATA}}
       ETCD_BROWSER_PUBLIC_URL:
       ETCD_BROWSER_OIDC_ISSUER:
@@ -98,3 +105,9 @@ volumes:
   data-0:
   data-1:
   data-2:
+  # External, so that "down --volumes" keeps it.
+  etcd-archive:
+    external: true
+    name: >-
+      ${ETCD_ARCHIVE_VOLUME?the cluster needs a continuous backup. Run 'docker volume create etcd-archive', and add
+      ETCD_ARCHIVE_VOLUME=etcd-archive to .env. For no backup, or to keep that of your compose.override.yaml, add ETCD_ARCHIVE_VOLUME= instead}

@@ -102,7 +102,16 @@ start_kubernetes() {
 
 quietly() { kubectl "$@" >/dev/null; }
 
-deploy() { helm upgrade --install etcd deploy/chart --reuse-values "$@" >"$work/notes"; }
+# Options that a script gives every "deploy", before the call's own.
+base_values=()
+
+deploy() { helm upgrade --install etcd deploy/chart --reuse-values "${base_values[@]}" "$@" >"$work/notes"; }
+
+# The protocols that the members serve, and what their users may do.
+access() {
+  kubectl get statefulset etcd -o json | jq -c '.spec.template.spec.containers[0]
+    | [(.args[] | select(contains("-client-urls="))), (.env[] | select(.name | startswith("ETCD_MANAGED_")))]'
+}
 
 uids() { kubectl get pods "$@" -o 'jsonpath={.items[*].metadata.uid}'; }
 
@@ -121,12 +130,28 @@ follow() {
   bash -c "$command" >/dev/null
 }
 
+# upgrade_as_advised PATTERN OPTION...: after each refusal, adds the options that it prints on the lines that match. Counts $refusals.
+upgrade_as_advised() {
+  local options=("${@:2}") advised
+  for ((refusals = 0; refusals < 5; refusals++)); do
+    ! helm upgrade etcd deploy/chart "${options[@]}" >"$work/notes" 2>"$work/refusal" || return 0
+    advised=$(grep -E -- "$1" "$work/refusal" | grep -oP '(add|pass): \K--.*') || fail "no advice matches $1: $(<"$work/refusal")"
+    ! grep -q 'In place of --reuse-values' "$work/refusal" || options=("${options[@]/#--reuse-values/--reuse-values=false}")
+    mapfile -t -O "${#options[@]}" options < <(xargs -n 1 printf '%s\n' <<<"$advised")
+  done
+  fail "the advice does not work: ${options[*]}: $(<"$work/refusal")"
+}
+
 # The API server loads a policy shortly after its creation.
 is_enforced() { [[ $(kubectl scale statefulset etcd --replicas 1 --dry-run=server 2>&1) == *'would remain voters'* ]]; }
 
 is_rolled_out() {
   kubectl get statefulset etcd -o json | jq -e --argjson n "$1" '
     .metadata.generation == .status.observedGeneration and all(.status | .replicas, .readyReplicas, .updatedReplicas; . == $n)'
+}
+
+has_updated() {
+  kubectl get statefulset etcd -o json | jq -e --argjson n "$1" '.metadata.generation == .status.observedGeneration and .status.updatedReplicas >= $n'
 }
 
 has_exited() { [[ $(podman inspect -f '{{.State.Status}} {{.State.ExitCode}}' "$1") == "exited "[12] ]]; }
@@ -144,6 +169,16 @@ use_namespace() {
   kubectl label namespace "$1" pod-security.kubernetes.io/{enforce,warn}=restricted
   kubectl config set-context --current --namespace "$1"
 } >/dev/null
+
+# create_claim NAME: a volume that all members can mount.
+create_claim() {
+  quietly create -f - <<END
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: $1}
+spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
+END
+}
 
 # define_kind GROUP KIND: defines a custom resource without a schema, unless its real definition is installed.
 define_kind() {

@@ -1,7 +1,7 @@
 # Like all-values.yaml, for the options that exclude those.
 tls:
   client: {auto: true, plaintext: allowed, caVersions: [2, 1], extraDnsNames: [etcd.example.test]}
-audit: {enabled: true}
+archive: {existingClaim: archive}
 networkPolicy: {enabled: true, browser: [{podSelector: {matchLabels: {app: proxy}}}]}
 podAnnotations: {role: archive-role}
 users:
