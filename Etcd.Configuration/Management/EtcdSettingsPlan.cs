@@ -101,7 +101,14 @@ public sealed class EtcdSettingsPlan
     /// <summary>Returns the same changes as a plan that from now on conflicts only with changes to the same settings.</summary>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal EtcdSettingsPlan Narrow(FolderSnapshot now) =>
-        new(now, ChangesFor(now), Changes.Select(change => now.NameOf(change.Key))) { Replaced = Replaced, Imported = Imported, Prunes = Prunes, Waivers = Waivers };
+        new(now, ChangesFor(now), Changes.Select(change => now.NameOf(change.Key)))
+        {
+            Replaced = Replaced,
+            Imported = Imported,
+            Prunes = Prunes,
+            Seed = Seed,
+            Waivers = Waivers,
+        };
 
     private bool IsGuarded(string name) => _guarded is null || _guarded.Contains(name) || Replaced.Contains(name);
 }

@@ -168,7 +168,9 @@ public sealed partial class EtcdSettingsStore
         }
     }
 
-    private async Task<EtcdSettingsPlan> PlanSeedAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken)
+    /// <summary>Plans what <see cref="SeedAsync"/> would store, so that it can be reviewed, checked or rolled out.</summary>
+    /// <exception cref="EtcdConfigurationException">A name is invalid, or a permission is missing.</exception>
+    public async Task<EtcdSettingsPlan> PlanSeedAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken = default)
     {
         var seed = FileSettings.Copy(settings);
         (FolderSnapshot now, HistorySnapshot history) = await HistorySnapshot.ReadAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false);

@@ -1,29 +1,17 @@
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
-using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Config;
 
 /// <summary><c>config seed PREFIX FILE</c>.</summary>
-internal sealed class ConfigSeedCommand : ConfigCommand
+internal sealed class ConfigSeedCommand : ConfigWriteCommand
 {
     private readonly Flag<string> _format = SettingsFiles.NewFormatFlag();
-    private readonly Flag<string> _author = NewAuthorFlag();
-    private readonly Flag<string> _comment = Flag.Text("comment", "comment for the history", letter: 'm');
-    private readonly Flag<bool> _showSecrets = ChangeOutput.NewShowSecretsFlag();
-    private readonly WaiverFlags _waivers = new();
+    private IReadOnlyDictionary<string, string?>? _settings;
 
     public ConfigSeedCommand()
-        : base("seed [options] <prefix> <file>", "Makes the settings follow a file, but keeps manual edits", arguments: 2)
-    {
-        Add(_format);
-        Add(_author);
-        Add(_comment);
-        Add(_showSecrets);
-        Add(_waivers.SkipCheck);
-        Add(_waivers.AllowPlaintext);
-    }
+        : base("seed [options] <prefix> <file>", "Makes the settings follow a file, but keeps manual edits") => Add(_format);
 
     public override string Details => """
         Makes the settings follow a JSON, YAML or .env file, in one transaction. The file "-" is standard input.
@@ -33,18 +21,20 @@ internal sealed class ConfigSeedCommand : ConfigCommand
         from the file. Such a setting follows the file again once both have the same value.
 
         A prefix has one seed, so always pass the whole file. Seeding the same file again writes nothing.
-        Nothing is stored if a running instance rejects the change.
+        Nothing is stored if a running instance rejects the change. The flags for checks and rollouts are those of "config import".
 
           etcdctl config seed config/Orders/ orders.yaml
+          etcdctl config seed config/Orders/ orders.yaml --stages 1,25%,100%
         """;
 
-    protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
-    {
-        IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
-        string comment = call.Has(_comment) ? call.Get(_comment)
-            : $"Seed from {(call.Arguments[1] == "-" ? "standard input" : Path.GetFileName(call.Arguments[1]))}";
-        EtcdSettingsResult result = await store.SeedWithAsync(settings, _waivers.Read(call), AuthorOf(call.Get(_author), server), comment, cancellation);
-        ChangeOutput.Warn(call, result.Warnings);
-        server.Print(new ChangeOutput(call.Get(_showSecrets)).Of(result));
-    }
+    protected override Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation) =>
+        store.PlanSeedAsync(_settings = SettingsFiles.Read(call, _format), cancellation);
+
+    // This plans again after a conflict, because the replicas of a deployment may all seed at once.
+    protected override Task<EtcdSettingsResult> ApplyAsync(
+        EtcdSettingsStore store, EtcdSettingsPlan plan, EtcdSettingsWaivers waivers, string author, string comment, CancellationToken cancellation) =>
+        store.SeedWithAsync(_settings!, waivers, author, comment, cancellation);
+
+    protected override string DefaultComment(Invocation call) =>
+        $"Seed from {(call.Arguments[1] == "-" ? "standard input" : Path.GetFileName(call.Arguments[1]))}";
 }

@@ -50,6 +50,11 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     /// <summary>Whether a manual edit that the change would overwrite fails the command.</summary>
     protected virtual bool KeepsManualEdits(Invocation call, bool writes) => false;
 
+    /// <summary>Stores a change that is not rolled out.</summary>
+    protected virtual Task<EtcdSettingsResult> ApplyAsync(
+        EtcdSettingsStore store, EtcdSettingsPlan plan, EtcdSettingsWaivers waivers, string author, string comment, CancellationToken cancellation) =>
+        store.ApplyAsync(plan, author, comment, cancellation);
+
     protected sealed override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         if (call.Has(_waitTimeout) && !call.Get(_wait))
@@ -95,7 +100,7 @@ internal abstract class ConfigWriteCommand : ConfigCommand
         EtcdSettingsResult result;
         if (gradual is null)
         {
-            result = await store.ApplyAsync(plan, author, comment, cancellation);
+            result = await ApplyAsync(store, plan, _waivers.Read(call), author, comment, cancellation);
             ChangeOutput.Warn(call, result.Warnings.Except(plan.Warnings).Except(sealing));
             server.Print(output.Of(review, result));
             // Only for people: some pipelines fail on any output to stderr.

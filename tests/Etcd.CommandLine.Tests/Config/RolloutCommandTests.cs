@@ -100,6 +100,26 @@ public sealed class RolloutCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Category", "CI")]
+    public async Task A_seed_that_was_rolled_out_is_no_manual_edit_for_the_next_one()
+    {
+        const string Seed = "config seed app - --format env --author ann";
+        await RunAsync(0, Seed, "Limit=1\nColor=red");
+        await RunAsync(0, "put app/Color blue");
+        await using var host = new RegisteredSource(source =>
+            (source.AddPrefix("app/").ConnectionString, source.ReloadOnChange, source.ReportAs) = (_member.Endpoint, true, "Shop"));
+        await UntilAsync(async () => (await RunAsync(0, "config status app")).Contains("Shop", StringComparison.Ordinal));
+
+        await RunAsync(0, $"{Seed} --dry-run", "Limit=2\nColor=green");
+        await RunAsync(1, $"{Seed} --stages 1 --bake 0s", "Limit=2\nColor=green");
+        Assert.Equal("Color=blue\nLimit=1\n", await RunAsync(0, "config export app --format env"));
+
+        Assert.Matches("(?s)Stage 1 of 1.*Committed", await RunAsync(0, $"{Seed} --stages 1 --bake 0s --allow-untried", "Limit=2\nColor=green"));
+        Assert.Contains("app/Limit: \"2\" -> \"3\"", await RunAsync(0, Seed, "Limit=3\nColor=green"));
+        Assert.Equal("Color=blue\nLimit=3\n", await RunAsync(0, "config export app --format env"));
+    }
+
+    [Fact]
     public async Task An_import_that_an_instance_rejects_is_stored_only_on_request()
     {
         await using var host = new RegisteredSource(source =>
