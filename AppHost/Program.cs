@@ -27,15 +27,19 @@ if (builder.Configuration["Etcd:Executable"] is { Length: > 0 } executable)
     etcd.WithExecutable(executable);
 
 if (builder.Configuration["Etcd:Archive"] is { Length: > 0 } archive)
-    etcd.WithArchive(archive);
+    _ = archive == "none" ? etcd.PublishWithoutArchive() : etcd.WithArchive(archive);
 
 if (builder.Configuration.GetValue<bool>("Etcd:Tls"))
     etcd.WithTls();
 
-if (builder.Configuration["Etcd:Plaintext"] is { Length: > 0 } stage)
+if ("only".Equals(builder.Configuration["Etcd:Plaintext"], StringComparison.OrdinalIgnoreCase))
+{
+    etcd.PublishWithoutTls();
+}
+else if (builder.Configuration["Etcd:Plaintext"] is { Length: > 0 } stage)
 {
     if (!Enum.TryParse(stage, ignoreCase: true, out EtcdPlaintext plaintext))
-        return ExitMessage.Failure("Etcd:Plaintext must be refused, allowed or preferred.").Print();
+        return ExitMessage.Failure("Etcd:Plaintext must be refused, allowed, preferred or only.").Print();
 
     etcd.PublishWithTls(plaintext);
 }
@@ -60,5 +64,7 @@ try
 }
 catch (DistributedApplicationException e)
 {
-    return ExitMessage.Failure(e.Message).Print();
+    // A refusal to publish names the package's methods.
+    const string Settings = "\nIn this AppHost, pass Etcd:Archive=LOCATION or none, and Etcd:Plaintext=refused, allowed, preferred or only.";
+    return ExitMessage.Failure(e.Message + (e.Message.Contains("PublishWithout", StringComparison.Ordinal) ? Settings : "")).Print();
 }

@@ -15,4 +15,14 @@ internal static class DeclaredVariables
 
         return context.EnvironmentVariables;
     }
+
+    /// <summary>Also those of other callbacks. Call it only while publishing, when they wait for nothing.</summary>
+    public static async Task<Dictionary<string, object>> AllOfAsync(IResource resource, DistributedApplicationExecutionContext execution)
+    {
+        var context = new EnvironmentCallbackContext(execution, resource);
+        foreach (EnvironmentCallbackAnnotation variable in resource.Annotations.OfType<EnvironmentCallbackAnnotation>().ToArray())
+            await variable.Callback(context);
+
+        return context.EnvironmentVariables;
+    }
 }

@@ -17,7 +17,7 @@ public static class EtcdBrowserBuilderExtensions
     /// <returns>The cluster, for chaining.</returns>
     /// <example>
     /// <code>
-    /// builder.AddEtcd("etcd").WithBrowser(browser => browser.WithHostPort(8379)).PublishAsEtcdServer();
+    /// builder.AddEtcd("etcd").WithBrowser(browser => browser.WithHostPort(8379));
     /// </code>
     /// </example>
     public static IResourceBuilder<EtcdClusterResource> WithBrowser(
@@ -25,7 +25,6 @@ public static class EtcdBrowserBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(cluster);
 
-        cluster.Resource.HasBrowser = true;
         IDistributedApplicationBuilder builder = cluster.ApplicationBuilder;
         if (builder.ExecutionContext.IsPublishMode)
             return cluster;

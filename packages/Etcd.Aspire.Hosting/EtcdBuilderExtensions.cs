@@ -2,7 +2,6 @@ using Aspire.Hosting.Connections;
 using Aspire.Hosting.Dashboard;
 using Aspire.Hosting.Membership;
 using Aspire.Hosting.Publish;
-using Aspire.Hosting.Publish.Chart;
 using Aspire.Hosting.Run;
 using Aspire.Hosting.Start;
 using Aspire.Hosting.Users;
@@ -31,7 +30,7 @@ public static class EtcdBuilderExtensions
     /// <returns>The cluster, for chaining.</returns>
     /// <example>
     /// <code>
-    /// var etcd = builder.AddEtcd("etcd").WithMembers(3).WithDataDirectory("data/etcd").PublishAsEtcdServer();
+    /// var etcd = builder.AddEtcd("etcd").WithMembers(3).WithDataDirectory("data/etcd");
     /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithReference(etcd).WaitFor(etcd);
     /// </code>
     /// </example>
@@ -72,7 +71,7 @@ public static class EtcdBuilderExtensions
             .WithClusterCommands()
             .WithMembers(1);
         if (cluster.IsPublished)
-            PublishWarnings.AddStep(added);
+            PublishStep.Add(added);
 
         if (port is { } first)
             added.WithClientPort(first);
@@ -156,7 +155,7 @@ public static class EtcdBuilderExtensions
     /// </summary>
     /// <remarks>
     /// On Windows and macOS, .NET programs that do not use the Etcd.Client package must be given the CA file, which is in the connection
-    /// property "CaFile". A published cluster expects its certificates in a volume, unless it has <c>PublishWithTls</c>.
+    /// property "CaFile". Published containers then expect their certificates in a volume, unless they have <c>PublishWithTls</c>.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <returns>The cluster, for chaining.</returns>
@@ -206,10 +205,7 @@ public static class EtcdBuilderExtensions
         if (builder.ExecutionContext.IsPublishMode)
         {
             foreach (EtcdClusterResource cluster in clusters)
-                cluster.ChartOutput = cluster.Chart is { } release ? await ChartOutput.PrepareAsync(builder, cluster, release) : null;
-
-            foreach (EtcdMemberResource member in clusters.Where(static c => c.Chart is null).SelectMany(static c => c.Members))
-                await PublishedMember.CompleteAsync(builder.CreateResourceBuilder(member));
+                await PublishStep.PrepareAsync(builder.CreateResourceBuilder(cluster), e.Services);
 
             return;
         }

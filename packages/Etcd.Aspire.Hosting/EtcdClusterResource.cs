@@ -67,11 +67,23 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>The values of the two auto-compaction flags; null for the default.</summary>
     internal (string Mode, string Retention)? AutoCompaction { get; set; }
 
-    /// <summary>The server that published members run; null for etcd's image.</summary>
+    /// <summary>Null unless the cluster is being published as containers.</summary>
     internal PublishedServer? PublishedServer { get; set; }
 
     /// <summary>Null unless published members issue their own certificates.</summary>
     internal PublishedTls? PublishedTls { get; set; }
+
+    /// <summary>Whether the AppHost asks for a deployment that serves clients only in plaintext.</summary>
+    internal bool IsPublishedWithoutTls { get; set; }
+
+    /// <summary>Whether the AppHost asks for a deployment without a backup.</summary>
+    internal bool IsPublishedWithoutArchive { get; set; }
+
+    /// <summary>The names of settings and of members' variables and flags that are no secrets, although they may look so.</summary>
+    internal HashSet<string> PublishedInClear { get; } = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>The parameters whose values the deployment does not need. Without its CLI, Aspire would wait for them forever.</summary>
+    internal List<ParameterResource> UnusedParameters { get; } = [];
 
     /// <summary>Null without single sign-on.</summary>
     internal PublishedSignOn? PublishedSignOn { get; set; }
@@ -86,9 +98,6 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
 
     /// <summary>Whether published members read supplied certificates.</summary>
     internal bool HasCertificateVolume => HasTls && PublishedTls is null;
-
-    /// <summary>Whether the AppHost declares the key browser.</summary>
-    internal bool HasBrowser { get; set; }
 
     /// <summary>The settings files to import; null for none.</summary>
     internal SettingsSeed? Seed { get; set; }
@@ -202,10 +211,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
         if (ca is not null)
             all.Append($";CaData={ca}");
 
-        if (password is not null && (PublishedServer is not null || PublishedPassword.NeedsRawForm(password)))
+        // Deployment tools substitute the password as plain text, so it cannot be quoted.
+        if (password is not null)
             all.Append($";Username={user};RawPassword=<{password}>");
-        else if (password is not null)
-            all.Append($";Username={user};Password={password}");
 
         return all.Build();
     }

@@ -1,9 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
 using Aspire.Hosting.Publish;
 using Aspire.Hosting.Publish.Chart;
 
 namespace Aspire.Hosting;
 
-/// <summary>Publishes a cluster to the Helm chart, and adds TLS and the key browser to a published cluster. These calls have no effect on a local run.</summary>
+/// <summary>Publishes a cluster to the Helm chart, and configures a published cluster. These calls have no effect on a local run.</summary>
 public static class EtcdPublishBuilderExtensions
 {
     private const int ReleaseNameLengthMax = 52;
@@ -25,8 +26,8 @@ public static class EtcdPublishBuilderExtensions
     /// <exception cref="ArgumentException">The image or a namespace is invalid, or the cluster's name has more than 52 characters.</exception>
     /// <example>
     /// <code>
-    /// var etcd = builder.AddEtcd("etcd").WithMembers(3).PublishAsEtcdChart("registry.example.com/etcd-dotnet");
-    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd, locks: ["[service]/"]).WaitFor(etcd);
+    /// var etcd = builder.AddEtcd("etcd").WithMembers(3).WithArchive("s3://backups/etcd").PublishAsEtcdChart("registry.example.com/etcd-dotnet");
+    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd).WaitFor(etcd);
     /// </code>
     /// </example>
     public static IResourceBuilder<EtcdClusterResource> PublishAsEtcdChart(
@@ -40,23 +41,88 @@ public static class EtcdPublishBuilderExtensions
 
         var release = new ChartRelease(
             cluster.Resource.Name.ToLowerInvariant(),
-            Namespace(releaseNamespace, nameof(releaseNamespace)),
-            Namespace(serviceNamespace ?? releaseNamespace, nameof(serviceNamespace)),
+            Label(releaseNamespace, nameof(releaseNamespace)),
+            Label(serviceNamespace ?? releaseNamespace, nameof(serviceNamespace)),
             ChartImage.Parse(image));
         if (cluster.Resource.IsPublished)
             cluster.Resource.Chart = release;
 
         return cluster;
-
-        static string Namespace(string name, string parameter) => ChartRelease.DnsLabel.IsMatch(name) ? name
-            : throw new ArgumentException("A namespace has up to 63 lowercase letters, digits and inner hyphens.", parameter);
     }
 
-    /// <summary>Serves clients over TLS. Members issue and renew their own certificates, and connection strings carry the CA.</summary>
+    /// <summary>Tells <see cref="PublishAsEtcdChart"/> where a service runs. <c>kubectl apply -k</c> fails if its Deployment does not match.</summary>
+    /// <typeparam name="T">The service's resource type.</typeparam>
+    /// <param name="service">The service.</param>
+    /// <param name="name">
+    /// The Deployment's name; null (the default) for the resource's name in lowercase, followed by "-deployment" if Aspire's Kubernetes
+    /// publisher writes it.
+    /// </param>
+    /// <param name="container">The container's name; null (the default) for the resource's name in lowercase.</param>
+    /// <param name="serviceAccount">
+    /// The existing account that the Deployment names. With null (the default), the Deployment must name none, and gets a new one.
+    /// </param>
+    /// <param name="serviceNamespace">The namespace of the pods and of the account; null (the default) for that of the other services.</param>
+    /// <returns>The service, for chaining.</returns>
+    /// <exception cref="ArgumentException">Kubernetes does not allow one of the names.</exception>
+    public static IResourceBuilder<T> WithEtcdDeployment<T>(
+        this IResourceBuilder<T> service, string? name = null, string? container = null, string? serviceAccount = null, string? serviceNamespace = null)
+        where T : IResourceWithEnvironment
+    {
+        ArgumentNullException.ThrowIfNull(service);
+
+        var deployment = new ServiceDeployment(
+            Subdomain(name, nameof(name)),
+            Label(container, nameof(container)),
+            Subdomain(serviceAccount, nameof(serviceAccount)),
+            Label(serviceNamespace, nameof(serviceNamespace)));
+        return service.WithAnnotation(deployment, ResourceAnnotationMutationBehavior.Replace);
+
+        static string? Subdomain(string? name, string parameter) => name is null ? null : string.Join('.', name.Split('.').Select(part => Label(part, parameter)));
+    }
+
+    /// <summary>Publishes the cluster without a backup. Publishing needs either this or <c>WithArchive</c>, which then applies only to local runs.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <returns>The cluster, for chaining.</returns>
+    public static IResourceBuilder<EtcdClusterResource> PublishWithoutArchive(this IResourceBuilder<EtcdClusterResource> cluster)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+
+        cluster.Resource.IsPublishedWithoutArchive = true;
+        return cluster;
+    }
+
+    /// <summary>Publishes a cluster that serves clients only in plaintext. Anyone on the network can read its passwords, tokens and values.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <returns>The cluster, for chaining.</returns>
+    public static IResourceBuilder<EtcdClusterResource> PublishWithoutTls(this IResourceBuilder<EtcdClusterResource> cluster)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+
+        cluster.Resource.IsPublishedWithoutTls = true;
+        return cluster;
+    }
+
+    /// <summary>Declares that settings are no secrets, although they look so. <see cref="PublishAsEtcdChart"/> then writes them into its files.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="names">Names of settings as their files have them, such as <c>Logging:RequestIdKey</c>, or of members' variables and flags.</param>
+    /// <returns>The cluster, for chaining.</returns>
+    public static IResourceBuilder<EtcdClusterResource> PublishInClear(this IResourceBuilder<EtcdClusterResource> cluster, params string[] names)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        ArgumentNullException.ThrowIfNull(names);
+
+        cluster.Resource.PublishedInClear.UnionWith(names);
+        return cluster;
+    }
+
+    /// <summary>
+    /// Serves clients over TLS, which is the default, or moves a deployed cluster to it. Members issue and renew their own certificates, and
+    /// connection strings carry the CA.
+    /// </summary>
     /// <remarks>
     /// Run <c>etcdctl make-ca</c> once. Every deployment must set the parameters <c>{cluster}-issuing-ca</c> and <c>{cluster}-ca-data</c> to its
-    /// two values. They replace the certificate volume of <c>WithTls</c>. With <see cref="PublishAsEtcdChart"/>, TLS is always on and
-    /// needs no parameters, so this call only sets the stage of a move to TLS.
+    /// two values. Without this call, publishing needs them too. They replace the certificate volume of <c>WithTls</c>.
+    /// <see cref="PublishAsEtcdChart"/> needs no parameters, because the chart generates the CA.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="plaintext">Whether plaintext clients are still served; by default they are refused.</param>
@@ -117,4 +183,8 @@ public static class EtcdPublishBuilderExtensions
         configure?.Invoke(browser);
         return cluster;
     }
+
+    [return: NotNullIfNotNull(nameof(name))]
+    private static string? Label(string? name, string parameter) => name is null || ChartRelease.DnsLabel.IsMatch(name) ? name
+        : throw new ArgumentException("A name in Kubernetes has up to 63 lowercase letters, digits and inner hyphens.", parameter);
 }

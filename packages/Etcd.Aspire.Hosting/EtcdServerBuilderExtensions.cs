@@ -8,12 +8,13 @@ namespace Aspire.Hosting;
 public static class EtcdServerBuilderExtensions
 {
     /// <summary>
-    /// Publishes the members as containers of this package's server instead of etcd's official image, with authentication, a protected peer
-    /// port, volumes, probes and auto-compaction. Has no effect on a local run.
+    /// Publishes the members as containers of this package's server, with TLS, authentication, a protected peer port, volumes, probes and
+    /// auto-compaction. Has no effect on a local run.
     /// </summary>
     /// <remarks>
-    /// The members get new volumes. If the cluster is already deployed with etcd's image, save a snapshot first and restore it afterwards.
-    /// Every deployment must set the parameter <c>{cluster}-join-secret</c> to the same random value, such as from <c>openssl rand -hex 32</c>.
+    /// The cluster needs <c>WithPassword</c>, and <see cref="WithArchive"/> or <c>PublishWithoutArchive</c>. Every deployment must set the
+    /// parameter <c>{cluster}-join-secret</c> to the same random value, such as from <c>openssl rand -hex 32</c>, and the CA's parameters that
+    /// <c>PublishWithTls</c> describes.
     /// </remarks>
     /// <param name="cluster">The cluster.</param>
     /// <param name="image">

@@ -10,7 +10,8 @@ public static class EtcdServiceBuilderExtensions
     /// services, take locks, and run elections, schedules and partitions. Use it in place of <c>WithReference</c>, which connects as root.
     /// </summary>
     /// <remarks>
-    /// The service must read its settings with <c>UseLayers</c>, and name its elections <c>elections/...</c>. The user is created as by
+    /// The service must read its settings with <c>UseLayers</c>, name its locks <c>[service]/...</c>, and its elections
+    /// <c>elections/[service]/...</c>. The user is created as by
     /// <c>WithEtcdUser</c>, so the cluster needs a password.
     /// </remarks>
     /// <typeparam name="T">The service's resource type.</typeparam>
@@ -24,21 +25,21 @@ public static class EtcdServiceBuilderExtensions
     /// <param name="read">Further prefixes that the service may read and watch.</param>
     /// <param name="readWrite">Further prefixes that it may also write.</param>
     /// <param name="locks">
-    /// Prefixes of the names of the locks, semaphores, elections, schedules and partitions that it may use; null (the default) for all, or empty
-    /// for none. <c>[service]</c> stands for the name of its settings layer, as it does in the names of its locks and hosted work.
-    /// With the default, it can release the locks of other services.
+    /// Prefixes of the names of the locks, semaphores, elections, schedules and partitions that it may use; null (the default) for its own,
+    /// <c>["[service]/"]</c>. <c>[service]</c> stands for the name of its settings layer, as it does in the names of its locks and hosted work.
+    /// <c>[]</c> allows none. <c>[""]</c> allows all, so the service can then release the locks of others.
     /// </param>
     /// <param name="settingsPrefix">The prefix above the settings layers, <c>config/</c> by default.</param>
     /// <param name="connectionName">The name of the connection string; null (the default) for the cluster's name.</param>
     /// <param name="limits">What the user may do through each member; null (the default) for no limits. Only this project's server has them.</param>
     /// <returns>The service, for chaining.</returns>
     /// <exception cref="ArgumentException">
-    /// A prefix is empty or has <c>[service]</c> outside <paramref name="locks"/>, the name is invalid or "root", or the limits are invalid.
+    /// A prefix outside <paramref name="locks"/> is empty or has <c>[service]</c>, the name is invalid or "root", or the limits are invalid.
     /// </exception>
     /// <example>
     /// <code>
-    /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
-    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd, readWrite: ["orders/"], locks: ["[service]/"]).WaitFor(etcd);
+    /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true));
+    /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd, readWrite: ["orders/"]).WaitFor(etcd);
     /// </code>
     /// </example>
     public static IResourceBuilder<T> WithEtcdService<T>(
@@ -56,8 +57,8 @@ public static class EtcdServiceBuilderExtensions
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentException.ThrowIfNullOrEmpty(settingsPrefix);
-        if (locks?.Any(string.IsNullOrEmpty) == true)
-            throw new ArgumentException("No prefix may be empty. Pass null to allow all locks.", nameof(locks));
+        if (locks?.Any(static prefix => prefix is null) == true)
+            throw new ArgumentException("No prefix may be null.", nameof(locks));
         string[] literal = [settingsPrefix, .. read ?? [], .. readWrite ?? []];
         if (literal.FirstOrDefault(static prefix => prefix?.Contains("[service]", StringComparison.OrdinalIgnoreCase) == true) is { } shared)
             throw new ArgumentException($"Only locks expands [service], so all services would share '{shared}'. Write the service's name instead.");

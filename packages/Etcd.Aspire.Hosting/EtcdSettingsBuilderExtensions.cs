@@ -21,7 +21,7 @@ public static class EtcdSettingsBuilderExtensions
     /// <returns>The cluster, for chaining.</returns>
     /// <example>
     /// <code>
-    /// builder.AddEtcd("etcd").WithSettings("settings/common.json", "config/common/").PublishAsEtcdServer();
+    /// builder.AddEtcd("etcd").WithSettings("settings/common.json", "config/common/");
     /// </code>
     /// </example>
     public static IResourceBuilder<EtcdClusterResource> WithSettings(
@@ -49,7 +49,7 @@ public static class EtcdSettingsBuilderExtensions
     /// <exception cref="ArgumentException">The service or the prefix already has sealed settings, or a name occurs twice.</exception>
     /// <example>
     /// <code>
-    /// var etcd = builder.AddEtcd("etcd").PublishAsEtcdServer();
+    /// var etcd = builder.AddEtcd("etcd");
     /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdService(etcd)
     ///     .WithSealedSettings(etcd, "config/Orders/", ("ConnectionStrings:Db", builder.AddParameter("db", secret: true)));
     /// </code>
@@ -77,7 +77,9 @@ public static class EtcdSettingsBuilderExtensions
         }
 
         cluster.Resource.Sealed.Add(settings);
-        if (!cluster.Resource.IsPublished)
+        if (cluster.Resource.IsPublished)
+            cluster.Resource.UnusedParameters.AddRange(parameters.Values);
+        else
             (cluster.Resource.Seed ??= new SettingsSeed()).Add(settings);
 
         string name = $"{cluster.Resource.Name}-{settings.Service}-sealing-key";

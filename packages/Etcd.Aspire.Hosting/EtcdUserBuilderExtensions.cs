@@ -14,7 +14,7 @@ public static partial class EtcdUserBuilderExtensions
     /// which connects as root. <see cref="EtcdServiceBuilderExtensions.WithEtcdService"/> adds the prefixes for settings, discovery and locks.
     /// </summary>
     /// <remarks>
-    /// The cluster needs <c>WithPassword</c>, and <c>PublishAsEtcdServer</c> when it is published. The user's password is the parameter
+    /// The cluster needs <c>WithPassword</c>. The user's password is the parameter
     /// <c>{cluster}-{user}-password</c>. A local run generates it; every deployment must set it to the same value. Each start of the cluster
     /// revokes what is no longer declared. With <c>PublishAsEtcdChart</c>, the user signs in with a service account of its name instead.
     /// </remarks>
@@ -35,7 +35,7 @@ public static partial class EtcdUserBuilderExtensions
     /// </exception>
     /// <example>
     /// <code>
-    /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
+    /// var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true));
     /// builder.AddProject&lt;Projects.Orders&gt;("orders").WithEtcdUser(etcd, read: ["config/"], readWrite: ["orders/"]).WaitFor(etcd);
     /// </code>
     /// </example>

@@ -1,12 +1,12 @@
 namespace Aspire.Hosting.Publish;
 
 /// <summary>
-/// The compute environment to which a member is published. This package references no publisher, so it recognizes their types by name
+/// The compute environment to which a member or a service is published. This package references no publisher, so it recognizes their types by name
 /// (Aspire 13.6). Storage in an unrecognized environment counts as not persistent.
 /// </summary>
-internal sealed class PublishTarget(IResourceBuilder<EtcdMemberResource> member, IComputeEnvironmentResource? environment)
+internal sealed class PublishTarget(IResource resource, IComputeEnvironmentResource? environment)
 {
-    public EtcdMemberResource Member => member.Resource;
+    public IResource Resource => resource;
 
     /// <summary>Also true for environments that wrap the Kubernetes publisher, such as that for AKS.</summary>
     public bool IsKubernetes => Is(environment, "KubernetesEnvironmentResource");
@@ -16,14 +16,16 @@ internal sealed class PublishTarget(IResourceBuilder<EtcdMemberResource> member,
     /// <summary>The Kubernetes publisher sets it only for a pod with a bound volume.</summary>
     public bool SetsFsGroup => Bindings.Any();
 
-    private IEnumerable<IResourceAnnotation> Bindings => Member.Annotations.Where(static a => Is(a, "KubernetesPersistentVolumeBindingAnnotation"));
+    private IEnumerable<IResourceAnnotation> Bindings => resource.Annotations.Where(static a => Is(a, "KubernetesPersistentVolumeBindingAnnotation"));
 
     private bool ClaimsAllVolumes => environment?.GetType().GetProperty("DefaultStorageType")?.GetValue(environment) is string type
         && type.Equals("pvc", StringComparison.OrdinalIgnoreCase);
 
-    public static PublishTarget Of(IResourceBuilder<EtcdMemberResource> member) => new(
-        member,
-        member.Resource.GetComputeEnvironment() ?? member.ApplicationBuilder.Resources.OfType<IComputeEnvironmentResource>().FirstOrDefault());
+    public static PublishTarget Of(IResource resource, IDistributedApplicationBuilder builder) =>
+        new(resource, resource.GetComputeEnvironment() ?? builder.Resources.OfType<IComputeEnvironmentResource>().FirstOrDefault());
+
+    public static PublishTarget[] AllOf(IResourceBuilder<EtcdClusterResource> cluster) =>
+        [.. cluster.Resource.Members.Select(member => Of(member, cluster.ApplicationBuilder))];
 
     /// <summary>Whether the member's volume of this name is known to outlive its container.</summary>
     public bool Persists(string volume) =>

@@ -11,25 +11,23 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
 {
     public const string DataVolumePath = "/var/lib/etcd";
     public const string ArchiveVolumePath = "/var/etcd";
+    public const int MetricsPort = 2381;
 
     private const string MetricsEndpointName = "metrics";
-    private const int MetricsPort = 2381;
 
-    public static void AddArguments(EtcdClusterResource cluster, IList<object> arguments)
+    /// <summary>The volume that the member has or gets at a path; null for none. Kubernetes refuses the names that Aspire would generate.</summary>
+    public static string? VolumeAt(EtcdMemberResource member, string path) => MountAt(member, path)?.Source ?? (path switch
     {
-        arguments.Add("--auto-bootstrap");
-        arguments.AddFlag("--listen-metrics-urls", $"http://0.0.0.0:{MetricsPort}");
-        // Without compaction, history fills the quota and writes stop.
-        arguments.AddAutoCompaction(cluster.AutoCompaction ?? ("periodic", "1h"));
-        arguments.AddArchive(cluster.Archive?.InDirectory(static _ => $"{ArchiveVolumePath}/archive"));
-        string[] grants = [.. cluster.Users.SelectMany(static user => user.Grants), .. cluster.PublishedSignOn?.Grants(cluster.Services) ?? []];
-        if (cluster.PasswordParameter is not null && grants.Length > 0)
-            arguments.AddFlag("--managed-users", string.Join(',', grants));
-    }
+        DataVolumePath => $"{member.Name}-data",
+        ArchiveVolumePath when member.Parent.Archive is { IsS3: false } => $"{member.Parent.Name}-archive",
+        PublishedMember.CertificateDirectory when member.Parent.HasCertificateVolume => $"{member.Parent.Name}-certificates",
+        _ => null,
+    })?.ToLowerInvariant();
 
     public async Task ApplyAsync(IResourceBuilder<EtcdMemberResource> member)
     {
-        IResourceBuilder<ContainerResource> container = member.AsContainer().WithImageRegistry(null).WithImage(Image ?? "etcd-dotnet");
+        EtcdClusterResource cluster = member.Resource.Parent;
+        IResourceBuilder<ContainerResource> container = member.AsContainer().WithImage(Image ?? "etcd-dotnet");
         if (Image is null)
             ServerImage.AddTo(container);
 
@@ -39,13 +37,13 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
             member.WithOtlpExporter();
 
         member.Resource.Endpoint(EtcdMemberResource.PeerEndpointName).UriScheme = "https";
-        if (member.Resource.Parent.PublishedTls is { } tls)
+        if (cluster.PublishedTls is { } tls)
         {
             member.Resource.Endpoint(EtcdMemberResource.ClientEndpointName).UriScheme = tls.IsUsedByServices ? "https" : "http";
             member.WithEnvironment(context => context.EnvironmentVariables["ETCD_ISSUING_CA"] = tls.IssuingCa);
         }
 
-        if (member.Resource.Parent.PublishedSignOn is { } people)
+        if (cluster.PublishedSignOn is { } people)
         {
             if (declared.ContainsKey("ETCD_AUTH_ISSUERS") || declared.ContainsKey("ETCD_MANAGED_TOKEN_USERS") || declared.ContainsKey("ETCD_MANAGED_USERS"))
                 throw new DistributedApplicationException($"{member.Resource.Name}: EtcdSingleSignOn would replace the issuers or users in its variables.");
@@ -57,46 +55,30 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
         member.WithEnvironment(context =>
         {
             context.EnvironmentVariables.TryAdd("ETCD_JOIN_SECRET", JoinSecret);
-            context.EnvironmentVariables.AddFairShares(member.Resource.Parent);
-            if (member.Resource.Parent.PasswordParameter is not { } password)
-                return;
-
-            context.EnvironmentVariables["ETCD_INITIAL_ROOT_PASSWORD"] = password;
+            context.EnvironmentVariables.AddFairShares(cluster);
+            context.EnvironmentVariables["ETCD_INITIAL_ROOT_PASSWORD"] = cluster.PasswordParameter!;
             // An empty list revokes the last user. The server ignores an empty variable, and a flag would override the AppHost's own list.
-            if (member.Resource.Parent is { Users.Count: 0, PublishedSignOn: null })
+            if (cluster is { Users.Count: 0, PublishedSignOn: null })
                 context.EnvironmentVariables.TryAdd("ETCD_MANAGED_USERS", ",");
 
-            foreach (ServiceUser user in member.Resource.Parent.Users)
+            foreach (ServiceUser user in cluster.Users)
             {
                 context.EnvironmentVariables[user.PasswordVariable] = user.Password;
                 if (user.PreviousPassword is { } previous)
                     context.EnvironmentVariables[user.PreviousPasswordVariable] = previous;
             }
         });
-        AddVolumes(member.Resource, container);
+        foreach (string path in (string[])[DataVolumePath, PublishedMember.CertificateDirectory, ArchiveVolumePath])
+        {
+            if (MountAt(member.Resource, path) is null && VolumeAt(member.Resource, path) is { } volume)
+                container.WithVolume(volume, path, isReadOnly: path == PublishedMember.CertificateDirectory);
+        }
+
         AddProbes(member);
     }
 
-    private static void AddVolumes(EtcdMemberResource member, IResourceBuilder<ContainerResource> container)
-    {
-        // The volume of etcd's image belongs to root and may record http peer URLs, so it is left as it is.
-        if (member.MountAt(PublishedMember.EtcdDataDirectory) is { } unused)
-            member.Annotations.Remove(unused);
-
-        Add($"{member.Name}-data", DataVolumePath);
-        if (member.Parent.HasCertificateVolume)
-            Add($"{member.Parent.Name}-certificates", PublishedMember.CertificateDirectory, isReadOnly: true);
-
-        if (member.Parent.Archive is { IsS3: false })
-            Add($"{member.Parent.Name}-archive", ArchiveVolumePath);
-
-        // Kubernetes requires DNS labels as volume names. Those that Aspire generates contain the dots of the application's name.
-        void Add(string name, string target, bool isReadOnly = false)
-        {
-            if (member.MountAt(target) is null)
-                container.WithVolume(name.ToLowerInvariant(), target, isReadOnly);
-        }
-    }
+    private static ContainerMountAnnotation? MountAt(EtcdMemberResource member, string path) =>
+        member.Annotations.OfType<ContainerMountAnnotation>().LastOrDefault(mount => mount.Target == path);
 
     /// <summary>
     /// There is no readiness probe: members reach each other through Services that route only to ready pods, and readiness needs a quorum,
@@ -105,7 +87,7 @@ internal sealed record PublishedServer(string? Image, ParameterResource JoinSecr
     private static void AddProbes(IResourceBuilder<EtcdMemberResource> member)
     {
         // The Kubernetes publisher copies the endpoint's scheme into the probe, where the API server accepts only upper case.
-        string scheme = PublishTarget.Of(member).IsKubernetes ? "HTTP" : "http";
+        string scheme = PublishTarget.Of(member.Resource, member.ApplicationBuilder).IsKubernetes ? "HTTP" : "http";
         member.WithEndpoint(name: MetricsEndpointName, scheme: scheme, targetPort: MetricsPort, isProxied: false);
         // Allows ten minutes to open a large store.
         Add(ProbeType.Startup, periodSeconds: 2, failureThreshold: 300);

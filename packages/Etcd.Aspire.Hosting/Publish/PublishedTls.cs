@@ -13,18 +13,19 @@ internal sealed record PublishedTls(ParameterResource IssuingCa, ParameterResour
     public bool IsUsedByServices => Plaintext != EtcdPlaintext.Preferred;
 
     /// <summary>Checks the values that are known by now. Publishers restart all members at once, so a wrong one is an outage.</summary>
-    public string? FindProblem(IDistributedApplicationBuilder builder)
+    public static string? FindProblem(IDistributedApplicationBuilder builder, string cluster)
     {
+        (string issuingCa, string caData) = ($"{cluster}-issuing-ca", $"{cluster}-ca-data");
         try
         {
-            X509Certificate2Collection trusted = PemFiles.Inline(RequiredSecret.Find(builder, CaData.Name), CaData.Name);
-            if (RequiredSecret.Find(builder, IssuingCa.Name) is not { } secret)
+            X509Certificate2Collection trusted = PemFiles.Inline(RequiredSecret.Find(builder, caData), caData);
+            if (RequiredSecret.Find(builder, issuingCa) is not { } secret)
                 return null;
 
-            string pem = PemFiles.Decode(IssuingCa.Name, secret);
-            PemFiles.WithKey(IssuingCa.Name, pem, pem).Dispose();
-            bool isTrusted = PemFiles.Certificates(IssuingCa.Name, pem).Any(c => trusted.Any(t => t.Equals(c) || ChainRules.NamesIssuer(c, t)));
-            return isTrusted || trusted.Count == 0 ? null : $"{CaData.Name} lacks the CA of {IssuingCa.Name}, so no service would trust the members.";
+            string pem = PemFiles.Decode(issuingCa, secret);
+            PemFiles.WithKey(issuingCa, pem, pem).Dispose();
+            bool isTrusted = PemFiles.Certificates(issuingCa, pem).Any(c => trusted.Any(t => t.Equals(c) || ChainRules.NamesIssuer(c, t)));
+            return isTrusted || trusted.Count == 0 ? null : $"{caData} lacks the CA of {issuingCa}, so no service would trust the members.";
         }
         catch (CryptographicException e)
         {

@@ -4,7 +4,7 @@ namespace Aspire.Hosting.Users;
 /// <param name="Resource">The service.</param>
 /// <param name="User">Its user, which other services may share.</param>
 /// <param name="Keys">Its keys.</param>
-/// <param name="Locks">Prefixes of the names of its locks; null for all.</param>
+/// <param name="Locks">Prefixes of the names of its locks; null if the AppHost leaves them to the default.</param>
 internal sealed record DeclaredService(IResource Resource, ServiceUser User, ServicePrefixes Keys, string[]? Locks)
 {
     /// <summary>The environments whose shared layers it reads. Empty until <see cref="GrantEnvironmentsAsync"/>.</summary>

@@ -8,12 +8,14 @@ namespace Aspire.Hosting.Users;
 /// <param name="SettingsPrefix">The prefix above the layers, with or without the final slash.</param>
 internal sealed record ServicePrefixes(string SettingsName, string HostName, string SettingsPrefix)
 {
+    public static readonly string[] OwnLocks = ["[service]/"];
+
     /// <summary>The prefixes that the service reads, except for the layers of its environment.</summary>
     public IEnumerable<string> Read => [.. Layer("common"), .. Layer(SettingsName), "services/"];
 
-    /// <param name="locks">Prefixes of the names of its locks; null for all.</param>
+    /// <param name="locks">Prefixes of the names of its locks; null for its own.</param>
     public IEnumerable<string> ReadWrite(string[]? locks) =>
-        [$"config-status/{SettingsName}/", $"services/{HostName}/", .. (locks ?? [""]).SelectMany(Locks)];
+        [$"config-status/{SettingsName}/", $"services/{HostName}/", .. (locks ?? OwnLocks).SelectMany(Locks)];
 
     /// <summary>A layer's settings, and the candidates of its rollouts.</summary>
     public string[] Layer(string name)

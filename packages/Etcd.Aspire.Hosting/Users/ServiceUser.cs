@@ -9,7 +9,7 @@ internal sealed class ServiceUser(EtcdClusterResource cluster, string userName, 
     : Resource($"{cluster.Name}-{userName}-user"), IResourceWithConnectionString
 {
     public const string NotEnforced = "WithEtcdUser or WithEtcdService has no effect without WithPassword: every service can read and write all keys.";
-    public const string NoOverlap = "WithPreviousPassword has no effect: it needs a published cluster with PublishAsEtcdServer and WithPassword.";
+    public const string NoOverlap = "WithPreviousPassword has no effect: it needs a cluster that is published with PublishAsEtcdServer.";
 
     public string UserName => userName;
 

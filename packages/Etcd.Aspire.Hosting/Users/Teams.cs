@@ -5,15 +5,13 @@ namespace Aspire.Hosting.Users;
 /// <summary>Resolves the names in <see cref="EtcdUserGroup.Owns"/> and <see cref="EtcdUserGroup.Views"/>, as the chart's _teams.tpl does.</summary>
 internal static class Teams
 {
-    private static readonly string[] s_ownLocks = ["[service]/"];
-
     /// <summary>
     /// The team's keys for each declaration of the service. A service that may use all locks does not pass that on to its team.
     /// </summary>
     public static IEnumerable<TeamKeys> KeysOf(string name, IEnumerable<DeclaredService> declared) => declared
         .Where(service => service.Keys.SettingsName == name)
-        .Select(static service => new TeamKeys(service.Keys, service.SharedEnvironments, service.Locks ?? s_ownLocks))
-        .DefaultIfEmpty(new TeamKeys(new ServicePrefixes(name, name, "config/"), [], s_ownLocks));
+        .Select(static service => new TeamKeys(service.Keys, service.SharedEnvironments, LocksOfTeam(service.Locks)))
+        .DefaultIfEmpty(new TeamKeys(new ServicePrefixes(name, name, "config/"), [], ServicePrefixes.OwnLocks));
 
     /// <summary>Returns why a name would grant keys beyond those of the intended service; null if the name is safe.</summary>
     public static string? FindProblem(string name, IReadOnlyList<DeclaredService> declared)
@@ -35,4 +33,6 @@ internal static class Teams
             other.Keys.SettingsName != name && owned.Any(layer => other.Keys.Layer("common")[0].StartsWith(layer, StringComparison.Ordinal)));
         return nested is null ? null : $"contains the settings of the service '{nested.Keys.SettingsName}'";
     }
+
+    private static string[] LocksOfTeam(string[]? locks) => [.. (locks ?? [""]).SelectMany(static name => name == "" ? ServicePrefixes.OwnLocks : [name])];
 }

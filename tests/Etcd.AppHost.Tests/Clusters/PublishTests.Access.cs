@@ -33,36 +33,55 @@ public sealed partial class PublishTests
     }
 
     [Theory]
+    [InlineData(null, "https", "https://0.0.0.0:2379 --advertise-client-urls {etcd-0.bindings.client.url}")]
     [InlineData(EtcdPlaintext.Preferred, "http", "http://0.0.0.0:2379,https://0.0.0.0:2379 --advertise-client-urls http://")]
     [InlineData(EtcdPlaintext.Allowed, "https", "http://0.0.0.0:2379,https://0.0.0.0:2379 --advertise-client-urls http://")]
     [InlineData(EtcdPlaintext.Refused, "https", "https://0.0.0.0:2379 --advertise-client-urls {etcd-0.bindings.client.url}")]
-    public async Task Members_serve_TLS_before_services_use_it_and_only_they_get_the_key(EtcdPlaintext plaintext, string scheme, string urls)
+    public async Task Members_serve_TLS_before_services_use_it_and_only_they_get_the_key(EtcdPlaintext? plaintext, string scheme, string urls)
     {
-        JsonNode all = JsonNode.Parse(await PublishAsync(b => b.AddEtcd("etcd").PublishWithTls(plaintext).WithTls().PublishAsEtcdServer("image")))!["resources"]!;
+        JsonNode all = JsonNode.Parse(await PublishAsync(builder =>
+        {
+            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd").PublishAsEtcdServer("image");
+            if (plaintext == EtcdPlaintext.Refused)
+                etcd.WithTls();
+            return plaintext is { } stage ? etcd.PublishWithTls(stage) : etcd;
+        }))!["resources"]!;
 
         Assert.Contains($"--listen-client-urls {urls}", string.Join(' ', all["etcd-0"]!["args"]!.AsArray()), StringComparison.Ordinal);
         Assert.Equal(scheme, (string?)all["etcd-0"]!["bindings"]!["client"]!["scheme"]);
-        Assert.Equal(scheme == "https", $"{all["etcd"]!["connectionString"]}".EndsWith(";CaData={etcd-ca-data.value}", StringComparison.Ordinal));
+        Assert.Equal(scheme == "https", $"{all["etcd"]!["connectionString"]}".Contains(";CaData={etcd-ca-data.value}", StringComparison.Ordinal));
         Assert.Equal("etcd-0", Assert.Single(all.AsObject(), static r => $"{r.Value}".Contains("{etcd-issuing-ca.value}", StringComparison.Ordinal)).Key);
         Assert.DoesNotContain("certificates", $"{all}{string.Concat(Warnings)}", StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData(null, null, "revoked by cart, shop\\. ")]
-    [InlineData(null, "[service]/", "revoked by cart\\. ")]
-    [InlineData(null, "", "^$")]
-    [InlineData("[service]/", "[service]/", "^$")]
-    public async Task A_service_that_can_revoke_the_locks_of_another_is_reported(string? cart, string? shop, string expected)
+    [Fact]
+    public async Task Plaintext_is_served_on_request()
     {
-        await PublishAsync(builder =>
+        string manifest = await PublishAsync(static builder => AddCluster(builder, "compose").PublishWithoutTls());
+
+        Assert.Equal("http", (string?)JsonNode.Parse(manifest)!["resources"]!["etcd-0"]!["bindings"]!["client"]!["scheme"]);
+        Assert.DoesNotMatch("issuing-ca|CaData", manifest);
+        Assert.Contains("anyone on the network", Assert.Single(Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(false, null, "locks/shop/")]
+    [InlineData(true, "", "locks/")]
+    [InlineData(true, "[service]/", "locks/shop/")]
+    [InlineData(true, null, null)]
+    [Trait("Category", "CI")]
+    public async Task A_service_that_may_be_deployed_with_all_locks_must_name_its_locks(bool wasPublishable, string? locks, string? granted)
+    {
+        string outcome = await OutcomeAsync(builder =>
         {
             IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
-            builder.AddContainer("cart", "cart").WithEtcdService(etcd, locks: cart?.Split(',', StringSplitOptions.RemoveEmptyEntries));
-            builder.AddContainer("shop", "shop").WithEtcdService(etcd, locks: shop?.Split(',', StringSplitOptions.RemoveEmptyEntries));
-            return etcd;
+            builder.AddContainer("shop", "shop").WithEtcdService(etcd, locks: locks is null ? null : [locks]);
+            return wasPublishable ? etcd.PublishWithTls() : etcd;
         });
 
-        Assert.Matches(expected, string.Concat(Warnings));
+        Assert.Matches(granted is null ? "^refused etcd: Pass locks .* 'shop'" : "^$", outcome);
+        if (granted is not null)
+            Assert.Contains($"shop:readwrite:{granted},", await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -139,8 +158,9 @@ public sealed partial class PublishTests
     [Fact]
     public async Task A_setup_that_would_be_open_or_broken_is_not_published()
     {
-        await RefusedAsync("need PublishAsEtcdServer", static b => b.AddEtcd("etcd").PublishWithTls());
-        await RefusedAsync("needs WithPassword", static b => b.AddEtcd("etcd").PublishAsEtcdServer("image").PublishWithBrowser(BrowserUrl, image: "b"));
+        await RefusedAsync("either PublishWithTls or", static b => AddCluster(b, "compose").PublishWithTls().PublishWithoutTls());
+        await RefusedAsync("WithTls to plaintext", static b => AddCluster(b, "compose").WithTls().PublishWithTls(EtcdPlaintext.Allowed));
+        await RefusedAsync("WithTls to plaintext", static b => AddCluster(b, "compose").WithTls().PublishWithoutTls());
         await RefusedAsync("needs an image", static b => AddCluster(b, "compose").PublishWithBrowser(BrowserUrl));
         await InvalidAsync("must be https", static b => AddCluster(b, "compose").PublishWithBrowser("http://etcd.example", image: "b"));
         await InvalidAsync("CaData is not a PEM file", static b => AddCluster(b, "compose").PublishWithBrowser(
@@ -165,7 +185,7 @@ public sealed partial class PublishTests
         {
             builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(issuing));
             builder.Configuration["Parameters:etcd_ca_data"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(trusted));
-            return AddCluster(builder, "compose").PublishWithTls();
+            return AddCluster(builder, "compose");
         }
 
         async Task RefusedAsync(string error, Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add) =>

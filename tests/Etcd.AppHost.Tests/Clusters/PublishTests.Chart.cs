@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Etcd.Configuration;
-using Etcd.TestKit;
 using Etcd.TestKit.Certificates;
 
 namespace Etcd.AppHost.Tests.Clusters;
@@ -33,6 +32,11 @@ public sealed partial class PublishTests
         ["AWS_SECRET_ACCESS_KEY looks like a secret"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("AWS_SECRET_ACCESS_KEY", "x")),
         ["--join-secret looks like a secret"] = static (etcd, _) => etcd.WithMemberArgs("--join-secret", "hunter"),
         ["cannot read missing.json"] = static (etcd, _) => etcd.WithSettings("missing.json"),
+        ["same account and namespace"] = static (etcd, _) =>
+            etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdService(etcd, "shop").WithEtcdDeployment(serviceNamespace: "b"),
+        ["default/shop would sign in as several"] = static (etcd, _) =>
+            etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdService(etcd).WithEtcdDeployment(serviceAccount: "shop"),
+        ["have the Deployment 'shop'"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdService(etcd).WithEtcdDeployment("shop"),
         ["differs only in case"] = static (etcd, _) => etcd.PublishWithBrowser(
             BrowserUrl, new() { Issuer = SignOn.Issuer, ClientId = "browser", Groups = { new() { UserName = "team", Value = "team", Owns = ["Shop"] } } }),
     };
@@ -71,7 +75,8 @@ public sealed partial class PublishTests
                 .WithEnvironment("DOTNET_ENVIRONMENT", "Canary")
                 .WithSealedSettings(etcd, "eu/config/Cart/"),
             static etcd => etcd.ApplicationBuilder.AddContainer("report", "report").WithEtcdService(etcd, locks: [], limits: new() { RequestsPerSecond = 9, ReportOnly = true }),
-            static etcd => etcd.ApplicationBuilder.AddContainer("viewer", "viewer").WithEtcdUser(etcd, ["carts/"]),
+            static etcd => etcd.ApplicationBuilder.AddContainer("viewer", "viewer").WithEtcdUser(etcd, ["carts/", "it's/"])
+                .WithEtcdDeployment("viewer-v2", "app", "identity", "depot"),
         ];
 
         Dictionary<string, string> forward = await PublishChartAsync(Apply);
@@ -79,14 +84,16 @@ public sealed partial class PublishTests
         Dictionary<string, string> backward = await PublishChartAsync(Apply);
 
         Assert.Equal(forward, backward);
-        foreach (string name in (string[])["values.yaml", "kustomization.yaml", "accounts.yaml", "seed.sh", "seed.ps1", "services/cart-api.yaml"])
+        foreach (string name in (string[])["values.yaml", "kustomization.yaml", "accounts.yaml", "seed.sh", "seed.ps1", "services/cart-api/patch.yaml"])
             await RequireAsync($"chart/{Path.GetFileName(name)}", forward[name]);
+
+        await RequireAsync("chart/viewer.yaml", forward["services/viewer/kustomization.yaml"]);
 
         Assert.Equal(
             EtcdSettingsFile.Merge([EtcdSettingsFile.Read(common), EtcdSettingsFile.Read(more)]),
             EtcdSettingsFile.Read(Path.Combine(ChartDirectory, "settings/config.common.yaml")));
         string manifest = await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken);
-        Assert.DoesNotMatch("etcd-0|etcd-browser|etcd-[a-zA-Z-]+(password|-ca|ca-data|sealing-key)", manifest);
+        Assert.DoesNotMatch("etcd-0|etcd-browser|etcd-[a-zA-Z-]+(password|-ca|ca-data|sealing-key)|s3-key|client-secret", manifest);
         Assert.Equal(
             "Endpoints=https://etcd.store.svc:2379;CaFile=/var/run/secrets/etcd/ca.crt;TokenFile=/var/run/secrets/etcd/token",
             (string?)JsonNode.Parse(manifest)!["resources"]!["etcd-cart-user"]!["connectionString"]);
@@ -112,7 +119,7 @@ public sealed partial class PublishTests
         Dictionary<string, string> files = await PublishChartAsync(etcd =>
         {
             AddShop(etcd).WithSealedSettings(etcd, "config/shop/", ("Db", Parameter(etcd, "db")));
-            etcd.ApplicationBuilder.AddContainer("cart", "cart").WithEtcdService(etcd.WithSettings(Write("limit.env", "Limit__Value=1000")))
+            etcd.ApplicationBuilder.AddContainer("cart", "cart").WithEtcdService(etcd.WithSettings(Write("limit.env", "Limit__Value=1000"), "config/cart/"))
                 .WithEnvironment("DOTNET_ENVIRONMENT", static () => "Staging").WithEnvironment("Aspire__Etcd__Client__Timeout", "5s");
             etcd.ApplicationBuilder.AddContainer("tool", "tool").WithEtcdService(etcd).WithReference(etcd, "root").ExcludeFromManifest();
             etcd.WithArchive("backups").WithExecutable("etcd").WithPreviousPassword("shop").ConfigureMembers(static member => Bind(member, "data"));
@@ -123,7 +130,7 @@ public sealed partial class PublishTests
         string[] expected =
         [
             "'shop' will lack Db", "\"config/shop@Production/\"", "Secret default/etcd-shop-sealing", "claim default/etcd-archive", "WithExecutable",
-            "WithPreviousPassword", "KubernetesPersistentVolumeBindingAnnotation", "argument configure", "revoked by shop, cart", "ETCD_TOKENFILE",
+            "WithPreviousPassword", "KubernetesPersistentVolumeBindingAnnotation", "argument configure", "ETCD_TOKENFILE",
             "ignore its DOTNET_ENVIRONMENT", "lacks its Aspire__Etcd__Client__Timeout", "Limit:Value in the settings",
         ];
         Assert.All(expected, text => Assert.Contains(Warnings, warning => warning.Contains(text, StringComparison.Ordinal)));
@@ -157,15 +164,95 @@ public sealed partial class PublishTests
     public async Task A_value_whose_label_names_a_secret_is_not_published(string settings)
     {
         Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(
-            () => PublishChartAsync(etcd => AddShop(etcd.WithSettings(Write("a.env", settings)))));
+            () => PublishChartAsync(etcd => AddShop(etcd.WithSettings(Write("a.env", settings), "config/shop/"))));
 
         Assert.Contains("looks like a secret", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]
+    [Trait("Category", "CI")]
+    public async Task The_values_state_TLS_and_locks_only_if_the_AppHost_does()
+    {
+        Dictionary<string, string> files = await PublishChartAsync(static etcd => AddShop(etcd));
+        Assert.DoesNotMatch("tls:|locks:", files["values.yaml"]);
+        Assert.Contains("archive:\n  none: true\n", files["values.yaml"], StringComparison.Ordinal);
+        Assert.Contains("https://etcd.default.svc", files["services/shop/patch.yaml"], StringComparison.Ordinal);
+
+        files = await PublishChartAsync(static etcd => AddShop(etcd.WithArchive("local").PublishWithoutArchive().PublishWithoutTls()));
+        Assert.Matches("(?s)tls:\n  client:\n    auto: false\n.*archive:\n  none: true\n", files["values.yaml"]);
+        // A pod does not start if it mounts a key that its Secret lacks.
+        Assert.DoesNotMatch("https|ca\\.crt", files["services/shop/patch.yaml"]);
+    }
+
+    [Fact]
+    public async Task A_bucket_lists_its_credentials_and_region() => Assert.Matches(
+        "# Before that, create a Secret .* archive.s3.existingSecret .*\n# Before that, create the bucket .* archive.s3.region",
+        (await PublishChartAsync(static etcd => AddShop(etcd.WithArchive("s3://backups/etcd"))))["values.yaml"]);
+
+    [Fact]
+    public async Task A_setting_that_only_looks_like_a_secret_is_published_on_request()
+    {
+        Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishChartAsync(Add));
+        Assert.Contains("PublishInClear(\"Maps:ApiKey\")", refusal.Message, StringComparison.Ordinal);
+
+        Dictionary<string, string> files = await PublishChartAsync(etcd => Add(etcd.PublishInClear("Maps:ApiKey")));
+        Assert.Contains("ApiKey: pk7Hq2", files["settings/config.shop.yaml"], StringComparison.Ordinal);
+
+        void Add(IResourceBuilder<EtcdClusterResource> etcd) => AddShop(etcd.WithSettings(Write("a.env", "Maps__ApiKey=pk7Hq2"), "config/shop/"));
+    }
+
+    [Theory]
+    [InlineData("config/shop@Production/", "Production", true)]
+    [InlineData("config/shop@Development/", "Development", true)]
+    [InlineData("config/shop@Development/", "Production", false)]
+    [InlineData("config/Development/", "Production", false)]
+    [InlineData("config/shop@Staging/", "Production", false)]
+    [Trait("Category", "CI")]
+    public async Task Only_the_settings_of_a_services_environment_are_published(string prefix, string environment, bool isPublished)
+    {
+        Dictionary<string, string> files = await PublishChartAsync(etcd =>
+            AddShop(etcd.WithSettings(Write("a.env", "Color=purple"), prefix)).WithEnvironment("DOTNET_ENVIRONMENT", environment));
+
+        Assert.Equal(isPublished, string.Concat(files.Values).Contains("purple", StringComparison.Ordinal));
+        Assert.Equal(!isPublished, Warnings.Any(static warning => warning.Contains("are left out", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("config/Shop/", "Did you mean 'config/shop/'")]
+    [InlineData("config/shop@production/", "Did you mean 'config/shop@Production/'")]
+    [InlineData("config/cart/", "may read config/cart/Color")]
+    [InlineData("config/", "may read config/Color")]
+    [Trait("Category", "CI")]
+    public async Task Settings_that_no_service_reads_are_refused(string prefix, string error) => Assert.Contains(
+        error,
+        (await Assert.ThrowsAsync<DistributedApplicationException>(
+            () => PublishChartAsync(etcd => AddShop(etcd.WithSettings(Write("a.env", "Color=purple"), prefix))))).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public async Task A_project_of_Aspire_17_is_not_taken_for_another_language()
+    {
+        // As AddDotnetProject makes it: an executable with a project's metadata.
+        Dictionary<string, string> files = await PublishChartAsync(static etcd => etcd.ApplicationBuilder.AddExecutable("api", "dotnet", ".")
+            .WithAnnotation(new Projects.Orders()).WithEtcdService(etcd.PublishAsEtcdChart("image")));
+
+        Assert.Contains("service: Orders\n", files["values.yaml"], StringComparison.Ordinal);
+        Assert.Empty(Warnings);
+    }
+
+    [Fact]
+    public async Task A_local_parameter_stays_for_a_resource_that_uses_it()
+    {
+        await PublishChartAsync(static etcd =>
+            AddShop(etcd.WithPassword(Parameter(etcd, "shared"))).WithEnvironment("SHARED", Parameter(etcd, "shared")));
+
+        Assert.NotNull(JsonNode.Parse(await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken))!["resources"]!["shared"]);
+    }
+
+    [Fact]
     public async Task Publishing_again_removes_what_is_gone_and_leaves_other_files_alone()
     {
-        await PublishChartAsync(etcd => AddShop(etcd.WithSettings(Write("a.env", "A=1"))));
+        await PublishChartAsync(etcd => AddShop(etcd.WithSettings(Write("a.env", "A=1"), "config/shop/")));
         Write("etcd/services/mine.yaml", "mine");
 
         Dictionary<string, string> files = await PublishChartAsync(static etcd => etcd.PublishAsEtcdChart("image"));
@@ -174,10 +261,10 @@ public sealed partial class PublishTests
         Assert.Contains("users: {}", files["values.yaml"], StringComparison.Ordinal);
 
         string values = Write("etcd/values.yaml", "replicas: 5");
-        await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishChartAsync(static etcd => AddShop(etcd)));
-        Assert.Contains(_log.Messages, static message => message.Contains("was not written by publishing", StringComparison.Ordinal));
+        Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishChartAsync(static etcd => AddShop(etcd)));
+        Assert.Contains("was not written by publishing", refusal.Message, StringComparison.Ordinal);
         Assert.Equal("replicas: 5", await File.ReadAllTextAsync(values, TestContext.Current.CancellationToken));
-        Assert.False(File.Exists(Path.Combine(ChartDirectory, "services/shop.yaml")));
+        Assert.False(File.Exists(Path.Combine(ChartDirectory, "services/shop/patch.yaml")));
     }
 
     [Theory]
@@ -205,7 +292,11 @@ public sealed partial class PublishTests
     private async Task<Dictionary<string, string>> PublishChartAsync(Action<IResourceBuilder<EtcdClusterResource>> configure)
     {
         IDistributedApplicationBuilder builder = CreateBuilder();
-        configure(builder.AddEtcd("etcd"));
+        IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
+        configure(etcd);
+        if (etcd.Resource.Archive is null)
+            etcd.PublishWithoutArchive();
+
         await using DistributedApplication application = builder.Build();
         await application.RunAsync(TestContext.Current.CancellationToken);
         return Directory.EnumerateFiles(ChartDirectory, "*", SearchOption.AllDirectories)

@@ -2,10 +2,11 @@
 #pragma warning disable ASPIREPIPELINES003 // So are push options.
 
 using System.Diagnostics;
+using System.Text;
 using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Etcd.Client;
 using Etcd.TestKit;
+using Etcd.TestKit.Certificates;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Testing;
@@ -24,13 +25,23 @@ public sealed partial class PublishTests : IDisposable
 
     public void Dispose() => Directory.Delete(_directory, recursive: true);
 
-    [Fact]
-    public async Task Each_member_is_a_container_of_etcds_image() =>
-        await RequireAsync("cluster.json", await PublishAsync(static builder => builder.AddEtcd("etcd").WithMembers(3).WithBrowser()));
+    [Theory]
+    [InlineData("", "Call PublishAsEtcdChart .* etcd's image, and the new members will be EMPTY.* snapshot save")]
+    [InlineData("server", "no backup.* PublishWithoutArchive.*\\n.*Call WithPassword.*\\n.*Parameters__etcd_issuing_ca.* PublishWithoutTls.*Preferred")]
+    [InlineData("chart", "^etcd: There would be no backup.* PublishWithoutArchive.*$")]
+    [Trait("Category", "CI")]
+    public async Task An_AppHost_that_an_earlier_release_has_deployed_is_refused_with_all_that_it_must_decide(string target, string expected)
+    {
+        IDistributedApplicationBuilder builder = CreateBuilder();
+        IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
+        _ = target switch { "server" => etcd.PublishAsEtcdServer(), "chart" => etcd.PublishAsEtcdChart("image"), _ => etcd };
+        await using DistributedApplication application = builder.Build();
 
-    [Fact]
-    public async Task Certificates_come_from_a_volume_and_the_password_from_its_parameter() =>
-        await RequireAsync("secure-member.json", await PublishAsync(static builder => builder.AddEtcd("etcd", password: builder.AddParameter("password", secret: true)).WithTls()));
+        Exception refusal = await Assert.ThrowsAsync<DistributedApplicationException>(() => application.RunAsync(TestContext.Current.CancellationToken));
+
+        Assert.Matches(expected, refusal.Message);
+        Assert.Empty(Directory.GetFileSystemEntries(_directory));
+    }
 
     [Fact]
     public async Task This_server_is_published_with_all_settings_in_any_order()
@@ -75,100 +86,61 @@ public sealed partial class PublishTests : IDisposable
         Assert.True(File.Exists(Path.Combine(_directory, $"{member["build"]!["dockerfile"]}")));
         Assert.Matches("^--name .* --auto-compaction-retention 1h --archive /var/etcd/archive ", string.Join(' ', member["args"]!.AsArray()));
         Assert.Equal(["etcd-0-data", "etcd-archive"], member["volumes"]!.AsArray().Select(static v => $"{v!["name"]}"));
-        Assert.Equal(["DATA", "WithArchive", "Authentication"], Warnings.Select(static w => w.Split(' ')[0]));
+        Assert.Equal(["DATA", "WithArchive"], Warnings.Select(static w => w.Split(' ')[0]));
     }
 
     [Theory]
-    [InlineData("plain", "Password")]
-    [InlineData("a b+c==", "Password")]
-    [InlineData("p;w", "RawPassword")]
-    [InlineData("p;w\"x=1", "RawPassword")]
-    [InlineData("'quoted'", "RawPassword")]
-    [InlineData(" padded ", "RawPassword")]
+    [InlineData("plain")]
+    [InlineData("p;w\"x=1")]
+    [InlineData("'quoted'")]
+    [InlineData(" padded ")]
     [Trait("Category", "CI")]
-    public async Task A_known_password_survives_substitution_and_is_raw_only_if_it_must_be(string password, string key)
+    public async Task A_password_survives_substitution(string password)
     {
-        string manifest = await PublishAsync(builder => builder.AddEtcd("etcd", password: builder.AddParameter("password", password, secret: true)));
+        string manifest = await PublishAsync(static builder => AddCluster(builder, "compose").PublishWithoutTls());
 
         string template = $"{JsonNode.Parse(manifest)!["resources"]!["etcd"]!["connectionString"]}";
 
-        Assert.Contains($";{key}=", template, StringComparison.Ordinal);
         Assert.Equal(password, EtcdClientOptions.Parse(template.Replace("{password.value}", password, StringComparison.Ordinal)).Password);
     }
 
     [Fact]
-    public async Task Each_setting_without_effect_on_etcds_image_gets_a_warning()
+    public async Task Settings_without_effect_and_missing_credentials_get_a_warning()
     {
-        string manifest = await PublishAsync(static builder => builder.AddEtcd("etcd", 5000, builder.AddParameter("password", secret: true))
-            .WithSettings("settings.json")
-            .WithArchive("archive").WithDataDirectory("data").WithBrowser().WithExecutable("etcd").WithAutoCompaction(TimeSpan.FromMinutes(5)));
+        await PublishAsync(static builder => AddCluster(builder, "compose").WithSettings("settings.json").WithExecutable("etcd")
+            .WithArchive("s3://backups").ConfigureMembers(static member => member.WithEnvironment("AWS_REGION", "eu-west-1")));
 
-        Assert.Equal(
-            ["WithPassword", "WithArchive", "WithDataDirectory", "WithClientPort", "WithBrowser", "WithExecutable", "WithSettings"],
-            Warnings.Where(static w => w.Contains("has no effect", StringComparison.Ordinal)).Select(static w => w.Split(' ')[0]));
-        Assert.DoesNotContain("--archive", manifest, StringComparison.Ordinal);
-        Assert.Contains("300s", manifest, StringComparison.Ordinal);
+        Assert.Equal(["WithSettings", "WithArchive", "WithExecutable"], Warnings.Select(static w => w.Split(' ')[0]));
+        Assert.Contains("needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,", Warnings[1], StringComparison.Ordinal);
     }
 
     [Theory]
     [InlineData("compose", "", "^$")]
     [InlineData("pvc", "etcd-0-data etcd-1-data", "^$")]
     [InlineData("pvc", "etcd-0-data", "^Members CANNOT START on the claims for etcd-1-data: .* fsGroup")]
-    [InlineData("emptyDir", "etcd-0-data", "^DATA LOSS: no persistent volume backs etcd-1-data\\. ")]
-    [InlineData("containerApps", "", "^DATA LOSS: Azure Container Apps is unsuitable .* SMB .* threshold of 300\\. Install the Helm chart [^:]*$")]
-    [InlineData("unknown", "", "^DATA LOSS unless .* Azure Container Apps is unsuitable .* Helm chart")]
-    public async Task Storage_that_members_would_lose_or_cannot_use_gets_a_warning(string target, string bound, string expected)
-    {
-        await PublishAsync(builder => AddCluster(builder, target).ConfigureMembers(member =>
+    [InlineData("emptyDir", "etcd-0-data", "^refused etcd: No persistent volume backs etcd-1-data\\. .* snapshot save")]
+    [InlineData("containerApps", "", "^refused etcd: Azure Container Apps is unsuitable .* SMB .* PublishAsEtcdChart")]
+    [InlineData("unknown", "", "^DATA LOSS unless .* Azure Container Apps is unsuitable .* PublishAsEtcdChart")]
+    public async Task Storage_that_loses_data_is_refused_and_doubtful_storage_gets_a_warning(string target, string bound, string expected) =>
+        Assert.Matches(expected, await OutcomeAsync(builder => AddCluster(builder, target).ConfigureMembers(member =>
         {
             if (bound.Contains(member.Resource.Name, StringComparison.Ordinal))
                 Bind(member, $"{member.Resource.Name}-data");
-        }));
-
-        Assert.Matches(expected, string.Concat(Warnings));
-    }
+        })));
 
     [Theory]
-    [InlineData("emptyDir", false, "CANNOT CANNOT")]
-    [InlineData("pvc", false, "CANNOT CANNOT")]
-    [InlineData("emptyDir", true, "writes needs")]
-    [InlineData("compose", false, "writes needs")]
+    [InlineData("emptyDir", false, "^refused etcd: WithArchive would be no backup.* etcd-archive")]
+    [InlineData("pvc", false, "^refused etcd: WithArchive would be no backup.* etcd-archive")]
+    [InlineData("emptyDir", true, "^WithArchive writes to .*WithTls needs .* etcd-certificates")]
+    [InlineData("compose", false, "^WithArchive writes to .*WithTls needs .* etcd-certificates")]
     [Trait("Category", "CI")]
-    public async Task On_Kubernetes_an_archive_directory_and_certificates_need_bound_volumes(string target, bool isBound, string expected)
-    {
-        await PublishAsync(builder => AddCluster(builder, target).WithArchive("archive").WithTls().ConfigureMembers(member =>
+    public async Task On_Kubernetes_an_archive_directory_needs_a_bound_volume(string target, bool isBound, string expected) =>
+        Assert.Matches(expected, await OutcomeAsync(builder => AddCluster(builder, target).WithArchive("archive").WithTls().ConfigureMembers(member =>
         {
             Bind(member, $"{member.Resource.Name}-data");
-            if (!isBound)
-                return;
-
-            Bind(member, "etcd-archive");
-            Bind(member, "etcd-certificates");
-        }));
-
-        Assert.Equal(["WithArchive", "WithTls"], Warnings.Select(static w => w.Split(' ')[0]));
-        Assert.Equal(expected.Split(' '), Warnings.Select(static w => w.Split(' ')[1]));
-    }
-
-    [Theory]
-    [InlineData("compose", "Shop.AppHost", "^shop\\.apphost-[0-9a-f]{10}-etcd-(0-data|certificates)$")]
-    [InlineData("pvc", "Shop.AppHost", "^shop-apphost-[0-9a-f]{10}-etcd-(0-data|certificates)$")]
-    [InlineData("pvc", "Shop", "^shop-[0-9a-f]{10}-etcd-(0-data|certificates)$")]
-    [InlineData("pvc", "Contoso.Retail_Platform.Online.Shop.Europe.AppHost", "^(?=.{1,63}$)[a-z][-a-z0-9]+-etcd-(0-data|certificates)$")]
-    public async Task Only_names_that_Kubernetes_refuses_change_for_the_volumes_of_etcds_image(string target, string application, string expected)
-    {
-        string manifest = await PublishAsync(builder =>
-        {
-            builder.Environment.ApplicationName = application;
-            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd").WithTls();
-            AddTarget(builder, target);
-            return etcd;
-        });
-
-        JsonArray volumes = JsonNode.Parse(manifest)!["resources"]!["etcd-0"]!["volumes"]!.AsArray();
-        Assert.Equal(2, volumes.Count);
-        Assert.All(volumes, volume => Assert.Matches(expected, $"{volume!["name"]}"));
-    }
+            if (isBound)
+                Bind(member, "etcd-archive");
+        })));
 
     [Theory]
     [InlineData("etcd-join-secret")]
@@ -200,7 +172,7 @@ public sealed partial class PublishTests : IDisposable
     {
         string manifest = await PublishAsync(static builder =>
         {
-            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
+            IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
             builder.AddContainer("shop", "shop").WithSealedSettings(etcd, "config/Shop/", ("Db", builder.AddParameter("db", secret: true)));
             return etcd;
         });
@@ -309,24 +281,19 @@ public sealed partial class PublishTests : IDisposable
             "--managed-users my-shop:readwrite:a%2C%7Bb%7D/,my-shop:read:config/$", string.Join(' ', resources["etcd-0"]!["args"]!.AsArray()));
     }
 
-    [Theory]
-    [InlineData(true, true)]
-    [InlineData(true, false)]
-    [InlineData(false, true)]
-    public async Task A_previous_password_reaches_only_the_members_or_is_reported_as_unused(bool isOwnServer, bool hasPassword)
+    [Fact]
+    public async Task A_previous_password_reaches_only_the_members()
     {
-        JsonNode resources = JsonNode.Parse(await PublishAsync(builder =>
+        JsonNode resources = JsonNode.Parse(await PublishAsync(static builder =>
         {
-            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd", password: hasPassword ? builder.AddParameter("root", secret: true) : null);
+            IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
             builder.AddContainer("My-Shop", "shop").WithEtcdService(etcd);
             Assert.Throws<ArgumentException>(() => etcd.WithPreviousPassword("my-shpo"));
-            return (isOwnServer ? etcd.PublishAsEtcdServer("image") : etcd).WithPreviousPassword("My-Shop");
+            return etcd.WithPreviousPassword("My-Shop");
         }))!["resources"]!;
 
-        bool works = isOwnServer && hasPassword;
-        Assert.Equal(works ? "{etcd-my-shop-previous-password.value}" : "", $"{resources["etcd-0"]!["env"]?["ETCD_MANAGED_PREVIOUS_PASSWORD_MY_SHOP"]}");
-        Assert.Equal(works ? "true" : "", $"{resources["etcd-my-shop-previous-password"]?["inputs"]!["value"]!["secret"]}");
-        Assert.Equal(!works, Warnings.Any(static w => w.StartsWith("WithPreviousPassword", StringComparison.Ordinal)));
+        Assert.Equal("{etcd-my-shop-previous-password.value}", $"{resources["etcd-0"]!["env"]!["ETCD_MANAGED_PREVIOUS_PASSWORD_MY_SHOP"]}");
+        Assert.Equal("true", $"{resources["etcd-my-shop-previous-password"]!["inputs"]!["value"]!["secret"]}");
         Assert.DoesNotContain("previous", $"{resources["My-Shop"]}{resources["etcd-my-shop-user"]}", StringComparison.Ordinal);
     }
 
@@ -364,23 +331,12 @@ public sealed partial class PublishTests : IDisposable
     }
 
     [Fact]
-    public async Task A_user_that_would_not_limit_its_service_is_reported()
+    public async Task A_service_with_a_user_cannot_also_be_root() => Assert.Matches("^refused .*root's password", await OutcomeAsync(static builder =>
     {
-        await PublishAsync(static builder => Add(builder, alsoAsRoot: false));
-        Assert.Equal(2, Warnings.Count(static w => w.StartsWith("WithEtcdUser", StringComparison.Ordinal)));
-
-        Exception error = await Assert.ThrowsAsync<DistributedApplicationException>(() => PublishAsync(static b => Add(b, alsoAsRoot: true)));
-        Assert.Contains("root's password", error.Message, StringComparison.Ordinal);
-
-        static IResourceBuilder<EtcdClusterResource> Add(IDistributedApplicationBuilder builder, bool alsoAsRoot)
-        {
-            IResourceBuilder<EtcdClusterResource> etcd = builder.AddEtcd("etcd");
-            IResourceBuilder<ContainerResource> shop = builder.AddContainer("shop", "shop").WithEtcdUser(etcd, ["a/"]).WaitFor(etcd);
-            if (alsoAsRoot)
-                shop.WithReference(etcd);
-            return etcd;
-        }
-    }
+        IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
+        builder.AddContainer("shop", "shop").WithEtcdUser(etcd, ["a/"]).WithReference(etcd);
+        return etcd;
+    }));
 
     private static async Task RequireAsync(string name, string published)
     {
@@ -420,18 +376,41 @@ public sealed partial class PublishTests : IDisposable
         return builder;
     }
 
-    /// <summary>Publishes an application with this cluster and a program that refers to it, and returns the manifest.</summary>
+    /// <summary>
+    /// Publishes an application with this cluster and a program that refers to it, and returns the manifest. It supplies a password, a CA
+    /// and the choice of no archive where the cluster lacks them.
+    /// </summary>
     private async Task<string> PublishAsync(Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add)
     {
         IDistributedApplicationBuilder builder = CreateBuilder();
-        builder.AddContainer("orders", "orders").WithReference(add(builder));
+        IssuedCertificate ca = CertificateShapes.Ca(null);
+        builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem()));
+        IResourceBuilder<EtcdClusterResource> etcd = add(builder);
+        if (etcd.Resource.PasswordParameter is null)
+            etcd.WithPassword(builder.AddParameter("password", secret: true));
+        if (etcd.Resource.Archive is null)
+            etcd.PublishWithoutArchive();
+
+        builder.AddContainer("orders", "orders").WithReference(etcd);
         await using DistributedApplication application = builder.Build();
         await application.RunAsync(TestContext.Current.CancellationToken);
-        return NameOfTheApplication().Replace(await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken), "app-");
+        return await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken);
     }
 
-    [GeneratedRegex("etcd\\.apphost\\.tests-[0-9a-f]{10}-")]
-    private static partial Regex NameOfTheApplication();
+    /// <returns>The warnings, or "refused" and the reason.</returns>
+    private async Task<string> OutcomeAsync(Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add)
+    {
+        try
+        {
+            await PublishAsync(add);
+            return string.Concat(Warnings);
+        }
+        catch (DistributedApplicationException e)
+        {
+            Assert.False(File.Exists(Manifest));
+            return $"refused {e.Message}";
+        }
+    }
 
     // Stand-ins with the names and public properties of the publishers' types.
     private sealed class DockerComposeEnvironmentResource() : Resource("compose"), IComputeEnvironmentResource;

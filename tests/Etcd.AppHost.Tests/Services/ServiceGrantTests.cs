@@ -36,7 +36,10 @@ public sealed class ServiceGrantTests : IDisposable
             layers.SelectMany(static layer => new[] { $"config/{layer}/", $"config@rollout/{layer}/" }).Append("services/"),
             Granted(EtcdPermissionType.Read), strict: true);
         Assert.Equal(
-            [$"config-status/{name}/", "elections/", "locks/", "partitions/", "rwlocks/", "schedules/", "semaphores/", "services/api/"],
+            [
+                $"config-status/{name}/", $"elections/{name}/", $"locks/{name}/", $"partitions/{name}%2F", $"rwlocks/{name}%2F", $"schedules/{name}%2F",
+                $"semaphores/{name}%2F", "services/api/",
+            ],
             Granted(EtcdPermissionType.ReadWrite));
     }
 
@@ -66,11 +69,11 @@ public sealed class ServiceGrantTests : IDisposable
     }
 
     [Fact]
-    public void A_service_can_be_limited_to_its_own_names()
+    public void A_service_can_be_given_all_locks()
     {
-        _builder.AddExecutable("cart", "cart", _directory).WithEtcdService(_etcd, "Cart", locks: ["[service]/"]);
+        _builder.AddExecutable("cart", "cart", _directory).WithEtcdService(_etcd, "Cart", locks: [""]);
 
-        Assert.Equivalent((string[])["elections/Cart/", "partitions/Cart%2F", "schedules/Cart%2F"], Granted(EtcdPermissionType.ReadWrite));
+        Assert.Equivalent((string[])["elections/", "locks/", "partitions/", "schedules/"], Granted(EtcdPermissionType.ReadWrite));
     }
 
     [Theory]
@@ -121,7 +124,7 @@ public sealed class ServiceGrantTests : IDisposable
 
         Assert.Throws<ArgumentException>("name", () => service.WithEtcdService(_etcd, "Root"));
         Assert.Throws<ArgumentException>("name", () => service.WithEtcdService(_etcd, "a/b"));
-        Assert.Throws<ArgumentException>("locks", () => service.WithEtcdService(_etcd, locks: [""]));
+        Assert.Throws<ArgumentException>("locks", () => service.WithEtcdService(_etcd, locks: [null!]));
         Assert.Throws<ArgumentException>("settingsPrefix", () => service.WithEtcdService(_etcd, settingsPrefix: ""));
         Assert.Throws<ArgumentException>(() => service.WithEtcdService(_etcd, read: [""]));
     }

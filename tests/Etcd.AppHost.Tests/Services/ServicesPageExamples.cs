@@ -11,8 +11,8 @@ internal static class ServicesPageExamples
 {
     public static void AppHost(IDistributedApplicationBuilder builder)
     {
-        var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true)).PublishAsEtcdServer();
-        builder.AddProject<Projects.Orders>("orders").WithEtcdService(etcd, readWrite: ["orders/"], locks: ["[service]/"]).WaitFor(etcd);
+        var etcd = builder.AddEtcd("etcd", password: builder.AddParameter("etcd-password", secret: true));
+        builder.AddProject<Projects.Orders>("orders").WithEtcdService(etcd, readWrite: ["orders/"]).WaitFor(etcd);
 
         builder.AddExecutable("report", "python", ".", "report.py").WithEtcdUser(etcd, read: ["orders/"], readWrite: ["reports/"]).WaitFor(etcd);
     }

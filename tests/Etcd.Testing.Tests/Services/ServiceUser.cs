@@ -5,7 +5,7 @@ namespace Etcd.Testing.Tests.Services;
 
 /// <summary>
 /// A server with authentication, and the user that docs/auth.md#a-user-for-each-service recommends for the service Orders:
-/// <c>WithEtcdService(etcd, readWrite: ["orders/"], locks: ["[service]/"])</c>.
+/// <c>WithEtcdService(etcd, readWrite: ["orders/"])</c>.
 /// </summary>
 public sealed class ServiceUser : IAsyncLifetime
 {

@@ -5,6 +5,7 @@ using Service;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 builder.AddEtcdClient("etcd");
 builder.AddEtcdConfiguration("etcd", static settings => settings.UseLayers = settings.ReportStatus = true);
+builder.Services.AddOptions<Limits>().Bind(builder.Configuration).Validate(static limits => limits.MaxItems is >= 1 and <= 100, "MaxItems is 1 to 100.");
 builder.Services.AddEtcdSchedule<Report>("[service]/report", "0 3 * * *");
 
 WebApplication app = builder.Build();

@@ -8,7 +8,7 @@ namespace Aspire.Hosting.Publish.Chart;
 /// The files and warnings of a cluster that is published to the chart. They are complete before the first is written, so a refusal changes
 /// nothing. They are meant to be committed: no secret, path, time or random value may enter them.
 /// </summary>
-internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease release)
+internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease release, string directory)
 {
     private const string Marker = "# Published from the AppHost. Publishing again replaces this file.";
 
@@ -36,9 +36,10 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
     /// Prepares the chart's files, and removes the resources that the chart replaces. Call it before publishers read the model.
     /// </summary>
     /// <exception cref="DistributedApplicationException">The chart cannot express the cluster.</exception>
-    public static async Task<ChartOutput> PrepareAsync(IDistributedApplicationBuilder builder, EtcdClusterResource cluster, ChartRelease release)
+    public static async Task<ChartOutput> PrepareAsync(
+        IDistributedApplicationBuilder builder, EtcdClusterResource cluster, ChartRelease release, string directory)
     {
-        var output = new ChartOutput(cluster, release);
+        var output = new ChartOutput(cluster, release, directory);
         output.ForgetLocalServices(builder);
         if (FindConflict(builder, cluster) is { } conflict)
             throw output.Refusal(conflict);
@@ -52,11 +53,14 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
             .. output.Prerequisites.Select(static prerequisite => $"Before that, create {prerequisite}"),
         ];
         output.Add("values.yaml", string.Concat(comments.Select(static line => $"# {line}\n")) + ToYaml(values));
+        output.Warnings.AddRange(output.Prerequisites.Select(static prerequisite => $"Before you install the chart, create {prerequisite}"));
+        if (cluster.Users.Any(static user => user.PreviousPassword is not null))
+            output.Warnings.Add("WithPreviousPassword has no effect on the chart: services sign in with their service accounts.");
 
         IResource?[] replaced =
         [
             .. cluster.Members, cluster.PublishedBrowser?.Container, cluster.PublishedTls?.IssuingCa, cluster.PublishedTls?.CaData,
-            .. cluster.Sealed.Select(static settings => settings.KeyParameter),
+            cluster.PasswordParameter, cluster.PublishedBrowser?.SignOn?.ClientSecret?.Resource, .. cluster.Sealed.Select(static s => s.KeyParameter),
         ];
         foreach (IResource resource in replaced.OfType<IResource>())
             builder.Resources.Remove(resource);
@@ -75,31 +79,41 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
     {
         if (!_files.TryAdd(path, $"{Marker}\n{text}"))
             throw Refusal($"Two of its files would be named {path}, at least on Windows. Rename a service or a prefix of settings.");
+        if (Path.Combine(directory, path) is var file && File.Exists(file) && !IsOurs(file))
+            throw Refusal($"{file} was not written by publishing. Move it, or choose another output path.");
     }
 
     /// <summary>Replaces the files of an earlier publishing, and leaves all others alone.</summary>
-    public void WriteTo(string directory)
+    /// <returns>The path of the values.</returns>
+    public string Write()
     {
-        if (_files.Keys.Select(name => Path.Combine(directory, name)).FirstOrDefault(static file => File.Exists(file) && !IsOurs(file)) is { } foreign)
-            throw Refusal($"{foreign} was not written by publishing. Move it, or choose another output path.");
-
-        string[] folders = [directory, Path.Combine(directory, "services"), Path.Combine(directory, "settings")];
-        foreach (string stale in folders.Where(Directory.Exists).SelectMany(Directory.GetFiles).Where(IsOurs))
+        try
         {
             // A copy that someone has made beside our files also has the marker.
-            if (Path.GetDirectoryName(stale) != directory || Path.GetFileNameWithoutExtension(stale) is "seed" or "issuer-ca")
-                File.Delete(stale);
-        }
+            IEnumerable<string> stale = Find("", "seed.*").Concat(Find("", "issuer-ca.yaml"))
+                .Concat(Find("services", "*", SearchOption.AllDirectories)).Concat(Find("settings", "*"));
+            stale.Where(IsOurs).ToList().ForEach(File.Delete);
+            foreach ((string name, string text) in _files)
+            {
+                string file = Path.Combine(directory, name);
+                Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+                File.WriteAllText(file, text);
+            }
 
-        foreach ((string name, string text) in _files)
+            return Path.Combine(directory, "values.yaml");
+        }
+        catch
         {
-            string file = Path.Combine(directory, name);
-            Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-            File.WriteAllText(file, text);
+            // Without its CLI, Aspire only logs a failed step, and a pipeline would go on to install the old files.
+            Environment.ExitCode = 1;
+            throw;
         }
 
-        static bool IsOurs(string file) => File.ReadLines(file).FirstOrDefault() == Marker;
+        string[] Find(string folder, string pattern, SearchOption depth = SearchOption.TopDirectoryOnly) =>
+            Path.Combine(directory, folder) is var path && Directory.Exists(path) ? Directory.GetFiles(path, pattern, depth) : [];
     }
+
+    private static bool IsOurs(string file) => File.ReadLines(file).FirstOrDefault() == Marker;
 
     // A tool that only runs locally must get no user in production.
     private void ForgetLocalServices(IDistributedApplicationBuilder builder)
@@ -127,6 +141,6 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
         _ when cluster.Users.Select(static user => user.UserName).Concat(cluster.PublishedSignOn?.Users ?? [])
             .FirstOrDefault(static name => !ChartRelease.DnsLabel.IsMatch(name)) is { } name =>
             $"The chart's user names have at most 63 characters and no hyphen at either end, unlike '{name}'.",
-        _ => cluster.PublishedSignOn?.FindProblem(cluster),
+        _ => null,
     };
 }

@@ -27,18 +27,13 @@ internal sealed partial record ChartRelease(string Name, string Namespace, strin
         $"Endpoints={Url(cluster)}{(UsesTls(cluster) ? $";CaFile={MountPath}/ca.crt" : "")};TokenFile={MountPath}/token";
 
     /// <summary>For programs in other languages. There is no password: a token goes in its place.</summary>
-    public Dictionary<string, string> ConnectionProperties(EtcdClusterResource cluster, string user) => new()
-    {
-        ["Endpoints"] = Url(cluster),
-        ["Host"] = $"{Name}.{Namespace}.svc",
-        ["Port"] = "2379",
-        ["Uri"] = Url(cluster),
-        ["Username"] = user,
-        ["TokenFile"] = $"{MountPath}/token",
-        ["CaFile"] = $"{MountPath}/ca.crt",
-    };
+    public IEnumerable<(string Name, string Value)> ConnectionProperties(EtcdClusterResource cluster, string user) =>
+    [
+        ("Endpoints", Url(cluster)), ("Host", $"{Name}.{Namespace}.svc"), ("Port", "2379"), ("Uri", Url(cluster)), ("Username", user),
+        ("TokenFile", $"{MountPath}/token"), .. cluster.IsPublishedWithoutTls ? [] : new[] { ("CaFile", $"{MountPath}/ca.crt") },
+    ];
 
-    private static bool UsesTls(EtcdClusterResource cluster) => cluster.PublishedTls?.IsUsedByServices != false;
+    private static bool UsesTls(EtcdClusterResource cluster) => cluster.PublishedTls?.IsUsedByServices ?? !cluster.IsPublishedWithoutTls;
 
     private string Url(EtcdClusterResource cluster) => $"{(UsesTls(cluster) ? "https" : "http")}://{Name}.{Namespace}.svc:2379";
 }

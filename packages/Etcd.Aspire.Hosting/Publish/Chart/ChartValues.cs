@@ -42,11 +42,13 @@ internal sealed class ChartValues(ChartOutput output)
             FullnameOverride = _release.Name,
             Replicas = _cluster.Members.Count,
             _release.Image,
-            Tls = new { Client = new { Auto = true, Plaintext = $"{_cluster.PublishedTls?.Plaintext ?? EtcdPlaintext.Refused}".ToLowerInvariant() } },
+            // The chart refuses to cut an installation off only with a value that nobody has stated.
+            Tls = _cluster.IsPublishedWithoutTls ? new { Client = new { Auto = false } }
+                : _cluster.PublishedTls is { } tls ? new { Client = new { Auto = true, Plaintext = $"{tls.Plaintext}".ToLowerInvariant() } } : (object?)null,
             Audit = new { Enabled = !hasOwnAudit },
             NetworkPolicy = new { Enabled = true },
             AutoCompaction = _cluster.AutoCompaction is var (mode, retention) ? new { mode, retention } : null,
-            Archive = _cluster.Archive is { } archive ? Archive(archive) : null,
+            Archive = _cluster.Archive is { } archive ? Archive(archive, variables.Keys) : new { None = true },
             Users = users,
             UserLimits = limits.Count > 0 ? limits : null,
             Auth = Auth(_cluster.PublishedBrowser?.SignOn),
@@ -80,6 +82,7 @@ internal sealed class ChartValues(ChartOutput output)
                 + "Give its services names of their own, and set an environment as plain text.");
         }
 
+        var account = ServiceAccount.Of(user, output);
         // What the chart derives from the fields other than read and readWrite.
         HashSet<string> written = [.. declared.SelectMany(static service => service.Keys.ReadWrite(service.Locks))];
         HashSet<string> read = [.. declared.SelectMany(static service => service.Keys.Read.Concat(service.EnvironmentLayers))];
@@ -89,11 +92,11 @@ internal sealed class ChartValues(ChartOutput output)
             SettingsPrefix = first?.Keys.SettingsPrefix is "config/" ? null : first?.Keys.SettingsPrefix,
             OwnEnvironment = own.FirstOrDefault(),
             Environments = OrNull(own.Except(["Development", "Staging", "Production"])),
-            Locks = first is null || declared.Any(static s => s.Locks is null) ? null : declared.SelectMany(static s => s.Locks!).Distinct().ToArray(),
+            Locks = declared.All(static s => s.Locks is null) ? null : declared.SelectMany(static s => s.Locks ?? ServicePrefixes.OwnLocks).Distinct().ToArray(),
             Read = OrNull(Granted(EtcdPermissionType.Read).Except(read)),
             ReadWrite = OrNull(Granted(EtcdPermissionType.ReadWrite).Except(written)),
-            Namespace = _release.ServiceNamespace,
-            ServiceAccount = user.UserName,
+            account.Namespace,
+            ServiceAccount = account.Name,
         };
 
         IEnumerable<string> Granted(EtcdPermissionType access) => user.Prefixes.Where(prefix => prefix.Value == access).Select(static p => p.Key);
@@ -119,11 +122,22 @@ internal sealed class ChartValues(ChartOutput output)
         .Select(unit => string.Create(CultureInfo.InvariantCulture, $"{amount / unit.Size}{unit.Name}"))
         .FirstOrDefault();
 
-    private object Archive(ArchiveSettings archive)
+    private object Archive(ArchiveSettings archive, IEnumerable<string> variables)
     {
         string? claim = archive.IsS3 ? null : $"{_release.Name}-archive";
         if (claim is not null)
             output.Prerequisites.Add($"the ReadWriteMany claim {_release.Namespace}/{claim}, which replaces the directory of WithArchive.");
+
+        // These are not written into the values, because an installation may get its credentials from a role.
+        string[] missing = archive.IsS3 ? PublishChecks.MissingForS3(variables) : [];
+        if (missing.Except(["AWS_REGION"]).Any())
+        {
+            output.Prerequisites.Add($"a Secret in {_release.Namespace} with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and set "
+                + "archive.s3.existingSecret to its name in your own values. For an IAM role, set serviceAccount.annotations instead.");
+        }
+
+        if (missing.Contains("AWS_REGION"))
+            output.Prerequisites.Add($"the bucket of {archive.Location}, and set archive.s3.region in your own values.");
 
         return new
         {
@@ -189,13 +203,16 @@ internal sealed class ChartValues(ChartOutput output)
         if (value is not ParameterResource parameter)
             throw output.Refusal($"The chart cannot express the members' variable {name}. Use plain text or a parameter.");
 
+        _cluster.UnusedParameters.Add(parameter);
         output.Prerequisites.Add($"the key {parameter.Name} in the Secret {_release.Namespace}/{_release.ParameterSecret}, for {name}.");
         return new { Name = name, ValueFrom = new { SecretKeyRef = new { Name = _release.ParameterSecret, Key = parameter.Name } } };
     }
 
-    private string RequireNoSecret(string name, string value) => value.Length > 0 && EtcdSecrets.LooksSecret(name, value)
-        ? throw output.Refusal($"The members' {name} looks like a secret, and would be published. Pass it as a parameter in a variable.")
-        : value;
+    private string RequireNoSecret(string name, string value) =>
+        value.Length > 0 && EtcdSecrets.LooksSecret(name, value) && !_cluster.PublishedInClear.Contains(name)
+            ? throw output.Refusal($"The members' {name} looks like a secret, and would be published. Pass it as a parameter in a variable. "
+                + $"If it is no secret, call PublishInClear(\"{name}\").")
+            : value;
 
     /// <summary>The flags and variables that WithMemberArgs and ConfigureMembers have added.</summary>
     private async Task<(List<string>, SortedDictionary<string, object>)> MemberSettingsAsync(DistributedApplicationExecutionContext execution)

@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Aspire.Hosting.Run;
+using Aspire.Hosting.Users;
 using Etcd.Configuration;
 
 namespace Aspire.Hosting.Publish.Chart;
@@ -13,7 +14,10 @@ internal static partial class SeedScripts
     public static void Add(ChartOutput output)
     {
         output.Cluster.Seed?.Read();
-        Dictionary<string, IReadOnlyDictionary<string, string?>> seeds = new(output.Cluster.Seed?.Pending ?? []);
+        var seeds = (output.Cluster.Seed?.Pending ?? [])
+            .Select(seed => (seed.Key, All: seed.Value, Used: WithoutOtherEnvironments(output, seed.Key, seed.Value)))
+            .Where(static seed => seed.Used.Count > 0 || seed.All.Count == 0)
+            .ToDictionary(static seed => seed.Key, static seed => seed.Used);
         foreach (SealedSettings settings in output.Cluster.Sealed)
             WarnOfUnsealed(output, settings, seeds);
 
@@ -30,52 +34,100 @@ internal static partial class SeedScripts
 
         string etcdctl = $"kubectl --namespace {output.Release.Namespace} exec -i {output.Release.Name}-0 -- etcdctl";
         const string Options = "- --format yaml --author AppHost";
+        const string NeedsPrefix = "--restart-with needs one PREFIX, and ETCDCTL=etcdctl: the program cannot run in a member.";
         output.Add("seed.sh", $$"""
-            # Run it with sh. It keeps the settings that someone has edited in the cluster, and names them.
+            # usage: sh seed.sh [PREFIX] [FLAG...]      The flags are those of "etcdctl config seed", such as --stages 1,25%,100%.
             set -e
-            cd "$(dirname "$0")"
-            seed() { ${ETCDCTL:-{{etcdctl}}} config seed "$1" {{Options}} <"$2"; }
-            {{Calls("seed", @"'\''")}}
+            only= seeded=
+            case $1 in '' | -*) ;; *) only=${1%/}/; shift ;; esac
+            case " $*" in *' --restart-with'*) [ "$only" ] && [ "$ETCDCTL" ] || { echo '{{NeedsPrefix}}' >&2; exit 1; } ;; esac
+            seed() {
+              prefix=$1 file=$(dirname "$0")/$2; shift 2
+              [ "${only:-$prefix}" = "$prefix" ] || return 0
+              ${ETCDCTL:-{{etcdctl}}} config seed "$prefix" {{Options}} "$@" <"$file"
+              seeded=1
+            }
+            {{Calls("seed", @"'\''", " \"$@\"")}}
+            [ "$seeded" ] || { echo "The AppHost has no settings for $only" >&2; exit 1; }
 
             """.ReplaceLineEndings("\n"));
         output.Add("seed.ps1", $$"""
-            # It keeps the settings that someone has edited in the cluster, and names them.
+            # usage: seed.ps1 [PREFIX] [FLAG...]      The flags are those of "etcdctl config seed", such as --stages '1,25%,100%'.
             $OutputEncoding = [Text.UTF8Encoding]::new($false)
+            $only, $seeded, $flags = $null, $false, @($args | ForEach-Object { $_ -join ',' })
+            if ($flags -and $flags[0] -notlike '-*') { $only = $flags[0].TrimEnd('/') + '/'; $flags = @($flags | Select-Object -Skip 1) }
+            if (($flags -like '--restart-with*') -and -not ($only -and $env:ETCDCTL)) { throw '{{NeedsPrefix}}' }
             $program, $arguments = -split $(if ($env:ETCDCTL) { $env:ETCDCTL } else { '{{etcdctl}}' })
             $null = Get-Command $program -ErrorAction Stop
             function Seed($prefix, $file) {
-                Get-Content -Raw -Encoding UTF8 (Join-Path $PSScriptRoot $file) -ErrorAction Stop | & $program $arguments config seed $prefix {{Options}}
+                if ($only -and $only -cne $prefix) { return }
+                Get-Content -Raw -Encoding UTF8 (Join-Path $PSScriptRoot $file) -ErrorAction Stop | & $program $arguments config seed $prefix {{Options}} $flags
                 if ($LASTEXITCODE) { exit $LASTEXITCODE }
+                $script:seeded = $true
             }
-            {{Calls("Seed", "''")}}
+            {{Calls("Seed", "''", "")}}
+            if (-not $seeded) { throw "The AppHost has no settings for $only" }
 
             """.ReplaceLineEndings("\n"));
 
-        string Calls(string function, string escapedQuote) =>
-            string.Join('\n', seeds.Keys.Select(prefix => $"{function} '{prefix.Replace("'", escapedQuote, StringComparison.Ordinal)}' '{FileOf(prefix)}'"));
+        string Calls(string function, string escapedQuote, string flags) => string.Join(
+            '\n', seeds.Keys.Select(prefix => $"{function} '{prefix.Replace("'", escapedQuote, StringComparison.Ordinal)}' '{FileOf(prefix)}'{flags}"));
+    }
+
+    /// <summary>Leaves out the layers of environments in which no service runs, and refuses other settings that no service may read.</summary>
+    private static Dictionary<string, string?> WithoutOtherEnvironments(
+        ChartOutput output, string prefix, IReadOnlyDictionary<string, string?> settings)
+    {
+        (List<DeclaredService> services, List<ServiceUser> users) = (output.Cluster.Services, output.Cluster.Users);
+        bool runsDevelopment = services.Exists(static service => service.OwnEnvironments.Contains("Development"));
+        Dictionary<string, string?> used = new(StringComparer.OrdinalIgnoreCase);
+        foreach ((string name, string? value) in settings)
+        {
+            string key = prefix + name.Replace(':', '/');
+            if (!runsDevelopment && (key.Contains("@Development/", StringComparison.Ordinal) || services.Exists(s => IsIn(key, s.Keys.Layer("Development")[0]))))
+                continue;
+
+            // Without any user, the installation's own values declare the readers.
+            string[] grants = [.. users.SelectMany(static user => user.Prefixes.Keys).Where(grant => key.StartsWith(grant, StringComparison.OrdinalIgnoreCase))];
+            if (users.Count == 0 || grants.Any(grant => IsIn(key, grant)))
+                used[name] = value;
+            else if (grants is [var alike, ..])
+                throw output.Refusal($"No service reads {key}, because names are case-sensitive. Did you mean '{alike}' in WithSettings?");
+            else if (!services.Exists(s => IsIn(key, s.Keys.Layer(s.Keys.SettingsName)[0][..^1] + "@")))
+                throw output.Refusal($"No service of this AppHost may read {key}. Correct the prefix in WithSettings, or add it to a service's read.");
+        }
+
+        if (used.Count < settings.Count)
+            output.Warnings.Add($"Settings for '{prefix}' are left out, because no service is published for their environment.");
+
+        return used;
+
+        static bool IsIn(string key, string layer) => key.StartsWith(layer, StringComparison.Ordinal);
     }
 
     private static void RequireNoSecret(ChartOutput output, string prefix, IReadOnlyDictionary<string, string?> settings, string name, string? value)
     {
-        if (string.IsNullOrWhiteSpace(value) || EtcdSealingKey.IsSealed(value) || !EtcdSecrets.LooksSecret(name, value))
+        bool isExempt = string.IsNullOrWhiteSpace(value) || EtcdSealingKey.IsSealed(value) || output.Cluster.PublishedInClear.Contains(name);
+        if (isExempt || !EtcdSecrets.LooksSecret(name, value))
             return;
 
-        const string Advice = "Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds.";
+        string advice = "Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds. "
+            + $"If it is no secret, call PublishInClear(\"{name}\").";
         // Masking also hides what it cannot judge, such as Limit:Value. That must not keep anyone from publishing.
         // A sibling may be its label, as a header's Name is for its Value.
         string section = name[..(name.LastIndexOf(':') + 1)];
         bool isLabeled = settings.Any(other => other.Key != name && other.Key.StartsWith(section, StringComparison.OrdinalIgnoreCase)
             && other.Key.IndexOf(':', section.Length) < 0 && other.Value is { } label && EtcdSecrets.LooksSecret(label, null));
         if (isLabeled || EtcdSecrets.LooksSecret(name, null) || EtcdSecrets.LooksSecret("", value))
-            throw output.Refusal($"{name} in the settings for '{prefix}' looks like a secret, and would be published. {Advice}");
+            throw output.Refusal($"{name} in the settings for '{prefix}' looks like a secret, and would be published. {advice}");
 
-        output.Warnings.Add($"{name} in the settings for '{prefix}' is published in clear. If it is a secret: {Advice}");
+        output.Warnings.Add($"{name} in the settings for '{prefix}' may be a secret, and is published. {advice}");
     }
 
     private static string FileOf(string prefix) => $"settings/{NotInFileName.Replace(prefix[..^1], ".")}.yaml";
 
     // Sealing is randomized and needs the secret, so publishing cannot do it. The sealed values come from a committed file instead.
-    private static void WarnOfUnsealed(ChartOutput output, SealedSettings settings, Dictionary<string, IReadOnlyDictionary<string, string?>> seeds)
+    private static void WarnOfUnsealed(ChartOutput output, SealedSettings settings, Dictionary<string, Dictionary<string, string?>> seeds)
     {
         string[] layers =
         [

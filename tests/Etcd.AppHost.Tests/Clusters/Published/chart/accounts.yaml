@@ -10,9 +10,3 @@ kind: ServiceAccount
 metadata:
   name: report
   namespace: shop
----
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: viewer
-  namespace: shop

@@ -1,5 +1,7 @@
 # Published from the AppHost. Publishing again replaces this file.
 # helm upgrade --install etcd CHART --namespace store -f values.yaml
+# Before that, create a Secret in store with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and set archive.s3.existingSecret to its name in your own values. For an IAM role, set serviceAccount.annotations instead.
+# Before that, create the bucket of s3://backups/etcd, and set archive.s3.region in your own values.
 # Before that, create the Secret store/etcd-login, with the browser's client secret in the key clientSecret.
 # Before that, create the key s3-key in the Secret store/etcd-parameters, for AWS_SECRET_ACCESS_KEY.
 # Before that, create the Secret shop/etcd-cart-api-sealing, with the private key of 'Cart-Api' in the key sealing.key.
@@ -60,8 +62,9 @@ users:
   viewer:
     read:
       - carts/
-    namespace: shop
-    serviceAccount: viewer
+      - it's/
+    namespace: depot
+    serviceAccount: identity
 userLimits:
   cart:
     writeBytes: 100MiB/1h

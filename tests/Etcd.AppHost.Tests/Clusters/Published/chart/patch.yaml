@@ -6,7 +6,6 @@ metadata:
 spec:
   template:
     spec:
-      serviceAccountName: cart
       containers:
         - name: cart-api
           env:
