@@ -1,3 +1,4 @@
+using Etcd.Server.Api.Http;
 using Etcd.Server.Hosting.Flags;
 using Etcd.Server.Hosting.Listeners;
 using Etcd.Server.Io.Os;
@@ -155,7 +156,8 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
 
     private static IEnumerable<EtcdEndpoint> EndpointsOf(IServiceProvider server) => server.GetRequiredService<IBoundEndpoints>().Endpoints;
 
-    private PeerPort PeerPort() => Peers ??= new PeerPort(_options, logging, http => StatusEndpoints.TryServe(http, Status!, _options.AutoBootstrap));
+    private PeerPort PeerPort() => Peers ??= new PeerPort(
+        _options, logging, http => AccessRules.TryRefusePage(http, _options.HostWhitelist) ?? StatusEndpoints.TryServe(http, Status!, _options.AutoBootstrap));
 
     /// <returns>The monitor that frees memory while the member is idle; null if the member never serves.</returns>
     private async Task<IDisposable?> AnnounceAsync(ServerMember member)

@@ -61,6 +61,18 @@ internal sealed class AccessRules
         return HttpMethods.IsOptions(http.Request.Method) ? Task.CompletedTask : next(http);
     }
 
+    /// <summary>For the peer port, which also gives out all data. No member sends an origin, or uses a public name on one machine.</summary>
+    /// <returns>Null if the request may be served.</returns>
+    public static Task? TryRefusePage(HttpContext http, IReadOnlySet<string> hosts)
+    {
+        if (!hosts.Contains(Local))
+            return null;
+
+        bool hasPrivateHost = http.Request.IsHttps || IsPrivateName(HostName(http.Request.Host.Value ?? ""));
+        return hasPrivateHost && http.Request.Headers.Origin.Count == 0 ? null
+            : HttpResponses.ErrorAsync(http, StatusCodes.Status403Forbidden, "Only members on this machine may call this port; see --host-whitelist.");
+    }
+
     private static bool IsAllowed(IReadOnlySet<string> set, string name) => set.Count == 0 || set.Contains(Any) || set.Contains(name);
 
     // Browsers resolve the names below localhost themselves, to the loopback address (RFC 6761).

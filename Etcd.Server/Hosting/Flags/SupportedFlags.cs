@@ -222,7 +222,7 @@ internal static class SupportedFlags
             (o, v) => o with { EnableGrpcGateway = Bool(v) }, IsBool: true),
         new("cors", "*", "Allowed CORS origins, separated by commas; empty means all. 'local' refuses all pages but those on localhost.",
             (o, v) => o with { Cors = Origins(v) }),
-        new("host-whitelist", "*", "Host names accepted in HTTP requests without TLS, separated by commas; empty means any. 'local' is any IP address, localhost and *.internal.",
+        new("host-whitelist", "*", "Host names accepted in HTTP requests without TLS, separated by commas; empty means any. 'local' is any IP address, localhost and *.internal, on the peer port too.",
             (o, v) => o with { HostWhitelist = Words(v).ToHashSet(StringComparer.Ordinal) }),
         new("logger", "zap", "Logger to use; only 'zap', which is etcd's log structure, is supported.",
             (o, v) => v == "zap" ? o : throw new FormatException($"unknown logger option \"{v}\"")),

@@ -18,8 +18,19 @@ internal static class LocalAccess
     }
 
     /// <summary>Why the cluster cannot use its password; null if it can, or has none.</summary>
-    public static async Task<string?> FindPasswordFaultAsync(this EtcdClusterResource cluster, CancellationToken cancellationToken) =>
-        cluster.PasswordParameter is { } password && await password.GetValueAsync(cancellationToken) is null or ""
-            ? $"The password of '{cluster.Name}' is empty. Give the parameter '{password.Name}' a value, and start the AppHost again."
-            : null;
+    public static async Task<string?> FindPasswordFaultAsync(this EtcdClusterResource cluster, CancellationToken cancellationToken)
+    {
+        if (cluster.PasswordParameter is not { } password)
+            return null;
+
+        string fault = $"The password of '{cluster.Name}' is empty. Give the parameter '{password.Name}' a value, and start the AppHost again.";
+        try
+        {
+            return await password.GetValueAsync(cancellationToken) is null or "" ? fault : null;
+        }
+        catch (MissingParameterValueException)
+        {
+            return fault;
+        }
+    }
 }

@@ -28,6 +28,19 @@ public sealed class LocalAccessTests(RunningClusters clusters)
         Assert.Equal(expected, response.StatusCode);
     }
 
+    [Theory]
+    [InlineData("Accept", "*/*", HttpStatusCode.OK)]
+    [InlineData("Origin", "https://page.example", HttpStatusCode.Forbidden)]
+    [InlineData("Host", "page.example", HttpStatusCode.Forbidden)]
+    public async Task No_page_reaches_the_peer_port(string header, string value, HttpStatusCode expected)
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { { header, value } } };
+
+        using HttpResponseMessage response = await http.GetAsync($"{clusters.PlainCluster.Members[0].Peer.Url}/members", Cancel);
+
+        Assert.Equal(expected, response.StatusCode);
+    }
+
     [Fact]
     public async Task An_anonymous_client_that_writes_from_the_start_is_never_served()
     {
