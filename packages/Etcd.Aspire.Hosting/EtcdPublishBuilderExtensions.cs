@@ -104,7 +104,7 @@ public static class EtcdPublishBuilderExtensions
 
     /// <summary>Declares that settings are no secrets, although they look so. <see cref="PublishAsEtcdChart"/> then writes them into its files.</summary>
     /// <param name="cluster">The cluster.</param>
-    /// <param name="names">Names of settings as their files have them, such as <c>Logging:RequestIdKey</c>, or of members' variables and flags.</param>
+    /// <param name="names">Names of settings as their files have them, such as <c>Maps:ApiKey</c>, or of members' variables and flags.</param>
     /// <returns>The cluster, for chaining.</returns>
     public static IResourceBuilder<EtcdClusterResource> PublishInClear(this IResourceBuilder<EtcdClusterResource> cluster, params string[] names)
     {

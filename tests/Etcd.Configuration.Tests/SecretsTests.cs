@@ -201,7 +201,14 @@ public sealed class SecretsTests
     [InlineData("Auth:Key", "ThisIsMySecretKey", true)]
     [InlineData("Auth:Key", "a phrase that is long enough to sign with", true)]
     [InlineData("Consul:Token", "txpcKiUhbVoudgRrCxDTrKRVWG", true)]
+    [InlineData("Consul:Token", "qzkxwvjhtrplmnbd", true)]
+    [InlineData("Consul:Token", "QAZEXWUJHTRPLMOBD", true)]
     [InlineData("Consul:Token", "hunter2", true)]
+    [InlineData("Search:MasterKey", "correct-horse-battery-staple", true)]
+    [InlineData("Wifi:Psk", "correct-horse-battery-staple", true)]
+    [InlineData("DB_PASSWORD_READONLY", "hunter", true)]
+    [InlineData("Secrets:Partner:Login", "hunter", true)]
+    [InlineData("Db:Password", "123", true)]
     public void Only_a_probable_secret_is_reported_as_plaintext(string name, string value, bool isReported) =>
         Assert.Equal(isReported ? [name] : [], EtcdSecrets.FindPlaintext(new Dictionary<string, string?> { [name] = value }));
 

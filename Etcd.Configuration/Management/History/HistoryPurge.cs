@@ -53,7 +53,7 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
 
         EtcdRangeResult end = await kv.GetRangeAsync(EtcdRange.Single(now.Prefix), null, cancellation).ConfigureAwait(false);
         EtcdSettingChange[] current = SecretLabels.Judge(now, [.. keys.Select(key => new EtcdSettingChange(key, null, now.TextOf(key)))]);
-        return new(end.Header.Revision, [.. _purged], [.. current.Where(EtcdSecrets.IsInClear).Select(static change => change.Key)], _denied)
+        return new(end.Header.Revision, [.. _purged], [.. current.Where(EtcdSecrets.MayBeInClear).Select(static change => change.Key)], _denied)
         {
             KeysWithCopies = FindCopies(known),
         };

@@ -56,21 +56,24 @@ public static class EtcdSecrets
         return masked == value && IsInDocument(name, value) ? Hidden : masked;
     }
 
-    /// <summary>
-    /// Whether to warn that a secret is stored in plaintext. This is narrower than masking, which also hides values that it cannot
-    /// classify.
-    /// </summary>
-    internal static bool IsInClear(EtcdSettingChange change)
+    /// <summary>Whether a change may store a secret in plaintext. Masking also hides a value whose label is unknown.</summary>
+    internal static bool MayBeInClear(EtcdSettingChange change)
     {
-        if (string.IsNullOrWhiteSpace(change.NewValue) || SecretValues.IsMeasure(change.NewValue))
+        if (string.IsNullOrWhiteSpace(change.NewValue))
             return false;
 
         string clear = SecretValues.WithoutSealed(change.NewValue);
-        bool isLabeled = change.IsLabeledSecret ?? SecretLabels.IsProbablySecret(change.Key, clear);
-        // A connection string may have an empty password.
-        bool hidesText = Mask(change.Key, clear, isLabeled) is var masked && masked != clear && masked.Replace(Hidden, "", StringComparison.Ordinal) != clear;
-        return hidesText && (isLabeled || SecretNames.IsUnambiguous(change.Key) || !SecretValues.IsOrdinaryText(clear));
+        string masked = Mask(change.Key, clear, IsLabeled(change));
+        bool hasEmptyPassword = masked.Replace(Hidden, "", StringComparison.Ordinal) == clear;
+        return masked != clear && !hasEmptyPassword;
     }
+
+    /// <summary>Whether that is likely enough for a warning or a refusal.</summary>
+    internal static bool IsInClear(EtcdSettingChange change) => MayBeInClear(change) && !SecretValues.IsMeasure(change.NewValue!)
+        && (IsLabeled(change) || SecretNames.IsUnambiguous(change.Key) || !SecretValues.IsOrdinaryText(change.NewValue!));
+
+    private static bool IsLabeled(EtcdSettingChange change) =>
+        change.IsLabeledSecret ?? SecretLabels.IsProbablySecret(change.Key, SecretValues.WithoutSealed(change.NewValue!));
 
     private static string MaskText(string name, string value, bool? isLabeledSecret)
     {

@@ -74,10 +74,11 @@ internal static partial class SecretNames
     [GeneratedRegex($"({Strong})$", Words)]
     private static partial Regex StrongEnd { get; }
 
-    // Unlike these, a key may be a header's name, and a connection string a host's.
+    // Unlike these, a plain key or token may be a header's name, and a connection string a host's.
     [GeneratedRegex(
-        $"((?!connection|web ?hook|authorization)({Strong})|(api|access|account|private|signing|encryption|license|secret|jwt) ?key"
-            + $@"|(api|access|auth|bearer|refresh) ?token|\bpin|salt|pepper)s? ?{End}$",
+        $"(?!connection|web ?hook|authorization)({Strong})|(api|access|auth|bearer|refresh) ?tokens?{End}"
+            + "|(api|access|account|private|signing|encryption|license|jwt|master|admin|shared|client|app|auth|primary|secondary) ?key"
+            + @"|\b(pin|salt|pepper|psk|hmac|sas|pat|mnemonic|seed)\b",
         Words)]
     private static partial Regex Unambiguous { get; }
 
@@ -91,12 +92,8 @@ internal static partial class SecretNames
     public static bool MatchesBeyondConnection(string name, string value) =>
         Connection.IsMatch(name) ? StrongWord.IsMatch(WordsOf(Connection.Replace(name, " "))) : Matches(name, value);
 
-    /// <summary>Whether a name, or that of its section, says that any value is a secret, even an ordinary word.</summary>
-    public static bool IsUnambiguous(string name)
-    {
-        string[] last = [.. PartsOf(name).Select(WordsOf).Where(static words => words.Length > 0).TakeLast(2)];
-        return last.Append(string.Join(' ', last)).Any(Unambiguous.IsMatch);
-    }
+    /// <summary>Whether a name says that any value is a secret, even an ordinary word.</summary>
+    public static bool IsUnambiguous(string name) => Unambiguous.IsMatch(WordsOf(name));
 
     /// <param name="name">A name or a key.</param>
     /// <param name="value">Its value; null if it is unknown.</param>
@@ -108,7 +105,7 @@ internal static partial class SecretNames
 
         bool isOpaque = value is not null && Opaque.IsMatch(value);
         // An index has no words, so a list's items are judged by the list's name.
-        string[] parts = [.. PartsOf(name)
+        string[] parts = [.. name.Split(':', '/').SelectMany(part => part.Split("__"))
             .Select(part => isOpaque ? WordsOf(part) : OtherMeaning.Replace(WordsOf(part), "other")).Where(words => words.Length > 0)];
         if (parts is not [.. var sections, var leaf])
             return false;
@@ -129,8 +126,6 @@ internal static partial class SecretNames
     // Categories have names such as Microsoft.AspNetCore.Authorization.
     private static bool IsLogLevel(string name, string value) => name.Contains("Level", StringComparison.OrdinalIgnoreCase)
         && value.ToUpperInvariant() is "TRACE" or "VERBOSE" or "DEBUG" or "INFORMATION" or "WARNING" or "ERROR" or "CRITICAL" or "FATAL" or "NONE";
-
-    private static IEnumerable<string> PartsOf(string name) => name.Split(':', '/').SelectMany(static part => part.Split("__"));
 
     private static string WordsOf(string part) =>
         string.Join(' ', WordBreak.Split(part).Where(word => word.Length > 0)).ToLowerInvariant();

@@ -42,11 +42,14 @@ internal static partial class SecretValues
     private static partial Regex SealedValue { get; }
 
     // A small number, or a TimeSpan.
-    [GeneratedRegex(@"\A([0-9]{1,3}|([0-9]+\.)?[0-9]{1,2}:[0-9]{2}:[0-9]{2})\z", AnyCase)]
+    [GeneratedRegex(@"\A([0-9]{1,2}|([0-9]+\.)?[0-9]{1,2}:[0-9]{2}:[0-9]{2})\z", AnyCase)]
     private static partial Regex Measure { get; }
 
-    // Words without digits, shorter than a signing key of 32 bytes. Random letters soon have a run that is no word.
-    [GeneratedRegex(@"\A(?=.{1,31}\z)(?!.*(?i:secret|passw))(?>[A-Za-z][a-z]+|[A-Z]{2,}(?![a-z])|[A-Za-z](?![A-Za-z])|[ ._=-])+\z", RegexOptions.ExplicitCapture)]
+    // Shorter than a signing key of 32 bytes. A word has a vowel, and no five consonants in a row, which few random letters manage.
+    [GeneratedRegex(
+        @"\A(?=.{1,31}\z)(?!.*((?i:secret|passw)|[b-df-hj-np-tv-xz]{5}))"
+            + @"(?>(?=[A-Z]?[a-z]*[aeiouy]|[AEIOU])[A-Za-z][a-z]{1,13}(?![a-z])|[A-Z]{2,8}(?![a-z])(?![A-Z]{2})|[A-Za-z](?![A-Za-z])|[ ._=-])+\z",
+        RegexOptions.ExplicitCapture)]
     private static partial Regex Words { get; }
 
     public static bool IsMeasure(string value) => Measure.IsMatch(value);

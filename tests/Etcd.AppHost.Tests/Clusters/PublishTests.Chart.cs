@@ -185,6 +185,13 @@ public sealed partial class PublishTests
     }
 
     [Fact]
+    [Trait("Category", "CI")]
+    public async Task The_name_of_a_header_is_no_secret() => Assert.Contains(
+        "RequestIdKey: X-Request-Id",
+        (await PublishChartAsync(etcd => AddShop(etcd.WithSettings(Write("a.env", "RequestIdKey=X-Request-Id"), "config/shop/"))))["settings/config.shop.yaml"],
+        StringComparison.Ordinal);
+
+    [Fact]
     public async Task A_bucket_lists_its_credentials_and_region() => Assert.Matches(
         "# Before that, create a Secret .* archive.s3.existingSecret .*\n# Before that, create the bucket .* archive.s3.region",
         (await PublishChartAsync(static etcd => AddShop(etcd.WithArchive("s3://backups/etcd"))))["values.yaml"]);

@@ -26,9 +26,7 @@ internal static partial class SeedScripts
 
         foreach ((string prefix, IReadOnlyDictionary<string, string?> settings) in seeds)
         {
-            foreach ((string name, string? value) in settings)
-                RequireNoSecret(output, prefix, settings, name, value);
-
+            RequireNoSecrets(output, prefix, settings);
             output.Add(FileOf(prefix), EtcdSettingsFile.Format(settings, EtcdSettingsFormat.Yaml));
         }
 
@@ -105,23 +103,22 @@ internal static partial class SeedScripts
         static bool IsIn(string key, string layer) => key.StartsWith(layer, StringComparison.Ordinal);
     }
 
-    private static void RequireNoSecret(ChartOutput output, string prefix, IReadOnlyDictionary<string, string?> settings, string name, string? value)
+    private static void RequireNoSecrets(ChartOutput output, string prefix, IReadOnlyDictionary<string, string?> settings)
     {
-        bool isExempt = string.IsNullOrWhiteSpace(value) || EtcdSealingKey.IsSealed(value) || output.Cluster.PublishedInClear.Contains(name);
-        if (isExempt || !EtcdSecrets.LooksSecret(name, value))
-            return;
+        if (EtcdSecrets.FindPlaintext(settings).FirstOrDefault(IsUndeclared) is { } secret)
+            throw output.Refusal($"{secret} in the settings for '{prefix}' looks like a secret, and would be published. {Advice(secret)}");
 
-        string advice = "Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds. "
-            + $"If it is no secret, call PublishInClear(\"{name}\").";
-        // Masking also hides what it cannot judge, such as Limit:Value. That must not keep anyone from publishing.
-        // A sibling may be its label, as a header's Name is for its Value.
-        string section = name[..(name.LastIndexOf(':') + 1)];
-        bool isLabeled = settings.Any(other => other.Key != name && other.Key.StartsWith(section, StringComparison.OrdinalIgnoreCase)
-            && other.Key.IndexOf(':', section.Length) < 0 && other.Value is { } label && EtcdSecrets.LooksSecret(label, null));
-        if (isLabeled || EtcdSecrets.LooksSecret(name, null) || EtcdSecrets.LooksSecret("", value))
-            throw output.Refusal($"{name} in the settings for '{prefix}' looks like a secret, and would be published. {advice}");
+        // Nothing tells what a name such as Limit:Value holds. That must not keep anyone from publishing.
+        output.Warnings.AddRange(
+            from setting in settings
+            where IsUndeclared(setting.Key) && !EtcdSealingKey.IsSealed(setting.Value)
+            where EtcdSecrets.LooksSecret(setting.Key, setting.Value) && !EtcdSecrets.LooksSecret(setting.Key, null)
+            select $"{setting.Key} in the settings for '{prefix}' may be a secret, and is published. {Advice(setting.Key)}");
 
-        output.Warnings.Add($"{name} in the settings for '{prefix}' may be a secret, and is published. {advice}");
+        bool IsUndeclared(string name) => !output.Cluster.PublishedInClear.Contains(name);
+
+        static string Advice(string name) =>
+            $"Seal it with 'etcdctl config seal', or move it to a file that only a local run seeds. If it is no secret, call PublishInClear(\"{name}\").";
     }
 
     private static string FileOf(string prefix) => $"settings/{NotInFileName.Replace(prefix[..^1], ".")}.yaml";
