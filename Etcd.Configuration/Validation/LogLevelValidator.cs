@@ -38,7 +38,7 @@ internal static class LogLevelValidator
         IConfigurationSection minimum = serilog.GetSection("MinimumLevel");
         IConfigurationSection[] switches = [.. serilog.GetSection("LevelSwitches").GetChildren()];
         IEnumerable<IConfigurationSection> overrides = minimum.GetSection("Override").GetChildren()
-            .Where(level => !switches.Any(declared => declared.Key.TrimStart('$') == level.Value?.TrimStart('$')));
+            .Where(level => !switches.Any(declared => level.Value == "$" + declared.Key.TrimStart('$')));
         IConfigurationSection[] levels = [minimum, minimum.GetSection("Default"), .. switches, .. overrides];
         return levels.Where(static level => level.Value is { Length: > 0 } text
             && !IsOneOf(SerilogLevels, text) && !int.TryParse(text, CultureInfo.InvariantCulture, out _));
@@ -49,8 +49,8 @@ internal static class LogLevelValidator
         from rule in nlog.GetSection("rules").GetChildren()
         from level in NLogProperties.Select(rule.GetSection)
         where level.Value?.Contains("${", StringComparison.Ordinal) == false
-        let names = level.Value!.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-        where !names.All(static name => IsOneOf(NLogLevels, name))
+        let names = level.Key == "levels" ? level.Value!.Split(',') : [level.Value!]
+        where !names.All(static name => string.IsNullOrWhiteSpace(name) || IsOneOf(NLogLevels, name))
         select level;
 
     private static bool IsOneOf(string[] levels, string text) => levels.Contains(text.Trim(), StringComparer.OrdinalIgnoreCase);

@@ -13,7 +13,7 @@ namespace Etcd.Client;
 /// <example>
 /// <code>
 /// await using var locks = new EtcdLocks(client);   // or IEtcdLocks from dependency injection
-/// await using EtcdLock held = await locks.AcquireAsync("report", stopping);
+/// await using EtcdLock held = await locks.AcquireAsync("Orders/report", stopping);
 /// await WriteReportAsync(held.LostToken);
 /// </code>
 /// </example>

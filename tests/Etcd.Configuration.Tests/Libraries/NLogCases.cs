@@ -35,6 +35,7 @@ internal static class NLogCases
                 Followed($"{Rule}:minLevel=${{literal:text=Info}}"),
                 Refused($"{Rule}:minLevel=Loud"),
                 Refused($"{Rule}:maxLevel=Critical"),
+                Refused($"{Rule}:minLevel=Info,Warn"),
                 Misspelt("NLog:rule:0:minLevel=Info").PassesCheck(BlindSpot.ReadByChangeListener),
             ],
         },

@@ -31,6 +31,7 @@ internal static class SerilogCases
                 Refused($"{Level}:Default=Trace"),
                 Refused($"{Level}:Override:Shop=$missing"),
                 Refused("Serilog:LevelSwitches:$shop=Loud"),
+                Refused("Serilog:LevelSwitches:$shop=Debug", $"{Level}:Override:Shop=shop"),
                 Followed($"{Level}:Override:Shop=debug"),
                 Followed($"{Level}:Override:Shop=1"),
                 Good("Serilog:LevelSwitches:shop=Debug", $"{Level}:Override:Shop=$shop"),

@@ -14,8 +14,6 @@ internal sealed partial class RolloutDriver
         _progress = _progress with { WaitsFor = null, BakesUntil = null, Doubt = null };
         AddEvent($"Going back. {reason}");
         _silent.UnionWith(_replacement!.Silent);
-        if (_replacement.HasNewVersion)
-            AddEvent("Warning: the program has deployed a new version, whose settings are not stored. Roll that version back now.");
         if (first.IsRunning && !cancellation.IsCancellationRequested)
             AddEvent("Instances that start now get the stored settings. Waiting for the program to exit.");
         ReportProgress();
@@ -32,6 +30,8 @@ internal sealed partial class RolloutDriver
             left = await RestartLeftoversAsync(left, cancellation).ConfigureAwait(false);
         }
 
+        if (_replacement.HasNewVersion)
+            AddEvent("Warning: the program has deployed a new version, whose settings are not stored. Roll that version back now.");
         if (_silent.Count > 0)
             AddEvent($"Warning: {ListNames(_silent)} stopped reporting. Restart any that is still running.");
         AddEvent(left switch
