@@ -30,6 +30,10 @@ x-environment: &environment
   ETCDCTL_USER: root
   ETCDCTL_PASSWORD: ${ETCD_ROOT_PASSWORD}
 
+x-required: >-
+  ${ETCD_ARCHIVE_VOLUME?the cluster needs a continuous backup. Run 'docker volume create etcd-archive', and add
+  ETCD_ARCHIVE_VOLUME=etcd-archive to .env. For no backup, or to keep that of your compose.override.yaml, add ETCD_ARCHIVE_VOLUME= instead}
+
 # Without an archive, this is an empty anonymous volume.
 x-archive: &archive ${ETCD_ARCHIVE_VOLUME:+etcd-archive:}/var/etcd
 
@@ -108,6 +112,4 @@ volumes:
   # External, so that "down --volumes" keeps it.
   etcd-archive:
     external: true
-    name: >-
-      ${ETCD_ARCHIVE_VOLUME?the cluster needs a continuous backup. Run 'docker volume create etcd-archive', and add
-      ETCD_ARCHIVE_VOLUME=etcd-archive to .env. For no backup, or to keep that of your compose.override.yaml, add ETCD_ARCHIVE_VOLUME= instead}
+    name: ${ETCD_ARCHIVE_VOLUME:-etcd-archive}
