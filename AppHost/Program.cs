@@ -66,5 +66,5 @@ catch (DistributedApplicationException e)
 {
     // A refusal to publish names the package's methods.
     const string Settings = "\nIn this AppHost, pass Etcd:Archive=LOCATION or none, and Etcd:Plaintext=refused, allowed, preferred or only.";
-    return ExitMessage.Failure(e.Message + (e.Message.Contains("PublishWithout", StringComparison.Ordinal) ? Settings : "")).Print();
+    return (builder.ExecutionContext.IsPublishMode ? new ExitMessage(e.Message + Settings, 1) : ExitMessage.Failure(e.Message)).Print();
 }

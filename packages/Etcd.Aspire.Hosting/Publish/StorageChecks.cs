@@ -15,7 +15,7 @@ internal static class StorageChecks
         if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => t.IsKubernetes && !t.Persists(volume)) is { } lost)
         {
             yield return $"No persistent volume backs {lost}. On Kubernetes' default emptyDir, every update deletes all data. Use PublishAsEtcdChart, "
-                + "or call ConfigureMembers(m => m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name}-data\"))). "
+                + "or call ConfigureMembers(m => m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name.ToLowerInvariant()}-data\"))). "
                 + $"If the cluster is deployed, {PublishChecks.MoveData}";
         }
 

@@ -22,6 +22,7 @@ public sealed partial class PublishTests
         ["one settings prefix"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdService(etcd, "shop", settingsPrefix: "b/"),
         ["as plain text"] = static (etcd, shop) =>
             etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdService(etcd, "shop").WithEnvironment("DOTNET_ENVIRONMENT", "Staging"),
+        ["to all of them or to none"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdService(etcd, "shop", locks: ["a/"]),
         ["write limit"] = static (etcd, shop) => shop.WithEtcdUser(etcd, ["a/"], limits: new() { WriteBytes = 1_000_000_001 }),
         ["but no user"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithSealedSettings(etcd, "config/b/"),
         ["the same arguments"] = static (etcd, _) => etcd.WithMembers(3).ConfigureMembers(static m => m.WithEnvironment("ZONE", m.Resource.Name)),

@@ -90,7 +90,7 @@ internal sealed class ChartOutput(EtcdClusterResource cluster, ChartRelease rele
         try
         {
             // A copy that someone has made beside our files also has the marker.
-            IEnumerable<string> stale = Find("", "seed.*").Concat(Find("", "issuer-ca.yaml"))
+            IEnumerable<string> stale = ((string[])["seed.sh", "seed.ps1", "issuer-ca.yaml"]).SelectMany(name => Find("", name))
                 .Concat(Find("services", "*", SearchOption.AllDirectories)).Concat(Find("settings", "*"));
             stale.Where(IsOurs).ToList().ForEach(File.Delete);
             foreach ((string name, string text) in _files)

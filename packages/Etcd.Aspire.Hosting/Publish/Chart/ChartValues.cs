@@ -35,7 +35,6 @@ internal sealed class ChartValues(ChartOutput output)
         foreach (IGrouping<string, EtcdUserGroup> team in _cluster.PublishedSignOn?.Groups.AsEnumerable() ?? [])
             users[team.Key] = Team(team);
 
-        bool hasOwnAudit = variables.ContainsKey("ETCD_AUDIT_LOG") || flags.Exists(static flag => flag.Split('=')[0] == "--audit-log");
         return new
         {
             // The services' patches name the chart's objects, so these must not depend on how the release is named.
@@ -45,7 +44,6 @@ internal sealed class ChartValues(ChartOutput output)
             // The chart refuses to cut an installation off only with a value that nobody has stated.
             Tls = _cluster.IsPublishedWithoutTls ? new { Client = new { Auto = false } }
                 : _cluster.PublishedTls is { } tls ? new { Client = new { Auto = true, Plaintext = $"{tls.Plaintext}".ToLowerInvariant() } } : (object?)null,
-            Audit = new { Enabled = !hasOwnAudit },
             NetworkPolicy = new { Enabled = true },
             AutoCompaction = _cluster.AutoCompaction is var (mode, retention) ? new { mode, retention } : null,
             Archive = _cluster.Archive is { } archive ? Archive(archive, variables.Keys) : new { None = true },
@@ -75,11 +73,12 @@ internal sealed class ChartValues(ChartOutput output)
         DeclaredService[] declared = [.. _cluster.Services.Where(service => service.User == user)];
         DeclaredService? first = declared.FirstOrDefault();
         string[] own = [.. declared.SelectMany(static service => service.OwnEnvironments).Distinct()];
-        if (first is not null && (own is not [{ Length: > 0 }] || declared.Any(service => service.Keys.Layer("")[0] != first.Keys.Layer("")[0]
-            || service.Keys.SettingsName != first.Keys.SettingsName)))
+        // The chart protects an installation's locks only if the values state none.
+        bool isMixed = declared.DistinctBy(static s => (s.Keys.Layer("")[0], s.Keys.SettingsName, s.Locks is null)).Skip(1).Any();
+        if (first is not null && (own is not [{ Length: > 0 }] || isMixed))
         {
             throw output.Refusal($"In the chart, the user '{user.UserName}' has one service name, one settings prefix and one environment. "
-                + "Give its services names of their own, and set an environment as plain text.");
+                + "Give its services names of their own, set an environment as plain text, and pass locks to all of them or to none.");
         }
 
         var account = ServiceAccount.Of(user, output);
@@ -92,7 +91,7 @@ internal sealed class ChartValues(ChartOutput output)
             SettingsPrefix = first?.Keys.SettingsPrefix is "config/" ? null : first?.Keys.SettingsPrefix,
             OwnEnvironment = own.FirstOrDefault(),
             Environments = OrNull(own.Except(["Development", "Staging", "Production"])),
-            Locks = declared.All(static s => s.Locks is null) ? null : declared.SelectMany(static s => s.Locks ?? ServicePrefixes.OwnLocks).Distinct().ToArray(),
+            Locks = first?.Locks is null ? null : declared.SelectMany(static s => s.Locks!).Distinct().ToArray(),
             Read = OrNull(Granted(EtcdPermissionType.Read).Except(read)),
             ReadWrite = OrNull(Granted(EtcdPermissionType.ReadWrite).Except(written)),
             account.Namespace,

@@ -8,6 +8,9 @@ namespace Aspire.Hosting.Publish.Chart;
 /// <summary>Writes the seeded settings, one merged file per prefix, and the scripts that apply them with "etcdctl config seed".</summary>
 internal static partial class SeedScripts
 {
+    private const string UnreadAdvice = "Correct the prefix in WithSettings. If another program reads it, call WithSettings only if "
+        + "builder.ExecutionContext.IsRunMode, and seed it with 'etcdctl config seed'.";
+
     [GeneratedRegex("[^A-Za-z0-9@_-]")]
     private static partial Regex NotInFileName { get; }
 
@@ -92,7 +95,7 @@ internal static partial class SeedScripts
             else if (grants is [var alike, ..])
                 throw output.Refusal($"No service reads {key}, because names are case-sensitive. Did you mean '{alike}' in WithSettings?");
             else if (!services.Exists(s => IsIn(key, s.Keys.Layer(s.Keys.SettingsName)[0][..^1] + "@")))
-                throw output.Refusal($"No service of this AppHost may read {key}. Correct the prefix in WithSettings, or add it to a service's read.");
+                throw output.Refusal($"No service of this AppHost may read {key}. {UnreadAdvice}");
         }
 
         if (used.Count < settings.Count)

@@ -63,6 +63,7 @@ internal static class ServicePatches
         string image = $"spec.template.spec.containers.[name={workload.Container}].image";
         return $$"""
             # Kustomize fails unless it finds this Deployment, service account and container. Name yours with WithEtcdDeployment in the AppHost.
+            # If the account is the one in accounts.yaml, delete serviceAccountName from the Deployment instead.
             {{ComponentHead}}
             patches:
               - target: {{{target}}}

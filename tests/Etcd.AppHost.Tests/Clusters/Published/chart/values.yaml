@@ -14,8 +14,6 @@ tls:
   client:
     auto: true
     plaintext: allowed
-audit:
-  enabled: false
 networkPolicy:
   enabled: true
 autoCompaction:

@@ -1,5 +1,6 @@
 # Published from the AppHost. Publishing again replaces this file.
 # Kustomize fails unless it finds this Deployment, service account and container. Name yours with WithEtcdDeployment in the AppHost.
+# If the account is the one in accounts.yaml, delete serviceAccountName from the Deployment instead.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:
