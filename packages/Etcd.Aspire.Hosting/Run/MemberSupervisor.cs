@@ -69,6 +69,9 @@ internal sealed partial class MemberSupervisor(
     [LoggerMessage(LogLevel.Error, "{Member} was removed from the cluster. The command Replace adds a new member in its place.")]
     private static partial void LogRemoved(ILogger logger, string member);
 
+    [LoggerMessage(LogLevel.Error, "{Member} cannot start. {Reason}")]
+    private static partial void LogCannotStart(ILogger logger, string member, string reason);
+
     [LoggerMessage(LogLevel.Error, "Failed to restart {Member}: {Reason}")]
     private static partial void LogNotStarted(ILogger logger, string member, string? reason);
 
@@ -111,6 +114,14 @@ internal sealed partial class MemberSupervisor(
 
     private async Task RestartAsync(EtcdMemberResource member, ResourceEvent e, TimeSpan delay, CancellationToken stoppingToken)
     {
+        // No restart helps, and a member that never started has no output that names the cause.
+        if (await member.Parent.FindPasswordFaultAsync(stoppingToken) is { } fault)
+        {
+            LogCannotStart(log, member.Name, fault);
+            LogCannotStart(loggers.GetLogger(member), member.Name, fault);
+            return;
+        }
+
         // A removed member exits with 0, or with 2 if etcd 3.5 panics on a status request that arrives meanwhile.
         // For any other code, do not ask the other members: without a quorum they answer late.
         member.IsRemoved = e.Snapshot.ExitCode is 0 or 2 && await WasRemovedAsync(member, stoppingToken);

@@ -74,27 +74,28 @@ public sealed class LocalAccessTests(RunningClusters clusters)
         }
     }
 
-    [Fact]
-    public async Task An_empty_password_is_named_and_no_member_runs()
+    [Theory]
+    [InlineData("")]
+    [InlineData(null)]
+    public async Task An_empty_or_missing_password_is_named_and_no_member_runs(string? password)
     {
         using var folder = new TempFolder();
-        await using DistributedApplication application = await StartAsync(folder, "");
+        await using DistributedApplication application = await StartAsync(folder, password);
 
-        ResourceEvent failed = await application.ResourceNotifications
-            .WaitForResourceAsync("etcd", static e => e.Snapshot.HealthReports.Any(static r => r.Description is not null), Cancel).WaitAsync(Patience, Cancel);
-        ResourceEvent exited = await application.ResourceNotifications
-            .WaitForResourceAsync("etcd-0", static e => e.Snapshot.ExitCode is not null, Cancel).WaitAsync(Patience, Cancel);
+        ResourceEvent ended = await application.ResourceNotifications
+            .WaitForResourceAsync("etcd-0", static e => KnownResourceStates.TerminalStates.Contains(e.Snapshot.State?.Text), Cancel).WaitAsync(Patience, Cancel);
+        LogLine line = await application.Services.GetRequiredService<ResourceLoggerService>().WatchAsync(ended.ResourceId).SelectMany(static lines => lines)
+            .FirstAsync(static line => line.Content.Contains("cannot start", StringComparison.Ordinal), Cancel).AsTask().WaitAsync(Patience, Cancel);
 
-        Assert.Equal(
-            "The password of 'etcd' is empty. Give the parameter 'password' a value, and start the AppHost again.",
-            failed.Snapshot.HealthReports.Single().Description);
-        Assert.Equal(1, exited.Snapshot.ExitCode);
+        Assert.EndsWith("The password of 'etcd' is empty. Give the parameter 'password' a value, and start the AppHost again.", line.Content, StringComparison.Ordinal);
     }
 
-    private static async Task<DistributedApplication> StartAsync(TempFolder folder, string password)
+    private static async Task<DistributedApplication> StartAsync(TempFolder folder, string? password)
     {
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
-        builder.AddEtcd("etcd", password: builder.AddParameter("password", password, secret: true)).WithDataDirectory(folder.File("data"));
+        IResourceBuilder<ParameterResource> parameter =
+            password is null ? builder.AddParameter("password", secret: true) : builder.AddParameter("password", password, secret: true);
+        builder.AddEtcd("etcd", password: parameter).WithDataDirectory(folder.File("data"));
         DistributedApplication application = await builder.BuildAsync(Cancel);
         await application.StartAsync(Cancel);
         return application;

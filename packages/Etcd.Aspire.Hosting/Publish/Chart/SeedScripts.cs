@@ -108,8 +108,11 @@ internal static partial class SeedScripts
 
     private static void RequireNoSecrets(ChartOutput output, string prefix, IReadOnlyDictionary<string, string?> settings)
     {
-        if (EtcdSecrets.FindPlaintext(settings).FirstOrDefault(IsUndeclared) is { } secret)
-            throw output.Refusal($"{secret} in the settings for '{prefix}' looks like a secret, and would be published. {Advice(secret)}");
+        if (EtcdSecrets.FindPlaintext(settings).Where(IsUndeclared).ToArray() is [var secret, .. var others])
+        {
+            throw output.Refusal($"{secret} in the settings for '{prefix}' looks like a secret, and would be published. {Advice(secret)}"
+                + (others.Length > 0 ? $" The same holds for {string.Join(", ", others)}." : ""));
+        }
 
         // Nothing tells what a name such as Limit:Value holds. That must not keep anyone from publishing.
         output.Warnings.AddRange(
