@@ -66,5 +66,6 @@ catch (DistributedApplicationException e)
 {
     // A refusal to publish names the package's methods.
     const string Settings = "\nIn this AppHost, pass Etcd:Archive=LOCATION or none, and Etcd:Plaintext=refused, allowed, preferred or only.";
-    return (builder.ExecutionContext.IsPublishMode ? new ExitMessage(e.Message + Settings, 1) : ExitMessage.Failure(e.Message)).Print();
+    string hint = e.Message.Contains("PublishWithout", StringComparison.Ordinal) ? Settings : "";
+    return (builder.ExecutionContext.IsPublishMode ? new ExitMessage(e.Message + hint, 1) : ExitMessage.Failure(e.Message)).Print();
 }

@@ -58,9 +58,11 @@ internal static class MemberBuilder
             .WithEnvironment(LocalRuntime.Configure)
             .WithEnvironment(context =>
             {
+                if (it.Parent.Executable is not null)
+                    return;
+
                 context.EnvironmentVariables.AddLocalAccess(it.Parent);
-                if (it.Parent.Executable is null)
-                    context.EnvironmentVariables.AddFairShares(it.Parent);
+                context.EnvironmentVariables.AddFairShares(it.Parent);
             })
             .WithHealthCheck(check)
             .WithUrlForEndpoint(EtcdMemberResource.ClientEndpointName, static url => url.DisplayText = "client")
@@ -84,6 +86,10 @@ internal static class MemberBuilder
             // These clusters start empty on purpose, so they must not wait beside the archive of an earlier run.
             if (cluster is { Archive: not null } and ({ IsFresh: true } or { DataDirectory: null }))
                 arguments.Add("--start-empty");
+        }
+        else
+        {
+            arguments.AddLocalAccessOfEtcd();
         }
 
         arguments.AddFlag("--data-dir", member.DataDirectory);

@@ -209,6 +209,7 @@ public sealed class SecretsTests
     [InlineData("DB_PASSWORD_READONLY", "hunter", true)]
     [InlineData("Secrets:Partner:Login", "hunter", true)]
     [InlineData("Db:Password", "123", true)]
+    [InlineData("HASHSALT", "hunter", true)]
     public void Only_a_probable_secret_is_reported_as_plaintext(string name, string value, bool isReported) =>
         Assert.Equal(isReported ? [name] : [], EtcdSecrets.FindPlaintext(new Dictionary<string, string?> { [name] = value }));
 

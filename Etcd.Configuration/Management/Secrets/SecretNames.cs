@@ -78,7 +78,7 @@ internal static partial class SecretNames
     [GeneratedRegex(
         $"(?!connection|web ?hook|authorization)({Strong})|(api|access|auth|bearer|refresh) ?tokens?{End}"
             + "|(api|access|account|private|signing|encryption|license|jwt|master|admin|shared|client|app|auth|primary|secondary) ?key"
-            + @"|\b(pin|salt|pepper|psk|hmac|sas|pat|mnemonic|seed)\b",
+            + @"|salt|pepper|\b(pin|psk|hmac|sas|pat|mnemonic|seed)\b",
         Words)]
     private static partial Regex Unambiguous { get; }
 

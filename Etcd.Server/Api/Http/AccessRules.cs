@@ -40,10 +40,9 @@ internal sealed class AccessRules
     /// <summary>Serves a request if the rules allow it.</summary>
     public Task InvokeAsync(RequestDelegate next, HttpContext http)
     {
-        string host = HostName(http.Request.Host.Value ?? "");
-        if (!http.Request.IsHttps && !IsAllowed(_hosts, host) && !(_hosts.Contains(Local) && IsPrivateName(host)))
+        if (!AcceptsHost(_hosts, http.Request))
         {
-            return HttpResponses.ErrorAsync(http, StatusCodes.Status421MisdirectedRequest, UnknownHost(host));
+            return HttpResponses.ErrorAsync(http, StatusCodes.Status421MisdirectedRequest, UnknownHost(HostName(http.Request.Host.Value ?? "")));
         }
 
         if (http.Request.IsHttps && _users is not null && GatewayCertificates.Refuses(http, _users))
@@ -68,12 +67,16 @@ internal sealed class AccessRules
         if (!hosts.Contains(Local))
             return null;
 
-        bool hasPrivateHost = http.Request.IsHttps || IsPrivateName(HostName(http.Request.Host.Value ?? ""));
-        return hasPrivateHost && http.Request.Headers.Origin.Count == 0 ? null
+        return AcceptsHost(hosts, http.Request) && http.Request.Headers.Origin.Count == 0 ? null
             : HttpResponses.ErrorAsync(http, StatusCodes.Status403Forbidden, "Only members on this machine may call this port; see --host-whitelist.");
     }
 
-    private static bool IsAllowed(IReadOnlySet<string> set, string name) => set.Count == 0 || set.Contains(Any) || set.Contains(name);
+    private static bool AcceptsHost(IReadOnlySet<string> hosts, HttpRequest request)
+    {
+        string host = HostName(request.Host.Value ?? "");
+        bool isListed = hosts.Count == 0 || hosts.Contains(Any) || hosts.Contains(host);
+        return request.IsHttps || isListed || (hosts.Contains(Local) && IsPrivateName(host));
+    }
 
     // Browsers resolve the names below localhost themselves, to the loopback address (RFC 6761).
     private static bool IsLocalhost(string host) => $".{host}".EndsWith(".localhost", StringComparison.OrdinalIgnoreCase);

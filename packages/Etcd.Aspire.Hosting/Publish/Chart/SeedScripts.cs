@@ -114,11 +114,11 @@ internal static partial class SeedScripts
                 + (others.Length > 0 ? $" The same holds for {string.Join(", ", others)}." : ""));
         }
 
-        // Nothing tells what a name such as Limit:Value holds. That must not keep anyone from publishing.
+        // A doubtful setting must not keep anyone from publishing, but these files are committed.
         output.Warnings.AddRange(
             from setting in settings
-            where IsUndeclared(setting.Key) && !EtcdSealingKey.IsSealed(setting.Value)
-            where EtcdSecrets.LooksSecret(setting.Key, setting.Value) && !EtcdSecrets.LooksSecret(setting.Key, null)
+            where IsUndeclared(setting.Key) && !string.IsNullOrWhiteSpace(setting.Value) && !EtcdSealingKey.IsSealed(setting.Value)
+            where EtcdSecrets.LooksSecret(setting.Key, setting.Value)
             select $"{setting.Key} in the settings for '{prefix}' may be a secret, and is published. {Advice(setting.Key)}");
 
         bool IsUndeclared(string name) => !output.Cluster.PublishedInClear.Contains(name);
