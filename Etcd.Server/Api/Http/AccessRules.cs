@@ -84,7 +84,7 @@ internal sealed class AccessRules
     private static bool IsLocalPage(string origin) => origin.Split("://") is ["http" or "https", var authority]
         && HostName(authority) is var host && (IsLocalhost(host) || host is "127.0.0.1" or "::1" or "[::1]");
 
-    // Nobody can register these, and so point them at this machine. Containers reach their host by names such as host.docker.internal.
+    // No site can own such a name, so none can rebind it. Containers reach their host by names such as host.docker.internal.
     private static bool IsPrivateName(string host) =>
         IsLocalhost(host) || host.EndsWith(".internal", StringComparison.OrdinalIgnoreCase) || IPAddress.TryParse(host, out _);
 

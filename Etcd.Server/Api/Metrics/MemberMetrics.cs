@@ -22,7 +22,7 @@ internal sealed record MemberMetrics
     /// <summary>A read is slow if it takes longer (--warning-apply-duration).</summary>
     public TimeSpan SlowRead { get; init; } = TimeSpan.FromMilliseconds(Limits.SlowApplyMilliseconds);
 
-    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers); null for while authentication is enabled.</summary>
+    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers). If null, they do with authentication.</summary>
     public bool? HidesCallers { get; init; }
 
     /// <summary>The command line for /debug/vars, with secrets masked; null for none.</summary>

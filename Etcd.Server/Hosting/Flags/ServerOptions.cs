@@ -383,7 +383,7 @@ internal sealed record ServerOptions
     /// <summary>The level of detail of the metrics (--metrics).</summary>
     public MetricsDetail Metrics { get; init; }
 
-    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers); null for while authentication is enabled.</summary>
+    /// <summary>Whether anonymous routes leave out user names and client addresses (--hide-callers). If null, they do with authentication.</summary>
     public bool? HidesCallers { get; init; }
 
     /// <summary>The program and its arguments, with secrets masked; null for a member inside another program.</summary>
