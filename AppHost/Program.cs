@@ -29,6 +29,9 @@ if (builder.Configuration["Etcd:Executable"] is { Length: > 0 } executable)
 if (builder.Configuration["Etcd:Archive"] is { Length: > 0 } archive)
     _ = archive == "none" ? etcd.PublishWithoutArchive() : etcd.WithArchive(archive);
 
+if (builder.Configuration.GetValue<bool>("Etcd:PersistentVolumes"))
+    etcd.PublishWithPersistentVolumes();
+
 if (builder.Configuration.GetValue<bool>("Etcd:Tls"))
     etcd.WithTls();
 
@@ -65,7 +68,8 @@ try
 catch (DistributedApplicationException e)
 {
     // A refusal to publish names the package's methods.
-    const string Settings = "\nIn this AppHost, pass Etcd:Archive=LOCATION or none, and Etcd:Plaintext=refused, allowed, preferred or only.";
-    string hint = e.Message.Contains("PublishWithout", StringComparison.Ordinal) ? Settings : "";
+    const string Settings = "\nIn this AppHost, pass Etcd:Archive=LOCATION or none, Etcd:PersistentVolumes=true, "
+        + "and Etcd:Plaintext=refused, allowed, preferred or only.";
+    string hint = e.Message.Contains("PublishWith", StringComparison.Ordinal) ? Settings : "";
     return (builder.ExecutionContext.IsPublishMode ? new ExitMessage(e.Message + hint, 1) : ExitMessage.Failure(e.Message)).Print();
 }

@@ -7,7 +7,7 @@ internal static class UnknownSettings
 {
     private static readonly HashSet<string> s_known = new(
         [
-            "Archive", "Executable", "Image", "Plaintext", "Tls", "Browser:Image", "Browser:Url",
+            "Archive", "Executable", "Image", "PersistentVolumes", "Plaintext", "Tls", "Browser:Image", "Browser:Url",
             .. typeof(EtcdSingleSignOn).GetProperties().Select(static property => $"Browser:SignOn:{property.Name}"),
             .. typeof(EtcdUserGroup).GetProperties().Select(static property => $"Browser:SignOn:Groups:{property.Name}"),
         ],

@@ -79,6 +79,9 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>Whether the AppHost asks for a deployment without a backup.</summary>
     internal bool IsPublishedWithoutArchive { get; set; }
 
+    /// <summary>Whether the AppHost vouches for the volumes of a target that publishing does not know.</summary>
+    internal bool IsPublishedWithPersistentVolumes { get; set; }
+
     /// <summary>The names of settings and of members' variables and flags that are no secrets, although they may look so.</summary>
     internal HashSet<string> PublishedInClear { get; } = new(StringComparer.OrdinalIgnoreCase);
 

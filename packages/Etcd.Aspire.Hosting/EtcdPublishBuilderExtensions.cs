@@ -91,6 +91,20 @@ public static class EtcdPublishBuilderExtensions
         return cluster;
     }
 
+    /// <summary>
+    /// States that the deployment keeps the members' volumes, and never runs a member twice. Publishing containers needs this for a manifest,
+    /// and for any target but Docker Compose and Kubernetes. It does not hold for Azure Container Apps, to which azd deploys a manifest.
+    /// </summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <returns>The cluster, for chaining.</returns>
+    public static IResourceBuilder<EtcdClusterResource> PublishWithPersistentVolumes(this IResourceBuilder<EtcdClusterResource> cluster)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+
+        cluster.Resource.IsPublishedWithPersistentVolumes = true;
+        return cluster;
+    }
+
     /// <summary>Publishes a cluster that serves clients only in plaintext. Anyone on the network can read its passwords, tokens and values.</summary>
     /// <param name="cluster">The cluster.</param>
     /// <returns>The cluster, for chaining.</returns>

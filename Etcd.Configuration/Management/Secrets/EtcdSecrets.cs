@@ -68,9 +68,16 @@ public static class EtcdSecrets
         return masked != clear && !hasEmptyPassword;
     }
 
-    /// <summary>Whether that is likely enough for a warning or a refusal.</summary>
-    internal static bool IsInClear(EtcdSettingChange change) => MayBeInClear(change) && !SecretValues.IsMeasure(change.NewValue!)
-        && (IsLabeled(change) || SecretNames.IsUnambiguous(change.Key) || !SecretValues.IsOrdinaryText(change.NewValue!));
+    /// <summary>Whether that is likely enough for a warning or a refusal. The vaguer the name, the more the value must show.</summary>
+    internal static bool IsInClear(EtcdSettingChange change)
+    {
+        if (!MayBeInClear(change) || SecretValues.IsMeasure(change.NewValue!))
+            return false;
+
+        string value = SecretValues.WithoutSealed(change.NewValue!);
+        return IsLabeled(change) || SecretNames.IsUnambiguous(change.Key) || SecretValues.HasCredential(value)
+            || (SecretNames.EndsInKeyOrToken(change.Key) ? !SecretValues.IsOrdinaryText(value) : SecretValues.IsOpaque(value));
+    }
 
     private static bool IsLabeled(EtcdSettingChange change) =>
         change.IsLabeledSecret ?? SecretLabels.IsProbablySecret(change.Key, SecretValues.WithoutSealed(change.NewValue!));

@@ -38,6 +38,9 @@ internal static partial class SecretValues
         @"[?&](code|auth|jwt)=|hooks?\w*/[^/]|/bot[0-9]+:|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", AnyCase)]
     private static partial Regex TokenInUrl { get; }
 
+    [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", AnyCase)]
+    private static partial Regex Opaque { get; }
+
     [GeneratedRegex(@"sealed:jwe:[\w.-]+")]
     private static partial Regex SealedValue { get; }
 
@@ -55,13 +58,19 @@ internal static partial class SecretValues
     public static bool IsMeasure(string value) => Measure.IsMatch(value);
 
     /// <summary>Whether a value reads like a name, such as X-Request-Id or AzureIdentity.</summary>
-    public static bool IsOrdinaryText(string value) => Words.IsMatch(value) && !AreIn(value);
+    public static bool IsOrdinaryText(string value) => Words.IsMatch(value);
+
+    /// <summary>Whether a value has a GUID, or a long run of letters and digits.</summary>
+    public static bool IsOpaque(string value) => Opaque.IsMatch(value);
 
     /// <summary>Replaces each sealed value in a text with a boolean, which is never classified as a secret.</summary>
     public static string WithoutSealed(string text) => SealedValue.Replace(text, "true");
 
-    public static bool AreIn(string value) => Credential.IsMatch(value) || Token.IsMatch(value)
-        || Url.Matches(value).Any(url => IsSecretUrl(url.Groups["host"].Value, url.Groups["rest"].Value))
+    public static bool AreIn(string value) =>
+        HasCredential(value) || Url.Matches(value).Any(url => IsSecretUrl(url.Groups["host"].Value, url.Groups["rest"].Value));
+
+    /// <summary>Unlike <see cref="AreIn(string)"/>, this leaves out URLs that only may be secret, as a webhook's is.</summary>
+    public static bool HasCredential(string value) => Credential.IsMatch(value) || Token.IsMatch(value)
         || AreIn([.. Assignment.Matches(value).Select(pair => (pair.Groups["name"].Value, pair.Groups["value"].Value)).Distinct()]);
 
     private static bool AreIn((string Name, string Value)[] pairs) =>

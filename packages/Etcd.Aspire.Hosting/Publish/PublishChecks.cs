@@ -72,7 +72,8 @@ internal static class PublishChecks
                 + "and this AppHost's services get credentials; other clients then need a user too.";
         }
 
-        if (HasDefaultTls(cluster) && RequiredSecret.Find(builder, $"{cluster.Name}-issuing-ca") is null)
+        bool lacksCa = RequiredSecret.Find(builder, $"{cluster.Name}-issuing-ca") is null || RequiredSecret.Find(builder, $"{cluster.Name}-ca-data") is null;
+        if (HasDefaultTls(cluster) && lacksCa)
         {
             string parameter = $"Parameters__{cluster.Name.Replace('-', '_')}";
             yield return $"Members serve TLS, and need a CA. For a new cluster, set {parameter}_issuing_ca and {parameter}_ca_data to the two "
@@ -80,7 +81,12 @@ internal static class PublishChecks
                 + "PublishWithoutTls() keeps that. To move it, deploy with PublishWithTls(EtcdPlaintext.Preferred), then Allowed, then Refused.";
         }
 
-        if (!HasDefaultTls(cluster) && cluster.Services.Find(static s => s.Locks is null && !s.Resource.IsExcludedFromPublish()) is { } service)
+        string? invalidCa = cluster.PublishedTls is not null || HasDefaultTls(cluster) ? PublishedTls.FindProblem(builder, cluster.Name) : null;
+        if (invalidCa is not null)
+            yield return invalidCa;
+
+        bool mayBeDeployed = !HasDefaultTls(cluster) || (invalidCa is null && PublishedTls.IsFromEarlierRelease(builder, cluster.Name));
+        if (mayBeDeployed && cluster.Services.Find(static s => s.Locks is null && !s.Resource.IsExcludedFromPublish()) is { } service)
         {
             yield return $"Pass locks to each WithEtcdService, as for '{service.Resource.Name}', because publishing cannot see which ones a "
                 + "deployed service uses: [\"[service]/\"] for its own, or [\"\"] for all, as earlier releases granted.";
@@ -92,8 +98,6 @@ internal static class PublishChecks
                 + "If WithTls is only for local runs, call it only if builder.ExecutionContext.IsRunMode.";
         }
 
-        if ((cluster.PublishedTls is not null || HasDefaultTls(cluster)) && PublishedTls.FindProblem(builder, cluster.Name) is { } invalid)
-            yield return invalid;
         if (cluster.PublishedBrowser?.FindProblem(builder) is { } problem)
             yield return problem;
     }

@@ -52,7 +52,10 @@ internal static partial class PublishStep
                 cluster.PublishWithTls();
 
             foreach (EtcdMemberResource member in it.Members)
+            {
                 await server.ApplyAsync(builder.CreateResourceBuilder(member));
+                await StorageChecks.RequireDataOnVolumesAsync(member, builder);
+            }
         }
 
         // Aspire still finds those that another resource refers to.

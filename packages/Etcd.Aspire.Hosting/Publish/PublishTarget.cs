@@ -2,7 +2,7 @@ namespace Aspire.Hosting.Publish;
 
 /// <summary>
 /// The compute environment to which a member or a service is published. This package references no publisher, so it recognizes their types by name
-/// (Aspire 13.6). Storage in an unrecognized environment counts as not persistent.
+/// (Aspire 13.6). Storage in an unrecognized environment counts as persistent only if the AppHost says so.
 /// </summary>
 internal sealed class PublishTarget(IResource resource, IComputeEnvironmentResource? environment)
 {
@@ -28,8 +28,9 @@ internal sealed class PublishTarget(IResource resource, IComputeEnvironmentResou
         [.. cluster.Resource.Members.Select(member => Of(member, cluster.ApplicationBuilder))];
 
     /// <summary>Whether the member's volume of this name is known to outlive its container.</summary>
-    public bool Persists(string volume) =>
-        IsKubernetes ? ClaimsAllVolumes || IsBound(volume) : Is(environment, "DockerComposeEnvironmentResource");
+    public bool Persists(string volume) => IsKubernetes
+        ? ClaimsAllVolumes || IsBound(volume)
+        : Is(environment, "DockerComposeEnvironmentResource") || resource is EtcdMemberResource { Parent.IsPublishedWithPersistentVolumes: true };
 
     /// <summary>Whether WithPersistentVolume backs the member's volume of this name.</summary>
     public bool IsBound(string volume) =>

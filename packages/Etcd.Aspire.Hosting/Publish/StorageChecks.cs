@@ -1,16 +1,28 @@
+using System.Text.RegularExpressions;
+
 namespace Aspire.Hosting.Publish;
 
 /// <summary>Finds the volumes of published containers that their target will lose, or that members cannot use there.</summary>
-internal static class StorageChecks
+internal static partial class StorageChecks
 {
     private const string UnfitForContainerApps = "Azure Container Apps is unsuitable for members: its volumes are SMB shares, and an update runs "
         + "the old and the new replica of a member at once. Use PublishAsEtcdChart on Kubernetes instead.";
+
+    [GeneratedRegex(@"^--?(data|wal)-dir[=\n](?<path>.+)$", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    private static partial Regex DirectoryFlag { get; }
 
     public static IEnumerable<string> Refusals(IResourceBuilder<EtcdClusterResource> cluster)
     {
         PublishTarget[] targets = PublishTarget.AllOf(cluster);
         if (targets.Any(static t => t.IsContainerApps))
+        {
             yield return $"{UnfitForContainerApps} If the cluster is deployed, {PublishChecks.MoveData}";
+        }
+        else if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => !t.IsKubernetes && !t.Persists(volume)) is { } unknown)
+        {
+            yield return $"Publishing does not know this target. If it keeps {unknown} on persistent disks, and never runs a member twice, "
+                + $"call PublishWithPersistentVolumes(). That does not hold for azd. {UnfitForContainerApps}";
+        }
 
         if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => t.IsKubernetes && !t.Persists(volume)) is { } lost)
         {
@@ -27,15 +39,32 @@ internal static class StorageChecks
         }
     }
 
+    /// <summary>Refuses flags and variables that move a member's data off its volumes.</summary>
+    public static async Task RequireDataOnVolumesAsync(EtcdMemberResource member, IDistributedApplicationBuilder builder)
+    {
+        Dictionary<string, object> variables = await DeclaredVariables.AllOfAsync(member, builder.ExecutionContext);
+        List<object> arguments = [$"--wal-dir={variables.GetValueOrDefault("ETCD_WAL_DIR") as string}"];
+        foreach (CommandLineArgsCallbackAnnotation annotation in member.Annotations.OfType<CommandLineArgsCallbackAnnotation>().ToArray())
+            await annotation.Callback(new CommandLineArgsCallbackContext(arguments, member) { ExecutionContext = builder.ExecutionContext });
+
+        var target = PublishTarget.Of(member, builder);
+        ContainerMountAnnotation[] kept = [.. member.Annotations.OfType<ContainerMountAnnotation>().Where(m => m.Source is { } name && target.Persists(name))];
+        foreach (Match flag in DirectoryFlag.Matches(string.Join('\n', arguments)))
+        {
+            // A URI resolves a container's path against its working directory on any operating system.
+            string path = new Uri(new Uri($"http://member{PublishedServer.DataVolumePath}/"), $"{flag.Groups["path"]}/").LocalPath;
+            if (!kept.Any(mount => path.StartsWith($"{mount.Target.TrimEnd('/')}/", StringComparison.Ordinal)))
+            {
+                throw new DistributedApplicationException($"{member.Name}: {flag.Groups["path"]} is on no persistent volume, so every update would "
+                    + $"delete its data. Use a directory below {PublishedServer.DataVolumePath}, or set it only if builder.ExecutionContext.IsRunMode. "
+                    + $"If the cluster is deployed, {PublishChecks.MoveData}");
+            }
+        }
+    }
+
     public static IEnumerable<string> Warnings(IResourceBuilder<EtcdClusterResource> cluster)
     {
         PublishTarget[] targets = PublishTarget.AllOf(cluster);
-        if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => !t.Persists(volume)) is { } unknown)
-        {
-            yield return $"DATA LOSS unless your deployment puts {unknown} on persistent disks and never runs a member twice. "
-                + $"Publishing cannot ensure that for this target. {UnfitForContainerApps}";
-        }
-
         if (Volumes(targets, PublishedServer.DataVolumePath, static (t, _) => t.IsKubernetes && !t.SetsFsGroup) is { } denied)
         {
             yield return $"Members CANNOT START on the claims for {denied}: DefaultStorageType \"pvc\" sets no fsGroup, so user 65532 cannot "

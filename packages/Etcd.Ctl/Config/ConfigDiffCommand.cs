@@ -20,6 +20,7 @@ internal sealed class ConfigDiffCommand : ConfigCommand
         : base("diff [options] <prefix> <file>", $"Compares the settings with a file; exits with {Different} if they differ", arguments: 2)
     {
         Add(_format);
+        Add(SettingsFiles.InClear);
         Add(_ignoreExtra);
         Add(_showSecrets);
     }

@@ -18,6 +18,7 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
         : base("import [options] <prefix> <file>", "Imports a JSON, YAML or .env file in one transaction")
     {
         Add(_format);
+        Add(SettingsFiles.InClear);
         Add(_prune);
         Add(_unchangedSince);
         Add(_noManualEdits);

@@ -11,7 +11,11 @@ internal sealed class ConfigSeedCommand : ConfigWriteCommand
     private IReadOnlyDictionary<string, string?>? _settings;
 
     public ConfigSeedCommand()
-        : base("seed [options] <prefix> <file>", "Makes the settings follow a file, but keeps manual edits") => Add(_format);
+        : base("seed [options] <prefix> <file>", "Makes the settings follow a file, but keeps manual edits")
+    {
+        Add(_format);
+        Add(SettingsFiles.InClear);
+    }
 
     public override string Details => """
         Makes the settings follow a JSON, YAML or .env file, in one transaction. The file "-" is standard input.

@@ -13,7 +13,7 @@ internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSetti
     public static async Task<PlanReview> ReadAsync(
         Invocation call, EtcdSettingsStore store, EtcdSettingsPlan plan, bool needsEdits, bool listsRollouts, CancellationToken cancellation)
     {
-        ChangeOutput.Warn(call, plan.Warnings);
+        ChangeOutput.Warn(call, plan.Warnings.Where(warning => !IsAboutSettingInClear(call, warning)));
         IReadOnlyList<EtcdSettingsHistoryEntry> edits = [];
         try
         {
@@ -29,6 +29,9 @@ internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSetti
         ChangeOutput.Warn(call, edits.SelectMany(static edit => edit.Changes, WarningOf));
         return new(plan, edits, listsRollouts ? await store.GetRunningRolloutsAsync(cancellation) : []);
     }
+
+    private static bool IsAboutSettingInClear(Invocation call, string warning) =>
+        call.Get(SettingsFiles.InClear).Any(name => warning.StartsWith($"{name} looks like a secret", StringComparison.OrdinalIgnoreCase));
 
     private static string WarningOf(EtcdSettingsHistoryEntry edit, EtcdSettingChange change) =>
         $"the file overwrites a manual edit of {change.Key}{(edit.IsOutside ? "" : $" by {edit.Author}")}"

@@ -23,7 +23,9 @@ internal sealed class MakeCaCommand() : ConsoleCommand("make-ca", "Prints a new 
     {
         call.RequireArguments(0);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN=etcd CA {RandomNumberGenerator.GetHexString(8, lowercase: true)}", key, HashAlgorithmName.SHA256);
+        // Publishing recognizes a deployment of 0.4.0 by that release's subject, "CN=etcd CA ...".
+        string subject = $"CN=etcd issuing CA {RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+        var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));

@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using Etcd.TestKit.Certificates;
@@ -82,6 +84,26 @@ public sealed partial class PublishTests
         Assert.Matches(granted is null ? "^refused etcd: Pass locks .* 'shop'" : "^$", outcome);
         if (granted is not null)
             Assert.Contains($"shop:readwrite:{granted},", await File.ReadAllTextAsync(Manifest, TestContext.Current.CancellationToken), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("CN=etcd CA 0a1b2c3d", "^refused etcd: Pass locks .* 'shop'")]
+    [InlineData("CN=etcd issuing CA 0a1b2c3d", "^$")]
+    public async Task The_CA_of_the_last_release_shows_a_deployment_also_without_PublishWithTls(string subject, string expected)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        using X509Certificate2 ca = new CertificateRequest(subject, key, HashAlgorithmName.SHA256)
+            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
+        string pem = ca.ExportCertificatePem() + "\n";
+
+        Assert.Matches(expected, await OutcomeAsync(builder =>
+        {
+            builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(pem + key.ExportPkcs8PrivateKeyPem()));
+            builder.Configuration["Parameters:etcd_ca_data"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(pem));
+            IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
+            builder.AddContainer("shop", "shop").WithEtcdService(etcd);
+            return etcd;
+        }));
     }
 
     [Fact]

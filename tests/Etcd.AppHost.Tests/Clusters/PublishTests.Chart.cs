@@ -205,6 +205,7 @@ public sealed partial class PublishTests
 
         Dictionary<string, string> files = await PublishChartAsync(etcd => Add(etcd.PublishInClear("Maps:ApiKey")));
         Assert.Contains("ApiKey: pk7Hq2", files["settings/config.shop.yaml"], StringComparison.Ordinal);
+        Assert.Contains(" --in-clear 'Maps:ApiKey' ", files["seed.sh"], StringComparison.Ordinal);
 
         void Add(IResourceBuilder<EtcdClusterResource> etcd) => AddShop(etcd.WithSettings(Write("a.env", "Maps__ApiKey=pk7Hq2"), "config/shop/"));
     }

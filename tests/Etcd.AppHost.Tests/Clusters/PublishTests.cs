@@ -86,7 +86,7 @@ public sealed partial class PublishTests : IDisposable
         Assert.True(File.Exists(Path.Combine(_directory, $"{member["build"]!["dockerfile"]}")));
         Assert.Matches("^--name .* --auto-compaction-retention 1h --archive /var/etcd/archive ", string.Join(' ', member["args"]!.AsArray()));
         Assert.Equal(["etcd-0-data", "etcd-archive"], member["volumes"]!.AsArray().Select(static v => $"{v!["name"]}"));
-        Assert.Equal(["DATA", "WithArchive"], Warnings.Select(static w => w.Split(' ')[0]));
+        Assert.Equal(["WithArchive"], Warnings.Select(static w => w.Split(' ')[0]));
     }
 
     [Theory]
@@ -120,13 +120,34 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("pvc", "etcd-0-data", "^Members CANNOT START on the claims for etcd-1-data: .* fsGroup")]
     [InlineData("emptyDir", "etcd-0-data", "^refused etcd: No persistent volume backs etcd-1-data\\. .* snapshot save")]
     [InlineData("containerApps", "", "^refused etcd: Azure Container Apps is unsuitable .* SMB .* PublishAsEtcdChart")]
-    [InlineData("unknown", "", "^DATA LOSS unless .* Azure Container Apps is unsuitable .* PublishAsEtcdChart")]
+    [InlineData("unknown", "", "^refused etcd: Publishing does not know this target.* PublishWithPersistentVolumes.* azd")]
+    [InlineData("none", "", "^refused etcd: Publishing does not know this target")]
     public async Task Storage_that_loses_data_is_refused_and_doubtful_storage_gets_a_warning(string target, string bound, string expected) =>
         Assert.Matches(expected, await OutcomeAsync(builder => AddCluster(builder, target).ConfigureMembers(member =>
         {
             if (bound.Contains(member.Resource.Name, StringComparison.Ordinal))
                 Bind(member, $"{member.Resource.Name}-data");
         })));
+
+    [Theory]
+    [InlineData("unknown", "^$")]
+    [InlineData("none", "^$")]
+    [InlineData("emptyDir", "^refused etcd: No persistent volume")]
+    [InlineData("containerApps", "^refused etcd: Azure Container Apps")]
+    public async Task The_AppHost_can_vouch_only_for_an_unknown_target(string target, string expected) =>
+        Assert.Matches(expected, await OutcomeAsync(builder => AddCluster(builder, target).PublishWithPersistentVolumes()));
+
+    [Theory]
+    [InlineData("--data-dir=/tmp/x", "/tmp/x")]
+    [InlineData("--wal-dir /var/lib/etcd-wal", "/var/lib/etcd-wal")]
+    [InlineData("-data-dir=../data", "../data")]
+    [InlineData("ETCD_WAL_DIR=/wal", "/wal")]
+    [InlineData("--wal-dir=/var/lib/etcd/wal", null)]
+    [InlineData("--wal-dir=wal", null)]
+    public async Task Data_outside_the_volumes_is_refused(string setting, string? refused) => Assert.Matches(
+        refused is null ? "^$" : $"^refused etcd-0: {refused} is on no persistent volume",
+        await OutcomeAsync(builder => AddCluster(builder, "compose").ConfigureMembers(member =>
+            _ = setting.StartsWith('-') ? member.WithArgs(setting.Split(' ')) : member.WithEnvironment(setting.Split('=')[0], setting.Split('=')[1]))));
 
     [Theory]
     [InlineData("emptyDir", false, "^refused etcd: WithArchive would be no backup.* etcd-archive")]
@@ -358,6 +379,7 @@ public sealed partial class PublishTests : IDisposable
         "compose" => new DockerComposeEnvironmentResource(),
         "containerApps" => new AzureContainerAppEnvironmentResource(),
         "unknown" => new OtherEnvironmentResource(),
+        "none" => new KubernetesPersistentVolumeResource("no-environment"),
         _ => new KubernetesEnvironmentResource(target),
     });
 
@@ -377,15 +399,18 @@ public sealed partial class PublishTests : IDisposable
     }
 
     /// <summary>
-    /// Publishes an application with this cluster and a program that refers to it, and returns the manifest. It supplies a password, a CA
-    /// and the choice of no archive where the cluster lacks them.
+    /// Publishes an application with this cluster and a program that refers to it, and returns the manifest. It supplies a password, a CA,
+    /// a target and the choice of no archive where the cluster lacks them.
     /// </summary>
     private async Task<string> PublishAsync(Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add)
     {
         IDistributedApplicationBuilder builder = CreateBuilder();
         IssuedCertificate ca = CertificateShapes.Ca(null);
         builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem()));
+        builder.Configuration["Parameters:etcd_ca_data"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(ca.Pem));
         IResourceBuilder<EtcdClusterResource> etcd = add(builder);
+        if (!builder.Resources.Any(static r => r is IComputeEnvironmentResource or KubernetesPersistentVolumeResource))
+            etcd.PublishWithPersistentVolumes();
         if (etcd.Resource.PasswordParameter is null)
             etcd.WithPassword(builder.AddParameter("password", secret: true));
         if (etcd.Resource.Archive is null)

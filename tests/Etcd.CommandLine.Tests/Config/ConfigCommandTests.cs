@@ -102,6 +102,17 @@ public sealed class ConfigCommandTests : IAsyncLifetime
         Assert.DoesNotContain("Warning", await RunAsync(0, Import, Settings));
     }
 
+    [Theory]
+    [InlineData("import", 0)]
+    [InlineData("seed", 0)]
+    [InlineData("diff", 7)]
+    public async Task A_setting_that_is_marked_as_no_secret_gets_no_warning(string command, int exitCode)
+    {
+        string output = await RunAsync(exitCode, $"config {command} config/ - --format env --in-clear maps:apiKey", "Maps__ApiKey=pk7Hq2\nDb__Password=hunter");
+
+        Assert.StartsWith("Db:Password looks like a secret", Assert.Single(output.Split("Warning: ").Skip(1)));
+    }
+
     [Fact]
     public async Task Purge_removes_old_values_and_names_the_remaining_copies()
     {

@@ -14,6 +14,10 @@ internal static partial class SeedScripts
     [GeneratedRegex("[^A-Za-z0-9@_-]")]
     private static partial Regex NotInFileName { get; }
 
+    // The shells and etcdctl's lists would each need another quoting. Such a name only keeps its warning.
+    [GeneratedRegex(@"[^\w:.@ -]")]
+    private static partial Regex NotInArgument { get; }
+
     public static void Add(ChartOutput output)
     {
         output.Cluster.Seed?.Read();
@@ -34,7 +38,8 @@ internal static partial class SeedScripts
         }
 
         string etcdctl = $"kubectl --namespace {output.Release.Namespace} exec -i {output.Release.Name}-0 -- etcdctl";
-        const string Options = "- --format yaml --author AppHost";
+        string[] inClear = [.. seeds.Values.SelectMany(EtcdSecrets.FindPlaintext).Distinct().Where(static name => !NotInArgument.IsMatch(name))];
+        string options = "- --format yaml --author AppHost" + string.Concat(inClear.Select(static name => $" --in-clear '{name}'"));
         const string NeedsPrefix = "--restart-with needs one PREFIX, and ETCDCTL=etcdctl: the program cannot run in a member.";
         output.Add("seed.sh", $$"""
             # usage: sh seed.sh [PREFIX] [FLAG...]      The flags are those of "etcdctl config seed", such as --stages 1,25%,100%.
@@ -45,7 +50,7 @@ internal static partial class SeedScripts
             seed() {
               prefix=$1 file=$(dirname "$0")/$2; shift 2
               [ "${only:-$prefix}" = "$prefix" ] || return 0
-              ${ETCDCTL:-{{etcdctl}}} config seed "$prefix" {{Options}} "$@" <"$file"
+              ${ETCDCTL:-{{etcdctl}}} config seed "$prefix" {{options}} "$@" <"$file"
               seeded=1
             }
             {{Calls("seed", @"'\''", " \"$@\"")}}
@@ -62,7 +67,7 @@ internal static partial class SeedScripts
             $null = Get-Command $program -ErrorAction Stop
             function Seed($prefix, $file) {
                 if ($only -and $only -cne $prefix) { return }
-                Get-Content -Raw -Encoding UTF8 (Join-Path $PSScriptRoot $file) -ErrorAction Stop | & $program $arguments config seed $prefix {{Options}} $flags
+                Get-Content -Raw -Encoding UTF8 (Join-Path $PSScriptRoot $file) -ErrorAction Stop | & $program $arguments config seed $prefix {{options}} $flags
                 if ($LASTEXITCODE) { exit $LASTEXITCODE }
                 $script:seeded = $true
             }
