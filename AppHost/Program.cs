@@ -70,6 +70,7 @@ catch (DistributedApplicationException e)
     // A refusal to publish names the package's methods.
     const string Settings = "\nIn this AppHost, pass Etcd:Archive=LOCATION or none, Etcd:PersistentVolumes=true, "
         + "and Etcd:Plaintext=refused, allowed, preferred or only.";
-    string hint = e.Message.Contains("PublishWith", StringComparison.Ordinal) ? Settings : "";
+    string[] methods = ["PublishWithout", "PublishWithPersistentVolumes"];
+    string hint = methods.Any(e.Message.Contains) ? Settings : "";
     return (builder.ExecutionContext.IsPublishMode ? new ExitMessage(e.Message + hint, 1) : ExitMessage.Failure(e.Message)).Print();
 }

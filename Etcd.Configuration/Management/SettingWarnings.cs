@@ -16,7 +16,7 @@ internal static class SettingWarnings
         from change in changes
         where EtcdSecrets.IsInClear(change)
         select $"{folder.NameOf(change.Key)} looks like a secret, and the file stores it in clear, also in the history and in backups. "
-            + "Seal it with 'etcdctl config seal'. If it is no secret, name it in etcdctl's --in-clear.";
+            + "Seal it with 'etcdctl config seal'.";
 
     public static IEnumerable<string> OfPatches(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored) =>
         from list in ListSections.PatchedBy(file, stored)

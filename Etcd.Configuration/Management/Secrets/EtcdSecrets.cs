@@ -75,8 +75,10 @@ public static class EtcdSecrets
             return false;
 
         string value = SecretValues.WithoutSealed(change.NewValue!);
-        return IsLabeled(change) || SecretNames.IsUnambiguous(change.Key) || SecretValues.HasCredential(value)
-            || (SecretNames.EndsInKeyOrToken(change.Key) ? !SecretValues.IsOrdinaryText(value) : SecretValues.IsOpaque(value));
+        if (IsLabeled(change) || SecretNames.IsUnambiguous(change.Key) || SecretValues.HasCredential(value))
+            return true;
+
+        return SecretNames.MatchesBeyondTopic(change.Key, value) ? !SecretValues.IsOrdinaryText(value) : SecretValues.MayHaveCredential(value);
     }
 
     private static bool IsLabeled(EtcdSettingChange change) =>

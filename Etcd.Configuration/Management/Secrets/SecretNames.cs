@@ -21,11 +21,6 @@ internal static partial class SecretNames
     private const string Strong = @"pa?ss?w(o?r?d|ort)(?!less)|pass ?(phrase|code)|pwr?d|secret(?!ar)|credential|authorization"
         + $@"|connection ?string|web ?hook|(pass(?! through)|p(a?ss?)?w|(?<!to)pword|creds?)(?<!{OrdinaryWord}){End}";
 
-    // Unlike these, a plain key or token may be a header's name, and a connection string a host's.
-    private const string Certain = $"(?!connection|web ?hook|authorization)({Strong})|(api|access|auth|bearer|refresh) ?tokens?{End}"
-        + "|(api|access|account|private|signing|encryption|license|jwt|master|admin|shared|client|app|auth|primary|secondary) ?key"
-        + @"|salt|pepper|\b(pin|psk|hmac|sas|pat|mnemonic|seed)\b";
-
     [GeneratedRegex(@"[^\p{L}]+|(?<=\p{Ll})(?=\p{Lu})|(?<=\p{Lu})(?=\p{Lu}\p{Ll}{2})")]
     private static partial Regex WordBreak { get; }
 
@@ -69,23 +64,32 @@ internal static partial class SecretNames
     [GeneratedRegex(@"\A\s*-?[0-9]{1,9}([.:][0-9]+)*(ms|[smhd])?\s*\z", Words)]
     private static partial Regex Amount { get; }
 
+    // A GUID, or a long run of letters and digits. Such a value is not considered harmless just because of its name.
+    [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Opaque { get; }
+
     [GeneratedRegex(Strong, Words)]
     private static partial Regex StrongWord { get; }
 
     [GeneratedRegex($"({Strong})$", Words)]
     private static partial Regex StrongEnd { get; }
 
-    [GeneratedRegex(Certain, Words)]
+    // Unlike these, a plain key or token may be a header's name, and a connection string a host's.
+    [GeneratedRegex(
+        $"(?!connection|web ?hook|authorization)({Strong})|(api|access|auth|bearer|refresh) ?tokens?{End}"
+            + "|(api|access|account|private|signing|encryption|license|jwt|master|admin|shared|client|app|auth|primary|secondary) ?key"
+            + @"|salt|pepper|\b(pin|psk|hmac|sas|pat|mnemonic|seed)\b",
+        Words)]
     private static partial Regex Unambiguous { get; }
-
-    [GeneratedRegex($"({Certain})s?$", Words)]
-    private static partial Regex UnambiguousSection { get; }
-
-    [GeneratedRegex($"(key|token|signature)s? ?{End}$", Words)]
-    private static partial Regex KeyOrToken { get; }
 
     [GeneratedRegex("conn(ection)?[_-]?str(ings?)?|dsn", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
     private static partial Regex Connection { get; }
+
+    [GeneratedRegex("conn(ection)?[_-]?str(ings?)?|web[_-]?hook|authorization(?=.)", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Topic { get; }
+
+    /// <summary>Whether a name indicates a secret for any reason other than a topic whose settings are mostly harmless, such as webhooks.</summary>
+    public static bool MatchesBeyondTopic(string name, string value) => Matches(Topic.Replace(name, " other "), value);
 
     /// <summary>
     /// Whether a name indicates a secret for any reason other than naming a connection string. A password may look like a
@@ -95,11 +99,7 @@ internal static partial class SecretNames
         Connection.IsMatch(name) ? StrongWord.IsMatch(WordsOf(Connection.Replace(name, " "))) : Matches(name, value);
 
     /// <summary>Whether a name says that any value is a secret, even an ordinary word.</summary>
-    /// <remarks>A section says so only if it ends in the secret, as Passwords does and SecretBinding does not.</remarks>
-    public static bool IsUnambiguous(string name) => PartsOf(name) is [.. var sections, var leaf]
-        && (Unambiguous.IsMatch($"{sections.LastOrDefault()?.Split(' ')[^1]} {leaf}") || sections.Any(UnambiguousSection.IsMatch));
-
-    public static bool EndsInKeyOrToken(string name) => PartsOf(name) is [.., var leaf] && (KeyOrToken.IsMatch(leaf) || SecretLeaf.IsMatch(leaf));
+    public static bool IsUnambiguous(string name) => Unambiguous.IsMatch(WordsOf(name));
 
     /// <param name="name">A name or a key.</param>
     /// <param name="value">Its value; null if it is unknown.</param>
@@ -109,9 +109,10 @@ internal static partial class SecretNames
         if (value is not null && (IsSwitch(name, value) || IsLogLevel(name, value)))
             return false;
 
-        // Such a value is not considered harmless just because of its name.
-        bool isOpaque = value is not null && SecretValues.IsOpaque(value);
-        string[] parts = [.. PartsOf(name).Select(words => isOpaque ? words : OtherMeaning.Replace(words, "other"))];
+        bool isOpaque = value is not null && Opaque.IsMatch(value);
+        // An index has no words, so a list's items are judged by the list's name.
+        string[] parts = [.. name.Split(':', '/').SelectMany(part => part.Split("__"))
+            .Select(part => isOpaque ? WordsOf(part) : OtherMeaning.Replace(WordsOf(part), "other")).Where(words => words.Length > 0)];
         if (parts is not [.. var sections, var leaf])
             return false;
         if (sections.Any(Collection.IsMatch))
@@ -131,10 +132,6 @@ internal static partial class SecretNames
     // Categories have names such as Microsoft.AspNetCore.Authorization.
     private static bool IsLogLevel(string name, string value) => name.Contains("Level", StringComparison.OrdinalIgnoreCase)
         && value.ToUpperInvariant() is "TRACE" or "VERBOSE" or "DEBUG" or "INFORMATION" or "WARNING" or "ERROR" or "CRITICAL" or "FATAL" or "NONE";
-
-    // An index has no words, so a list's items are judged by the list's name.
-    private static string[] PartsOf(string name) =>
-        [.. name.Split(':', '/').SelectMany(static part => part.Split("__")).Select(WordsOf).Where(static words => words.Length > 0)];
 
     private static string WordsOf(string part) =>
         string.Join(' ', WordBreak.Split(part).Where(word => word.Length > 0)).ToLowerInvariant();

@@ -38,15 +38,19 @@ internal static partial class SecretValues
         @"[?&](code|auth|jwt)=|hooks?\w*/[^/]|/bot[0-9]+:|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", AnyCase)]
     private static partial Regex TokenInUrl { get; }
 
-    [GeneratedRegex(@"[0-9a-f]{8}(-[0-9a-f]{4}){3}-|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16}", AnyCase)]
-    private static partial Regex Opaque { get; }
-
     [GeneratedRegex(@"sealed:jwe:[\w.-]+")]
     private static partial Regex SealedValue { get; }
 
     // A small number, or a TimeSpan.
     [GeneratedRegex(@"\A([0-9]{1,2}|([0-9]+\.)?[0-9]{1,2}:[0-9]{2}:[0-9]{2})\z", AnyCase)]
     private static partial Regex Measure { get; }
+
+    // A user before a host, or a word of six or more letters and digits that has both.
+    [GeneratedRegex("@|(?<![a-z0-9])(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{6}", AnyCase)]
+    private static partial Regex PossibleCredential { get; }
+
+    [GeneratedRegex(@"\Ax(-[a-z0-9]{1,12}){1,5}\z", AnyCase)]
+    private static partial Regex HeaderName { get; }
 
     // Shorter than a signing key of 32 bytes. A word has a vowel, and no five consonants in a row, which few random letters manage.
     [GeneratedRegex(
@@ -58,10 +62,9 @@ internal static partial class SecretValues
     public static bool IsMeasure(string value) => Measure.IsMatch(value);
 
     /// <summary>Whether a value reads like a name, such as X-Request-Id or AzureIdentity.</summary>
-    public static bool IsOrdinaryText(string value) => Words.IsMatch(value);
+    public static bool IsOrdinaryText(string value) => Words.IsMatch(value) || HeaderName.IsMatch(value);
 
-    /// <summary>Whether a value has a GUID, or a long run of letters and digits.</summary>
-    public static bool IsOpaque(string value) => Opaque.IsMatch(value);
+    public static bool MayHaveCredential(string value) => PossibleCredential.IsMatch(value);
 
     /// <summary>Replaces each sealed value in a text with a boolean, which is never classified as a secret.</summary>
     public static string WithoutSealed(string text) => SealedValue.Replace(text, "true");

@@ -85,7 +85,7 @@ internal static class PublishChecks
         if (invalidCa is not null)
             yield return invalidCa;
 
-        bool mayBeDeployed = !HasDefaultTls(cluster) || (invalidCa is null && PublishedTls.IsFromEarlierRelease(builder, cluster.Name));
+        bool mayBeDeployed = !HasDefaultTls(cluster) || (invalidCa is null && PublishedTls.MayHaveEarlierCa(builder, cluster.Name));
         if (mayBeDeployed && cluster.Services.Find(static s => s.Locks is null && !s.Resource.IsExcludedFromPublish()) is { } service)
         {
             yield return $"Pass locks to each WithEtcdService, as for '{service.Resource.Name}', because publishing cannot see which ones a "

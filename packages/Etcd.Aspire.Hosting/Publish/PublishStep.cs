@@ -28,6 +28,9 @@ internal static partial class PublishStep
             .WithPipelineConfiguration(context => context.Steps.FirstOrDefault(static s => s.Name == ManifestStep)?.DependsOn(name));
     }
 
+    /// <summary>A manifest names no target, whatever environments the AppHost has.</summary>
+    public static bool WritesManifest(IDistributedApplicationBuilder builder) => builder.Configuration["Pipeline:Step"] == ManifestStep;
+
     /// <summary>Applies the cluster's settings. Call it once they are final, and before publishers read the model.</summary>
     /// <exception cref="DistributedApplicationException">The deployment would lose data, be open, or not work.</exception>
     public static async Task PrepareAsync(IResourceBuilder<EtcdClusterResource> cluster, IServiceProvider services)
@@ -38,6 +41,9 @@ internal static partial class PublishStep
 
         if (PublishChecks.Refusals(cluster).ToArray() is [_, ..] refusals)
             throw new DistributedApplicationException(string.Join(Environment.NewLine, refusals.Select(refusal => $"{it.Name}: {refusal}")));
+
+        foreach (EtcdMemberResource member in it.Members.Where(static member => !member.IsExcludedFromPublish()))
+            await StorageChecks.RequireDataOnVolumeAsync(member, builder.ExecutionContext);
 
         if (it.Chart is { } release)
         {
@@ -52,10 +58,7 @@ internal static partial class PublishStep
                 cluster.PublishWithTls();
 
             foreach (EtcdMemberResource member in it.Members)
-            {
                 await server.ApplyAsync(builder.CreateResourceBuilder(member));
-                await StorageChecks.RequireDataOnVolumesAsync(member, builder);
-            }
         }
 
         // Aspire still finds those that another resource refers to.

@@ -2,7 +2,7 @@ namespace Aspire.Hosting.Publish;
 
 /// <summary>
 /// The compute environment to which a member or a service is published. This package references no publisher, so it recognizes their types by name
-/// (Aspire 13.6). Storage in an unrecognized environment counts as persistent only if the AppHost says so.
+/// (Aspire 13.6).
 /// </summary>
 internal sealed class PublishTarget(IResource resource, IComputeEnvironmentResource? environment)
 {
@@ -10,6 +10,8 @@ internal sealed class PublishTarget(IResource resource, IComputeEnvironmentResou
 
     /// <summary>Also true for environments that wrap the Kubernetes publisher, such as that for AKS.</summary>
     public bool IsKubernetes => Is(environment, "KubernetesEnvironmentResource");
+
+    public bool IsCompose => Is(environment, "DockerComposeEnvironmentResource");
 
     public bool IsContainerApps => Is(environment, "AzureContainerAppEnvironmentResource");
 
@@ -27,10 +29,8 @@ internal sealed class PublishTarget(IResource resource, IComputeEnvironmentResou
     public static PublishTarget[] AllOf(IResourceBuilder<EtcdClusterResource> cluster) =>
         [.. cluster.Resource.Members.Select(member => Of(member, cluster.ApplicationBuilder))];
 
-    /// <summary>Whether the member's volume of this name is known to outlive its container.</summary>
-    public bool Persists(string volume) => IsKubernetes
-        ? ClaimsAllVolumes || IsBound(volume)
-        : Is(environment, "DockerComposeEnvironmentResource") || resource is EtcdMemberResource { Parent.IsPublishedWithPersistentVolumes: true };
+    /// <summary>Whether the member's volume of this name outlives its pod.</summary>
+    public bool IsClaimed(string volume) => ClaimsAllVolumes || IsBound(volume);
 
     /// <summary>Whether WithPersistentVolume backs the member's volume of this name.</summary>
     public bool IsBound(string volume) =>

@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using Etcd.Server.Tls;
 using Etcd.Server.Tls.Trust;
 
 namespace Aspire.Hosting.Publish;
@@ -12,10 +13,10 @@ internal sealed record PublishedTls(ParameterResource IssuingCa, ParameterResour
 {
     public bool IsUsedByServices => Plaintext != EtcdPlaintext.Preferred;
 
-    /// <summary>Whether clients trust a CA that 0.4.0's make-ca has printed. Call it only if <see cref="FindProblem"/> finds none.</summary>
-    public static bool IsFromEarlierRelease(IDistributedApplicationBuilder builder, string cluster) =>
+    /// <summary>Whether clients trust a CA that may be older than this release. Call it only if <see cref="FindProblem"/> finds none.</summary>
+    public static bool MayHaveEarlierCa(IDistributedApplicationBuilder builder, string cluster) =>
         PemFiles.Inline(RequiredSecret.Find(builder, $"{cluster}-ca-data"), "ca-data")
-            .Any(static ca => ca.Subject.StartsWith("CN=etcd CA ", StringComparison.Ordinal));
+            .Any(static ca => !ca.Subject.StartsWith(IssuingCaSubject.Prefix, StringComparison.Ordinal));
 
     /// <summary>Checks the values that are known by now. Publishers restart all members at once, so a wrong one is an outage.</summary>
     public static string? FindProblem(IDistributedApplicationBuilder builder, string cluster)

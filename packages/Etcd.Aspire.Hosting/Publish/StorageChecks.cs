@@ -8,23 +8,24 @@ internal static partial class StorageChecks
     private const string UnfitForContainerApps = "Azure Container Apps is unsuitable for members: its volumes are SMB shares, and an update runs "
         + "the old and the new replica of a member at once. Use PublishAsEtcdChart on Kubernetes instead.";
 
-    [GeneratedRegex(@"^--?(data|wal)-dir[=\n](?<path>.+)$", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
-    private static partial Regex DirectoryFlag { get; }
+    [GeneratedRegex($@"^--?data-dir[=\n](?!{PublishedServer.DataVolumePath}(/\w[\w.-]*)*/?$)", RegexOptions.Multiline | RegexOptions.ExplicitCapture)]
+    private static partial Regex DataElsewhere { get; }
 
     public static IEnumerable<string> Refusals(IResourceBuilder<EtcdClusterResource> cluster)
     {
         PublishTarget[] targets = PublishTarget.AllOf(cluster);
+        bool isTargetKnown = targets.All(static t => t.IsKubernetes || t.IsCompose) && !PublishStep.WritesManifest(cluster.ApplicationBuilder);
         if (targets.Any(static t => t.IsContainerApps))
         {
             yield return $"{UnfitForContainerApps} If the cluster is deployed, {PublishChecks.MoveData}";
         }
-        else if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => !t.IsKubernetes && !t.Persists(volume)) is { } unknown)
+        else if (!isTargetKnown && !cluster.Resource.IsPublishedWithPersistentVolumes)
         {
-            yield return $"Publishing does not know this target. If it keeps {unknown} on persistent disks, and never runs a member twice, "
+            yield return "Publishing does not know this target. If it keeps the members' volumes, and never runs a member twice, "
                 + $"call PublishWithPersistentVolumes(). That does not hold for azd. {UnfitForContainerApps}";
         }
 
-        if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => t.IsKubernetes && !t.Persists(volume)) is { } lost)
+        if (Volumes(targets, PublishedServer.DataVolumePath, static (t, volume) => t.IsKubernetes && !t.IsClaimed(volume)) is { } lost)
         {
             yield return $"No persistent volume backs {lost}. On Kubernetes' default emptyDir, every update deletes all data. Use PublishAsEtcdChart, "
                 + "or call ConfigureMembers(m => m.WithPersistentVolume(kubernetes.AddPersistentVolume($\"{m.Resource.Name.ToLowerInvariant()}-data\"))). "
@@ -39,26 +40,18 @@ internal static partial class StorageChecks
         }
     }
 
-    /// <summary>Refuses flags and variables that move a member's data off its volumes.</summary>
-    public static async Task RequireDataOnVolumesAsync(EtcdMemberResource member, IDistributedApplicationBuilder builder)
+    /// <summary>Refuses a flag that moves a member's data off its volume.</summary>
+    public static async Task RequireDataOnVolumeAsync(EtcdMemberResource member, DistributedApplicationExecutionContext execution)
     {
-        Dictionary<string, object> variables = await DeclaredVariables.AllOfAsync(member, builder.ExecutionContext);
-        List<object> arguments = [$"--wal-dir={variables.GetValueOrDefault("ETCD_WAL_DIR") as string}"];
-        foreach (CommandLineArgsCallbackAnnotation annotation in member.Annotations.OfType<CommandLineArgsCallbackAnnotation>().ToArray())
-            await annotation.Callback(new CommandLineArgsCallbackContext(arguments, member) { ExecutionContext = builder.ExecutionContext });
+        List<object> arguments = [];
+        IResourceAnnotation[] added = [.. member.Annotations.Except(member.OwnAnnotations)];
+        foreach (CommandLineArgsCallbackAnnotation annotation in added.OfType<CommandLineArgsCallbackAnnotation>())
+            await annotation.Callback(new CommandLineArgsCallbackContext(arguments, member) { ExecutionContext = execution });
 
-        var target = PublishTarget.Of(member, builder);
-        ContainerMountAnnotation[] kept = [.. member.Annotations.OfType<ContainerMountAnnotation>().Where(m => m.Source is { } name && target.Persists(name))];
-        foreach (Match flag in DirectoryFlag.Matches(string.Join('\n', arguments)))
+        if (DataElsewhere.IsMatch(string.Join('\n', arguments)))
         {
-            // A URI resolves a container's path against its working directory on any operating system.
-            string path = new Uri(new Uri($"http://member{PublishedServer.DataVolumePath}/"), $"{flag.Groups["path"]}/").LocalPath;
-            if (!kept.Any(mount => path.StartsWith($"{mount.Target.TrimEnd('/')}/", StringComparison.Ordinal)))
-            {
-                throw new DistributedApplicationException($"{member.Name}: {flag.Groups["path"]} is on no persistent volume, so every update would "
-                    + $"delete its data. Use a directory below {PublishedServer.DataVolumePath}, or set it only if builder.ExecutionContext.IsRunMode. "
-                    + $"If the cluster is deployed, {PublishChecks.MoveData}");
-            }
+            throw new DistributedApplicationException($"{member.Name}: --data-dir is not below the volume {PublishedServer.DataVolumePath}, so every "
+                + $"update would delete the data. Pass it only if builder.ExecutionContext.IsRunMode. If the cluster is deployed, {PublishChecks.MoveData}");
         }
     }
 

@@ -13,7 +13,7 @@ internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSetti
     public static async Task<PlanReview> ReadAsync(
         Invocation call, EtcdSettingsStore store, EtcdSettingsPlan plan, bool needsEdits, bool listsRollouts, CancellationToken cancellation)
     {
-        ChangeOutput.Warn(call, plan.Warnings.Where(warning => !IsAboutSettingInClear(call, warning)));
+        ChangeOutput.Warn(call, plan.Warnings.Select(warning => WithInClear(call, warning)).OfType<string>());
         IReadOnlyList<EtcdSettingsHistoryEntry> edits = [];
         try
         {
@@ -30,8 +30,15 @@ internal sealed record PlanReview(EtcdSettingsPlan Plan, IReadOnlyList<EtcdSetti
         return new(plan, edits, listsRollouts ? await store.GetRunningRolloutsAsync(cancellation) : []);
     }
 
-    private static bool IsAboutSettingInClear(Invocation call, string warning) =>
-        call.Get(SettingsFiles.InClear).Any(name => warning.StartsWith($"{name} looks like a secret", StringComparison.OrdinalIgnoreCase));
+    /// <summary>Adds the flag to a warning of a secret; null if the flag names that setting.</summary>
+    private static string? WithInClear(Invocation call, string warning)
+    {
+        if (warning.Split(" looks like a secret") is not [var name, _])
+            return warning;
+
+        bool isMarked = call.Get(SettingsFiles.InClear).Contains(name, StringComparer.OrdinalIgnoreCase);
+        return isMarked ? null : $"{warning} If it is none, name it in {SettingsFiles.InClear.Name}.";
+    }
 
     private static string WarningOf(EtcdSettingsHistoryEntry edit, EtcdSettingChange change) =>
         $"the file overwrites a manual edit of {change.Key}{(edit.IsOutside ? "" : $" by {edit.Author}")}"

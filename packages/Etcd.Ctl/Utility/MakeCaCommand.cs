@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Etcd.CommandLine.Commands;
+using Etcd.Server.Tls;
 
 namespace Etcd.Ctl.Utility;
 
@@ -23,8 +24,7 @@ internal sealed class MakeCaCommand() : ConsoleCommand("make-ca", "Prints a new 
     {
         call.RequireArguments(0);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        // Publishing recognizes a deployment of 0.4.0 by that release's subject, "CN=etcd CA ...".
-        string subject = $"CN=etcd issuing CA {RandomNumberGenerator.GetHexString(8, lowercase: true)}";
+        string subject = IssuingCaSubject.Prefix + RandomNumberGenerator.GetHexString(8, lowercase: true);
         var request = new CertificateRequest(subject, key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority(pathLengthConstraint: 0));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));

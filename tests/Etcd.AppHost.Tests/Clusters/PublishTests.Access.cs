@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
 using Etcd.TestKit.Certificates;
@@ -87,24 +85,16 @@ public sealed partial class PublishTests
     }
 
     [Theory]
-    [InlineData("CN=etcd CA 0a1b2c3d", "^refused etcd: Pass locks .* 'shop'")]
-    [InlineData("CN=etcd issuing CA 0a1b2c3d", "^$")]
-    public async Task The_CA_of_the_last_release_shows_a_deployment_also_without_PublishWithTls(string subject, string expected)
-    {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        using X509Certificate2 ca = new CertificateRequest(subject, key, HashAlgorithmName.SHA256)
-            .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-        string pem = ca.ExportCertificatePem() + "\n";
-
-        Assert.Matches(expected, await OutcomeAsync(builder =>
+    [InlineData("CN=etcd CA 0a1b2c3d")]
+    [InlineData("CN=Example Corp")]
+    public async Task With_a_CA_that_may_be_deployed_a_service_must_name_its_locks_also_without_PublishWithTls(string subject) =>
+        Assert.Matches("^refused etcd: Pass locks .* 'shop'", await OutcomeAsync(builder =>
         {
-            builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(pem + key.ExportPkcs8PrivateKeyPem()));
-            builder.Configuration["Parameters:etcd_ca_data"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(pem));
+            SetCa(builder, subject);
             IResourceBuilder<EtcdClusterResource> etcd = AddCluster(builder, "compose");
             builder.AddContainer("shop", "shop").WithEtcdService(etcd);
             return etcd;
         }));
-    }
 
     [Fact]
     [Trait("Category", "CI")]

@@ -120,8 +120,7 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("pvc", "etcd-0-data", "^Members CANNOT START on the claims for etcd-1-data: .* fsGroup")]
     [InlineData("emptyDir", "etcd-0-data", "^refused etcd: No persistent volume backs etcd-1-data\\. .* snapshot save")]
     [InlineData("containerApps", "", "^refused etcd: Azure Container Apps is unsuitable .* SMB .* PublishAsEtcdChart")]
-    [InlineData("unknown", "", "^refused etcd: Publishing does not know this target.* PublishWithPersistentVolumes.* azd")]
-    [InlineData("none", "", "^refused etcd: Publishing does not know this target")]
+    [InlineData("unknown", "", "^$")]
     public async Task Storage_that_loses_data_is_refused_and_doubtful_storage_gets_a_warning(string target, string bound, string expected) =>
         Assert.Matches(expected, await OutcomeAsync(builder => AddCluster(builder, target).ConfigureMembers(member =>
         {
@@ -130,24 +129,35 @@ public sealed partial class PublishTests : IDisposable
         })));
 
     [Theory]
-    [InlineData("unknown", "^$")]
-    [InlineData("none", "^$")]
-    [InlineData("emptyDir", "^refused etcd: No persistent volume")]
-    [InlineData("containerApps", "^refused etcd: Azure Container Apps")]
-    public async Task The_AppHost_can_vouch_only_for_an_unknown_target(string target, string expected) =>
-        Assert.Matches(expected, await OutcomeAsync(builder => AddCluster(builder, target).PublishWithPersistentVolumes()));
+    [InlineData("compose", "check-etcd-settings", false)]
+    [InlineData("pvc", "check-etcd-settings", false)]
+    [InlineData("unknown", "check-etcd-settings", true)]
+    [InlineData("compose", "publish-manifest", true)]
+    [InlineData(null, "publish-manifest", true)]
+    public async Task The_AppHost_must_vouch_for_a_manifest_and_an_unknown_target(string? target, string step, bool isRefused)
+    {
+        IDistributedApplicationBuilder builder = CreateBuilder();
+        builder.Configuration["Pipeline:Step"] = step;
+        if (target is not null)
+            AddTarget(builder, target);
+        builder.AddEtcd("etcd", password: builder.AddParameter("password", "secret", secret: true))
+            .PublishAsEtcdServer("image").PublishWithoutArchive().PublishWithoutTls();
+        await using DistributedApplication application = builder.Build();
+
+        Exception? refusal = await Record.ExceptionAsync(() => application.RunAsync(TestContext.Current.CancellationToken));
+
+        Assert.Matches(isRefused ? "^etcd: Publishing does not know this target.* PublishWithPersistentVolumes.* azd" : "^$", refusal?.Message ?? "");
+    }
 
     [Theory]
-    [InlineData("--data-dir=/tmp/x", "/tmp/x")]
-    [InlineData("--wal-dir /var/lib/etcd-wal", "/var/lib/etcd-wal")]
-    [InlineData("-data-dir=../data", "../data")]
-    [InlineData("ETCD_WAL_DIR=/wal", "/wal")]
-    [InlineData("--wal-dir=/var/lib/etcd/wal", null)]
-    [InlineData("--wal-dir=wal", null)]
-    public async Task Data_outside_the_volumes_is_refused(string setting, string? refused) => Assert.Matches(
-        refused is null ? "^$" : $"^refused etcd-0: {refused} is on no persistent volume",
-        await OutcomeAsync(builder => AddCluster(builder, "compose").ConfigureMembers(member =>
-            _ = setting.StartsWith('-') ? member.WithArgs(setting.Split(' ')) : member.WithEnvironment(setting.Split('=')[0], setting.Split('=')[1]))));
+    [InlineData("--data-dir=/tmp/x", true)]
+    [InlineData("--data-dir /var/lib/etcd-data", true)]
+    [InlineData("-data-dir=/var/lib/etcd/../data", true)]
+    [InlineData("--data-dir=/var/etcd/data", true)]
+    [InlineData("--data-dir /var/lib/etcd/member --log-level=warn", false)]
+    public async Task Data_outside_the_volume_is_refused(string arguments, bool isRefused) => Assert.Matches(
+        isRefused ? "^refused etcd-0: --data-dir is not below the volume" : "^$",
+        await OutcomeAsync(builder => AddCluster(builder, "compose").WithMemberArgs(arguments.Split(' '))));
 
     [Theory]
     [InlineData("emptyDir", false, "^refused etcd: WithArchive would be no backup.* etcd-archive")]
@@ -379,9 +389,15 @@ public sealed partial class PublishTests : IDisposable
         "compose" => new DockerComposeEnvironmentResource(),
         "containerApps" => new AzureContainerAppEnvironmentResource(),
         "unknown" => new OtherEnvironmentResource(),
-        "none" => new KubernetesPersistentVolumeResource("no-environment"),
         _ => new KubernetesEnvironmentResource(target),
     });
+
+    private static void SetCa(IDistributedApplicationBuilder builder, string subject)
+    {
+        var ca = IssuedCertificate.By(null, [], subject: subject);
+        builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem()));
+        builder.Configuration["Parameters:etcd_ca_data"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(ca.Pem));
+    }
 
     private static void Bind(IResourceBuilder<EtcdMemberResource> member, string volume) =>
         member.WithAnnotation(new KubernetesPersistentVolumeBindingAnnotation(new KubernetesPersistentVolumeResource(volume)));
@@ -399,18 +415,14 @@ public sealed partial class PublishTests : IDisposable
     }
 
     /// <summary>
-    /// Publishes an application with this cluster and a program that refers to it, and returns the manifest. It supplies a password, a CA,
-    /// a target and the choice of no archive where the cluster lacks them.
+    /// Publishes an application with this cluster and a program that refers to it, and returns the manifest. It vouches for the volumes,
+    /// and supplies a password, a CA and the choice of no archive where the cluster lacks them.
     /// </summary>
     private async Task<string> PublishAsync(Func<IDistributedApplicationBuilder, IResourceBuilder<EtcdClusterResource>> add)
     {
         IDistributedApplicationBuilder builder = CreateBuilder();
-        IssuedCertificate ca = CertificateShapes.Ca(null);
-        builder.Configuration["Parameters:etcd_issuing_ca"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(ca.Pem + ca.Key.ExportPkcs8PrivateKeyPem()));
-        builder.Configuration["Parameters:etcd_ca_data"] = Convert.ToBase64String(Encoding.ASCII.GetBytes(ca.Pem));
-        IResourceBuilder<EtcdClusterResource> etcd = add(builder);
-        if (!builder.Resources.Any(static r => r is IComputeEnvironmentResource or KubernetesPersistentVolumeResource))
-            etcd.PublishWithPersistentVolumes();
+        SetCa(builder, "CN=etcd issuing CA 0a1b2c3d");
+        IResourceBuilder<EtcdClusterResource> etcd = add(builder).PublishWithPersistentVolumes();
         if (etcd.Resource.PasswordParameter is null)
             etcd.WithPassword(builder.AddParameter("password", secret: true));
         if (etcd.Resource.Archive is null)
