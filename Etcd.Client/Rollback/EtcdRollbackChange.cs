@@ -19,7 +19,7 @@ public enum EtcdRollbackAction
     /// <summary>Delete the key, because it did not exist at the target.</summary>
     Delete,
 
-    /// <summary>Keep the key, because another client has written it since the rollback began.</summary>
+    /// <summary>Keep the key, because another client has written it since the rollback began, or since the revision it started from.</summary>
     Keep,
 
     /// <summary>

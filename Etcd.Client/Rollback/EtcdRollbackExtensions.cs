@@ -77,6 +77,7 @@ public static class EtcdRollbackExtensions
     {
         options ??= new EtcdRollbackOptions();
         ArgumentOutOfRangeException.ThrowIfLessThan(options.PageSize, 1, nameof(options));
+        ArgumentOutOfRangeException.ThrowIfLessThan(options.FromRevision ?? 1, 1, nameof(options));
         ArgumentNullException.ThrowIfNull(options.Exclude, nameof(options));
         return options;
     }

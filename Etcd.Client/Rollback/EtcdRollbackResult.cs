@@ -18,7 +18,7 @@ public sealed class EtcdRollbackResult
     /// <summary>The revision whose keys were restored.</summary>
     public long Revision { get; }
 
-    /// <summary>The newest revision before the rollback. Roll back to it to undo the rollback.</summary>
+    /// <summary>The newest revision before the rollback. To undo the rollback, see <see cref="EtcdRollbackOptions.FromRevision"/>.</summary>
     public long RevisionBefore { get; }
 
     /// <summary>The number of keys that were restored to their earlier values.</summary>
@@ -33,7 +33,7 @@ public sealed class EtcdRollbackResult
     /// <summary>The keys that were deleted.</summary>
     public IReadOnlyList<EtcdKey> Deleted => _deleted;
 
-    /// <summary>The keys that were kept, because somebody had written them since the rollback began.</summary>
+    /// <summary>The keys that were kept, because somebody had written them since the rollback began, or since the revision it started from.</summary>
     public IReadOnlyList<EtcdKey> Kept => _kept;
 
     /// <summary>The keys that had a lease at the target and were not restored; see <see cref="EtcdRollbackAction.LeaveOut"/>.</summary>

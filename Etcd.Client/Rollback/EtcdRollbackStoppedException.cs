@@ -2,7 +2,7 @@ namespace Etcd.Client;
 
 /// <summary>
 /// A rollback failed after it had begun to write, so some keys are rolled back and others are not. Run it again to the same revision to finish it, unless
-/// that was compacted, or roll back to <see cref="EtcdRollbackResult.RevisionBefore"/> to undo it.
+/// that was compacted, or undo it with <see cref="EtcdRollbackOptions.FromRevision"/>.
 /// </summary>
 public sealed class EtcdRollbackStoppedException : EtcdException
 {
@@ -11,8 +11,8 @@ public sealed class EtcdRollbackStoppedException : EtcdException
         {
             Message = $"The rollback stopped after {result.RestoredCount + result.DeletedCount} keys: {cause.Message} "
                 + (cause is EtcdCompactedException
-                    ? $"Roll back to revision {result.RevisionBefore} to undo it."
-                    : $"Roll back to revision {result.Revision} again to finish it, or to revision {result.RevisionBefore} to undo it."),
+                    ? $"Roll back to revision {result.RevisionBefore} to undo it and all later writes."
+                    : $"Roll back to revision {result.Revision} again to finish it, or from it to revision {result.RevisionBefore} to undo it."),
             Code = cause.Code,
             ErrorId = cause.ErrorId,
             Cause = cause,

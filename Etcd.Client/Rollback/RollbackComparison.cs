@@ -20,7 +20,31 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
     }
 
     /// <summary>Lists the differences in the order of the keys.</summary>
-    public async IAsyncEnumerable<EtcdRollbackChange> CompareAsync(long then, long now, [EnumeratorCancellation] CancellationToken cancellation)
+    public IAsyncEnumerable<EtcdRollbackChange> CompareAsync(long then, long now, CancellationToken cancellation) =>
+        options.FromRevision is { } from && from != now ? MergeAsync(from, then, now, cancellation) : FindAllAsync(then, now, cancellation);
+
+    /// <summary>A three-way merge: writes only what differs between <paramref name="from"/> and the target, and has not changed again.</summary>
+    private async IAsyncEnumerable<EtcdRollbackChange> MergeAsync(long from, long then, long now, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        IAsyncEnumerator<EtcdKeyValue> basis = _reader.ReadAsync(from, cancellation).GetAsyncEnumerator(cancellation);
+        await using ConfiguredAsyncDisposable basisEnd = basis.ConfigureAwait(false);
+        EtcdKeyValue? next = await NextAsync(basis).ConfigureAwait(false);
+        await foreach (EtcdRollbackChange change in FindAllAsync(then, now, cancellation).ConfigureAwait(false))
+        {
+            while (next is not null && next.Key < change.Key)
+                next = await NextAsync(basis).ConfigureAwait(false);
+
+            EtcdKeyValue? expected = next?.Key == change.Key ? next : null;
+            bool isSkipped = change.Action is EtcdRollbackAction.LeaveOut or EtcdRollbackAction.KeepLeased;
+            // A key may have been restored without its lease.
+            bool isAsExpected = change.Now?.Value == expected?.Value && (change.Now is { Lease.IsNone: true } || change.Now?.Lease == expected?.Lease);
+            bool isWanted = (change.Then?.Value, change.Then?.Lease) != (expected?.Value, expected?.Lease);
+            if (isSkipped || isWanted)
+                yield return isSkipped || isAsExpected ? change : change with { Action = EtcdRollbackAction.Keep };
+        }
+    }
+
+    private async IAsyncEnumerable<EtcdRollbackChange> FindAllAsync(long then, long now, [EnumeratorCancellation] CancellationToken cancellation)
     {
         IAsyncEnumerator<EtcdKeyValue> old = _reader.ReadAsync(then, cancellation).GetAsyncEnumerator(cancellation);
         await using ConfiguredAsyncDisposable oldEnd = old.ConfigureAwait(false);

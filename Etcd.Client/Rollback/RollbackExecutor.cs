@@ -101,7 +101,7 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
         {
             await foreach (EtcdRollbackChange change in comparison.CompareAsync(revision, end, cancellation).ConfigureAwait(false))
             {
-                if (Writes(change) && !known.Contains(change.Key))
+                if ((Writes(change) || change.Action == EtcdRollbackAction.Keep) && !known.Contains(change.Key))
                     Report(change with { Action = EtcdRollbackAction.Keep }, result);
             }
         }

@@ -46,6 +46,30 @@ public abstract class RollbackSuite : ClientSuite
     }
 
     [Fact]
+    public async Task An_undo_keeps_what_others_wrote_after_the_rollback()
+    {
+        EtcdClient client = NewClient();
+        var range = EtcdRange.Prefix(Prefix);
+        await PutAsync("good", "changed", "contested", "removed", "untouched");
+        long then = (await client.Kv.GetRangeAsync(range, cancellationToken: Token)).Header.Revision;
+        await PutAsync("bad", "added", "changed", "contested", "removed");
+        EtcdRollbackResult done = await client.RollbackAsync(range, EtcdPointInTime.AtRevision(then), cancellationToken: Token);
+        await PutAsync("theirs", "contested", "new", "untouched");
+        await client.Kv.DeleteAsync(Prefix + "removed", Token);
+
+        EtcdRollbackResult undone =
+            await client.RollbackAsync(range, EtcdPointInTime.AtRevision(done.RevisionBefore), new() { FromRevision = done.Revision }, Token);
+
+        Assert.Equal(["contested", "removed"], undone.Kept.Select(Name));
+        Assert.Equal(
+            ["added=bad", "changed=bad", "contested=theirs", "new=theirs", "untouched=theirs"],
+            (await client.Kv.GetRangeAsync(range, cancellationToken: Token)).Items.Select(item => $"{Name(item.Key)}={item.Value}"));
+
+        async Task PutAsync(string value, params string[] names) =>
+            await client.Kv.CommitAsync(new EtcdTxn().Then([.. names.Select(name => EtcdOp.Put(Prefix + name, value))]), cancellationToken: Token);
+    }
+
+    [Fact]
     [Trait("Category", "CI")]
     public async Task A_rollback_may_be_longer_than_a_transaction()
     {

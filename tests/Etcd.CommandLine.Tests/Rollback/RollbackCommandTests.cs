@@ -38,12 +38,36 @@ public sealed class RollbackCommandTests : IAsyncLifetime
             "config/color: \"red\" -> \"blue\"\nconfig/new: \"x\" -> (none)\nconfig/size: (none) -> \"4\"\n3 keys would change, to the state at revision 4\n",
             await SucceedAsync("rollback", "--prefix", "config/", "--to", to, "--dry-run"));
         Assert.Equal(
-            $"2 restored, 1 deleted, as at revision 4\nto undo it: etcdctl --endpoints={_member.Url} rollback --to 8 --prefix config/\n",
+            $"2 restored, 1 deleted, as at revision 4\nto undo it: etcdctl --endpoints={_member.Url} rollback --to 8 --from-revision 4 --prefix config/\n",
             await SucceedAsync("rollback", "--prefix", "config/", "--to", to));
         Assert.Equal("config/color\nblue\nconfig/size\n4\nother\n2\n", await SucceedAsync("get", "--prefix", ""));
 
         await SucceedAsync("rollback", "--all", "--to", "8");
         Assert.Equal("config/color\nred\nconfig/new\nx\nother\n2\n", await SucceedAsync("get", "--prefix", ""));
+    }
+
+    [Fact]
+    public async Task The_printed_undo_keeps_later_writes()
+    {
+        string[] undo = Printed(await SucceedAsync("rollback", "--all", "--to", "4", "--exclude", "other"));
+        await SucceedAsync("put", "config/added", "theirs");
+        await SucceedAsync("put", "config/color", "theirs");
+
+        CommandResult result = await Ctl.RunAsync(undo);
+
+        Assert.Equal((1, "config/color: left as it is, somebody else has written it"), (result.ExitCode, result.Stdout.Split('\n')[0]));
+        Assert.Equal("config/added\ntheirs\nconfig/color\ntheirs\nconfig/new\nx\nother\n2\n", await SucceedAsync("get", "--prefix", ""));
+    }
+
+    [Fact]
+    public async Task The_command_that_a_dry_run_prints_changes_no_more_than_it_showed()
+    {
+        string[] command = Printed((await RunAsync(["rollback", "--prefix", "config/", "--to", "10m", "--dry-run"])).Stderr);
+        await SucceedAsync("put", "config/added", "theirs");
+
+        Assert.Equal(0, (await Ctl.RunAsync(command)).ExitCode);
+
+        Assert.Equal("config/added\ntheirs\nconfig/color\nblue\nconfig/size\n4\n", await SucceedAsync("get", "--prefix", "config/"));
     }
 
     [Fact]
@@ -66,6 +90,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     [InlineData(
         "Error: --exclude \"new\" is outside the keys to roll back; give the prefix from the start of the key",
         "--prefix", "config/", "--to", "4", "--exclude", "new")]
+    [InlineData("Error: --from-revision needs a revision", "--all", "--to", "4", "--from-revision", "0")]
     [InlineData("Error: --all takes no key", "--all", "config/", "--to", "4")]
     [InlineData("Error: range_end must come after the key", "other", "config/", "--to", "4")]
     [InlineData("Error: fields not supported as output format", "--all", "--to", "4", "-w", "fields")]
@@ -124,7 +149,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
 
         CommandResult exact = await RunAsync(["rollback", "--all", "--to", "9", "--exact"]);
         Assert.StartsWith("Warning: --exact ", exact.Stderr, StringComparison.Ordinal);
-        Assert.EndsWith("rollback --to 11 --exact --all\n", exact.Stdout, StringComparison.Ordinal);
+        Assert.EndsWith("rollback --to 11 --from-revision 9 --exact --all\n", exact.Stdout, StringComparison.Ordinal);
         Assert.Equal("lock/released\na\n", await SucceedAsync("get", "--prefix", "lock/"));
     }
 
@@ -149,6 +174,8 @@ public sealed class RollbackCommandTests : IAsyncLifetime
         Assert.Contains($"to finish it: {program} --user=root rollback --to 4 other\n", result.Stderr, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", result.Stdout + result.Stderr, StringComparison.Ordinal);
     }
+
+    private static string[] Printed(string output) => output.Split(": etcdctl ")[1].TrimEnd().Split(' ');
 
     private async Task<string> SucceedAsync(params string[] arguments)
     {

@@ -18,6 +18,7 @@ namespace Etcd.Ctl.Keys.Rollback;
 internal sealed class RollbackCommand : ClientCommand
 {
     private readonly Flag<string> _to = Flag.Text("to", "rollback target: a revision (1042), a duration ago (10m) or a time (2026-05-01T14:00:00Z, 14:00)");
+    private readonly Flag<long> _from = Flag.Number("from-revision", "change only keys that are still as at this revision, such as that of a dry run");
     private readonly Flag<bool> _prefix = Flag.Switch("prefix", "roll back all keys that begin with <key>");
     private readonly Flag<bool> _fromKey = Flag.Switch("from-key", "roll back <key> and all keys after it");
     private readonly Flag<bool> _all = Flag.Switch("all", "roll back all keys");
@@ -31,6 +32,7 @@ internal sealed class RollbackCommand : ClientCommand
         : base("rollback [options] [key] [range_end] --to <time>", "Rolls keys back to an earlier revision or time", CommandGroups.Keys)
     {
         Add(_to);
+        Add(_from);
         Add(_prefix);
         Add(_fromKey);
         Add(_all);
@@ -62,6 +64,9 @@ internal sealed class RollbackCommand : ClientCommand
         CheckExclusions(call, range);
         if (!call.Has(_to))
             throw Refuse("rollback needs --to with a revision, a duration or a time");
+
+        if (call.Has(_from) && call.Get(_from) < 1)
+            throw Refuse("--from-revision needs a revision");
 
         // Check the format now, before any key is written.
         if (call.Get(GlobalFlags.Of(call).WriteOut) is var format && !RollbackOutput.Formats.Contains(format))
@@ -134,6 +139,7 @@ internal sealed class RollbackCommand : ClientCommand
     private EtcdRollbackOptions OptionsOf(Invocation call) => new()
     {
         EndedLeases = call.Get(_withoutLease) ? EtcdEndedLeasePolicy.RestoreWithoutLease : EtcdEndedLeasePolicy.LeaveOut,
+        FromRevision = call.Has(_from) ? call.Get(_from) : null,
         KeepLeases = !call.Get(_exact),
         Exclude = [.. call.Get(_exclude).Select(PrefixOf)],
         CountOnly = true,
@@ -142,8 +148,10 @@ internal sealed class RollbackCommand : ClientCommand
     private async Task ShowAsync(ServerConnection server, Invocation call, EtcdRange range, EtcdPointInTime to, CancellationToken cancellation)
     {
         long revision = await server.Client.Kv.FindRevisionAsync(to, null, cancellation);
+        long shown = OptionsOf(call).FromRevision
+            ?? (await server.Client.Kv.GetRangeAsync(range, new() { CountOnly = true }, cancellation)).Header.Revision;
         IAsyncEnumerable<EtcdRollbackChange> plan =
-            server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), OptionsOf(call), cancellation);
+            server.Client.PlanRollbackAsync(range, EtcdPointInTime.AtRevision(revision), OptionsOf(call) with { FromRevision = shown }, cancellation);
         EtcdRange schedules = PrefixOf("schedules/");
         if (range.Contains(schedules.Start) && range.Contains(schedules.End) && await server.Client.ListSchedulesAsync(cancellation) is not [])
             call.Terminal.Error.WriteLine("Schedules would be skipped, so that no job runs again. To roll them back too, use --prefix schedules/");
@@ -163,6 +171,8 @@ internal sealed class RollbackCommand : ClientCommand
         }
 
         call.Terminal.Output.WriteLine($"{count} {(count == 1 ? "key" : "keys")} would change, to the state at revision {revision}");
+        if (count > 0)
+            call.Terminal.Error.WriteLine($"to change no more than this: {CommandTo(call, revision, shown, _withoutLease)}");
         if (isSame)
             await WarnOfMissingKeyAsync(server, call, range, cancellation);
     }
@@ -184,10 +194,10 @@ internal sealed class RollbackCommand : ClientCommand
             await WarnOfMissingKeyAsync(server, call, range, cancellation);
         if (result.Kept.Count > 0)
         {
-            throw new CommandFailedException(
-                ExitCodes.Error,
-                $"{result.Kept.Count} keys were kept, because somebody else has written them. Stop the writers, or skip their keys with --exclude\n"
-                    + FinishOrUndo(call, result));
+            string advice = call.Has(_from)
+                ? "To overwrite one, roll it back without --from-revision"
+                : $"Stop the writers, or skip their keys with --exclude\n{FinishOrUndo(call, result)}";
+            throw new CommandFailedException(ExitCodes.Error, $"{result.Kept.Count} keys were kept, because somebody else has written them. {advice}");
         }
     }
 
@@ -221,7 +231,8 @@ internal sealed class RollbackCommand : ClientCommand
         catch (EtcdRollbackStoppedException e) when (e.InnerException is EtcdException cause)
         {
             string remedy = cause is EtcdCompactedException
-                ? $"  only \"etcdctl restore\" can finish it now\n  to undo it, unless that revision was compacted too: {Undo(call, e.Result)}"
+                ? $"  only \"etcdctl restore\" can finish it now\n  to undo it and all later writes, unless that revision was compacted too: "
+                    + CommandTo(call, e.Result.RevisionBefore, from: null)
                 : FinishOrUndo(call, e.Result);
             throw new CommandFailedException(ExitCodes.Error, $"{Incomplete(e.Result)}: {ErrorMessages.TextOf(cause)}\n{remedy}", e);
         }
@@ -232,18 +243,19 @@ internal sealed class RollbackCommand : ClientCommand
         $"the rollback stopped after changing at least {result.RestoredCount + result.DeletedCount} keys";
 
     private string FinishOrUndo(Invocation call, EtcdRollbackResult result) =>
-        $"  to finish it: {CommandTo(call, result.Revision, _withoutLease)}\n  to undo it: {Undo(call, result)}";
+        $"  to finish it: {CommandTo(call, result.Revision, OptionsOf(call).FromRevision, _withoutLease)}\n  to undo it: {Undo(call, result)}";
 
     // Without --restore-without-lease, which would also revive the keys whose leases have expired since the rollback began.
-    private string Undo(Invocation call, EtcdRollbackResult result) => CommandTo(call, result.RevisionBefore);
+    private string Undo(Invocation call, EtcdRollbackResult result) => CommandTo(call, result.RevisionBefore, from: result.Revision);
 
     /// <summary>The command that rolls the same keys back to a revision.</summary>
-    private string CommandTo(Invocation call, long revision, params Flag<bool>[] more)
+    private string CommandTo(Invocation call, long revision, long? from, params Flag<bool>[] more)
     {
         Flag<bool>[] switches = [_exact, .. more, _all, _prefix, _fromKey];
         string[] words =
         [
             Name, _to.Name, GoText.Number(revision),
+            .. from is { } basis ? [_from.Name, GoText.Number(basis)] : Array.Empty<string>(),
             .. call.TextsOf(_exclude).Select(prefix => $"{_exclude.Name}={prefix}"),
             .. switches.Where(call.Get).Select(flag => flag.Name),
             .. call.HasSeparator ? call.Arguments.Prepend("--") : call.Arguments,

@@ -11,6 +11,7 @@ internal static class RollbackOutput
     private const int ShownBytesMax = 64;
     private const string LeftOut = "not revived, it had a lease";
     private const string Leased = "left as it is, it has a live lease";
+    private const string Kept = "left as it is, somebody else has written it";
 
     /// <summary>The formats that both answers have.</summary>
     public static IReadOnlyList<string> Formats { get; } = ["simple", "json", "table"];
@@ -22,7 +23,7 @@ internal static class RollbackOutput
         {
             WriteKeys(output, result.LeftOut, LeftOut);
             WriteKeys(output, result.Leased, Leased);
-            WriteKeys(output, result.Kept, "left as it is, somebody else has written it");
+            WriteKeys(output, result.Kept, Kept);
             output.WriteLine($"{GoText.Number(result.RestoredCount)} restored, {GoText.Number(result.DeletedCount)} deleted, as at revision {GoText.Number(result.Revision)}");
             if (result.RestoredCount + result.DeletedCount > 0)
                 output.WriteLine($"to undo it: {undo}");
@@ -66,6 +67,7 @@ internal static class RollbackOutput
     {
         EtcdRollbackAction.LeaveOut => $"{KeyText.Of(change.Key)}: {LeftOut}",
         EtcdRollbackAction.KeepLeased => $"{KeyText.Of(change.Key)}: {Leased}",
+        EtcdRollbackAction.Keep => $"{KeyText.Of(change.Key)}: {Kept}",
         _ => $"{KeyText.Of(change.Key)}: {string.Join(" -> ", ValueTexts(change, showsSecrets))}",
     };
 
