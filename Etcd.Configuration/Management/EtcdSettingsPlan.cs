@@ -26,6 +26,9 @@ public sealed class EtcdSettingsPlan
     /// <summary>The changes, sorted by key.</summary>
     public IReadOnlyList<EtcdSettingChange> Changes { get; }
 
+    /// <summary>The text of every setting below the prefix at <see cref="Revision"/>, by name. Binary values are placeholders.</summary>
+    public IReadOnlyDictionary<string, string?> StoredSettings => _basis.Settings;
+
     /// <summary>Settings that probably do not do what their author expects, for the reviewer to see. They contain no values.</summary>
     public IReadOnlyList<string> Warnings { get; internal init; } = [];
 
@@ -48,6 +51,8 @@ public sealed class EtcdSettingsPlan
     internal ReviewOutcome? Outcome { get; private set; }
 
     internal FolderSnapshot Basis => _basis;
+
+    private TouchedFlags Flags => field ??= new(_basis, _guarded ?? [], Changes);
 
     /// <summary>Returns the same change without some safeguards.</summary>
     public EtcdSettingsPlan Waive(EtcdSettingsWaivers waivers)
@@ -94,11 +99,11 @@ public sealed class EtcdSettingsPlan
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal IReadOnlyList<EtcdSettingChange> ChangesFor(FolderSnapshot now)
     {
-        string[] conflicts = [.. now.KeysChangedSince(_basis).Where(key => IsGuarded(now.NameOf(key)))];
+        string[] conflicts = [.. now.KeysChangedSince(_basis).Where(key => IsGuarded(now.NameOf(key)) || Flags.Contains(now.NameOf(key), now.TextOf(key)))];
         return conflicts.Length == 0 ? Changes : throw new EtcdSettingsConflictException(conflicts, Revision);
     }
 
-    /// <summary>Returns the same changes as a plan that from now on conflicts only with changes to the same settings.</summary>
+    /// <summary>Returns the same changes as a plan that from now on conflicts only with changes to the same settings and flags.</summary>
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal EtcdSettingsPlan Narrow(FolderSnapshot now) =>
         new(now, ChangesFor(now), Changes.Select(change => now.NameOf(change.Key)))

@@ -49,7 +49,7 @@ public sealed partial class EtcdSettingsStore
             await _kv.GetAsync(HistoryKeys.Import(Prefix), null, cancellationToken).ConfigureAwait(false));
     }
 
-    /// <summary>Plans to undo one change, as far as it is below the prefix. Later changes of other settings stay.</summary>
+    /// <summary>Plans to undo one change, as far as it is below the prefix. Later changes of other settings stay. A flag counts as one setting.</summary>
     /// <param name="revision">The change's revision in the history.</param>
     /// <param name="force">Whether to restore the old value of a setting that has changed again since.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
@@ -57,6 +57,8 @@ public sealed partial class EtcdSettingsStore
     /// <exception cref="EtcdConfigurationException">The history does not have the change or one of its old values.</exception>
     public async Task<EtcdSettingsPlan> PlanRevertAsync(long revision, bool force = false, CancellationToken cancellationToken = default)
     {
+        // Read first, so that the history has every change that the plan does not conflict with.
+        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
         IReadOnlyList<EtcdSettingsHistoryEntry> history = await GetHistoryAsync(cancellationToken).ConfigureAwait(false);
         if (history.Any(aborted => aborted.Revision == revision && aborted.AbortReason is not null))
             throw new EtcdConfigurationException($"Revision {revision} is an aborted rollout. It changed nothing, so there is nothing to revert.");
@@ -69,11 +71,23 @@ public sealed partial class EtcdSettingsStore
             throw new EtcdConfigurationException($"The history of '{Prefix}' has no change at revision {revision}.{hint}");
         }
 
-        if (entry.Changes.FirstOrDefault(change => SettingText.IsPlaceholder(change.OldValue)) is { Key: var lost })
+        // The rest of a flag must also be as it was then, which is the old value of its first later change.
+        string[] names = [.. entry.Changes.Select(change => now.NameOf(change.Key))];
+        var flags = new TouchedFlags(now, names, []);
+        IEnumerable<EtcdSettingChange> restOfFlags =
+            from later in history.Reverse()
+            where later.Revision > revision && later.AbortReason is null
+            from change in later.Changes
+            where flags.Contains(now.NameOf(change.Key), null)
+            select change with { NewValue = change.OldValue };
+        EtcdSettingChange[] undone =
+        [
+            .. entry.Changes.Concat(restOfFlags).DistinctBy(static change => change.Key)
+                .Where(change => now.TextOf(change.Key) != change.OldValue).OrderBy(static change => new EtcdKey(change.Key)),
+        ];
+        if (entry.Changes.Concat(undone).FirstOrDefault(change => SettingText.IsPlaceholder(change.OldValue)) is { Key: var lost })
             throw new EtcdConfigurationException($"Cannot revert: the old value of '{lost}' was not recorded, or was purged.") { Key = lost };
 
-        FolderSnapshot now = await FolderSnapshot.ReadAsync(_kv, Prefix, 0, cancellationToken).ConfigureAwait(false);
-        EtcdSettingChange[] undone = [.. entry.Changes.Where(change => now.TextOf(change.Key) != change.OldValue)];
         string[] conflicts = [.. undone.Where(c => SettingText.ForHistory(now.TextOf(c.Key)) != c.NewValue).Select(c => c.Key)];
         if (conflicts.Length > 0 && !force)
             throw new EtcdSettingsConflictException(conflicts, revision);
@@ -81,7 +95,7 @@ public sealed partial class EtcdSettingsStore
         EtcdSettingChange[] changes = [.. undone.Select(change => new EtcdSettingChange(change.Key, now.TextOf(change.Key), change.OldValue))];
         // Also keep the old value's secret label from that time, because the label may have changed since.
         changes = [.. SecretLabels.Judge(now, changes).Zip(undone, static (undo, done) => undo with { IsLabeledSecret = undo.IsLabeledSecret | done.IsLabeledSecret })];
-        return new(now, changes, entry.Changes.Select(change => now.NameOf(change.Key)));
+        return new(now, changes, names.Concat(changes.Select(change => now.NameOf(change.Key))));
     }
 
     /// <summary>

@@ -99,7 +99,7 @@ public sealed partial class EtcdSettingsStore
 
     /// <summary>
     /// Plans new values for some settings; null deletes one. Setting a feature flag to true or false removes its filters and vice
-    /// versa, and an empty string empties a list. Only later changes of these settings conflict with the plan.
+    /// versa, and an empty string empties a list. Only later changes of these settings, or of any part of their flags, conflict with the plan.
     /// </summary>
     /// <exception cref="EtcdConfigurationException">A name is invalid.</exception>
     public async Task<EtcdSettingsPlan> PlanEditAsync(IReadOnlyDictionary<string, string?> settings, CancellationToken cancellationToken = default)

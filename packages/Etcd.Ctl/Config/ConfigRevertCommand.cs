@@ -9,7 +9,7 @@ namespace Etcd.Ctl.Config;
 /// <summary><c>config revert PREFIX REVISION</c>.</summary>
 internal sealed class ConfigRevertCommand : ConfigWriteCommand
 {
-    private readonly Flag<bool> _force = Flag.Switch("force", "also revert settings that have changed again since");
+    private readonly Flag<bool> _force = Flag.Switch("force", "also revert settings and feature flags that have changed again since");
 
     public ConfigRevertCommand()
         : base("revert [options] <prefix> <revision>", "Undoes one change from the history") => Add(_force);
