@@ -44,7 +44,7 @@ internal static class BrowserServer
             return new RevisionTimes(second => new RevisionClock(store.Client).AskAsync(second, CancellationToken.None));
         });
         builder.Services.AddSingleton(TimeProvider.System);
-        builder.Services.AddSingleton<RolloutRunner>();
+        builder.Services.AddSingleton<RolloutRunner>().AddScoped<Values.InterruptedEdits>();
         builder.Services.AddSingleton<RecentMetrics>().AddHostedService(static services => services.GetRequiredService<RecentMetrics>());
         AddCookies(builder.Services, options);
         if (options.Oidc is { } oidc)
