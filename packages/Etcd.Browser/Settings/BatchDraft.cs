@@ -16,17 +16,26 @@ public sealed class BatchDraft() : Draft("")
 
     public override string Subject => "";
 
-    /// <summary>Adds an edit, in place of an earlier one of the same subject.</summary>
-    /// <exception cref="EtcdConfigurationException">It has no folder in common with the others.</exception>
+    /// <summary>Combines a planned edit with the fixes that it needs, whatever their subjects. Plan the result before using it.</summary>
+    public static BatchDraft Of(Draft draft, EtcdSettingsPlan plan, IEnumerable<Draft> fixes) =>
+        new() { _edits = [.. fixes.Prepend(draft).Select(edit => (edit, plan))] };
+
+    /// <summary>The waiting edit of a key or a flag; null if there is none.</summary>
+    public Draft? Find(string subject) => _edits.Select(static edit => edit.Draft).FirstOrDefault(draft => IsSame(draft.Subject, subject));
+
+    /// <summary>Adds an edit, in place of the one that it includes.</summary>
+    /// <exception cref="EtcdConfigurationException">It has no folder in common with the others, or contradicts one.</exception>
     public void Add(Draft draft, EtcdSettingsPlan plan)
     {
         if (!SharesFolder(plan))
             throw new EtcdConfigurationException("These edits have no folder in common, so they cannot be one change.");
+        if (Without(draft).FirstOrDefault(edit => Overlap(edit.Draft, draft)).Draft is { } other)
+            throw new EtcdConfigurationException($"Two edits of the batch would change '{other.Subject}'. Save or remove the earlier one first.");
 
         _edits = [.. Without(draft), (draft, plan)];
     }
 
-    /// <summary>Removes the edit of a draft's subject, or all for the batch itself.</summary>
+    /// <summary>Removes a draft and the edit that it includes, or all for the batch itself.</summary>
     public void Remove(Draft draft) => _edits = draft == this ? [] : [.. Without(draft)];
 
     /// <summary>Removes a draft while it is rolled out. Unless that commits, its edits come back where they fit beside newer ones.</summary>
@@ -37,7 +46,7 @@ public sealed class BatchDraft() : Draft("")
         (Draft Draft, EtcdSettingsPlan Plan)[] aside = [.. before.Except(_edits)];
         await ((Task)rollout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         if (!rollout.IsCompletedSuccessfully || (await rollout).Phase != EtcdRolloutPhase.Committed)
-            _edits = [.. aside.Where(edit => SharesFolder(edit.Plan) && Without(edit.Draft).Count() == _edits.Count), .. _edits];
+            _edits = [.. aside.Where(edit => SharesFolder(edit.Plan) && !_edits.Any(newer => Overlap(newer.Draft, edit.Draft))), .. _edits];
     }
 
     public override async Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
@@ -66,11 +75,17 @@ public sealed class BatchDraft() : Draft("")
         }
     }
 
-    public override bool Overwrites(EtcdSettingsPlan plan) =>
-        _edits.Any(static edit => edit.Draft.Overwrites(edit.Plan)) || plan.Changes.Except(Changes).Any();
+    public override bool Overwrites(EtcdSettingsPlan plan) => _edits.Any(edit => edit.Draft.Overwrites(plan)) || plan.Changes.Except(Changes).Any();
+
+    private static bool IsSame(string subject, string other) => KeyPath.ToName(subject).Equals(KeyPath.ToName(other), StringComparison.OrdinalIgnoreCase);
+
+    private static bool Overlap(Draft one, Draft other) => IsIn(one, other) || IsIn(other, one);
+
+    private static bool IsIn(Draft part, Draft whole) => $"{part.Subject}/".StartsWith($"{whole.Subject}/", StringComparison.OrdinalIgnoreCase);
 
     private bool SharesFolder(EtcdSettingsPlan plan) => _edits.All(edit => Layers.CommonFolder(edit.Plan.Prefix, plan.Prefix) != "");
 
-    private IEnumerable<(Draft, EtcdSettingsPlan)> Without(Draft draft) =>
-        _edits.Where(edit => !edit.Draft.Subject.Equals(draft.Subject, StringComparison.OrdinalIgnoreCase));
+    // A draft that has moved to another layer leaves its predecessor in place.
+    private IEnumerable<(Draft Draft, EtcdSettingsPlan Plan)> Without(Draft draft) =>
+        _edits.Where(edit => edit.Draft != draft && !(edit.Draft == draft.Predecessor && IsSame(edit.Draft.Subject, draft.Subject)));
 }

@@ -10,6 +10,7 @@ public sealed class SettingDraft : Draft
 {
     private readonly string _originalFolder;
     private string? _originalText;
+    private bool _isTyped;
 
     // Sealing is randomized, and a batch plans its edits again.
     private ((string KeyId, string Name, string Text) Input, string Output) _sealed;
@@ -29,7 +30,7 @@ public sealed class SettingDraft : Draft
     public string? ShownText
     {
         get => IsStillSealed ? "" : Text;
-        set => Text = value;
+        set => (Text, _isTyped) = (value, true);
     }
 
     /// <summary>Seals the text; null to store it as it is.</summary>
@@ -55,12 +56,15 @@ public sealed class SettingDraft : Draft
         IEtcdClient client, EtcdEffectiveSetting setting, BatchDraft? batch, CancellationToken cancellationToken)
     {
         string key = setting.Item.Key.ToString();
-        Draft? waiting = batch?.Edits.Select(static edit => edit.Draft)
-            .FirstOrDefault(other => KeyPath.ToName(other.Subject) == KeyPath.ToName(key));
-        if ((waiting as SettingDraft ?? (waiting as FlagDraft)?.Document) is { Text: not null } earlier)
-            return Of(Layers.FolderOf(setting.Layer), new(key, earlier._originalText, earlier.Seal() ?? earlier.Text));
-
         var draft = new SettingDraft(Layers.FolderOf(setting.Layer)) { Name = KeyNameOf(setting), Text = null, IsNew = false };
+        Draft? waiting = batch?.Find(key);
+        if ((waiting as SettingDraft ?? (waiting as FlagDraft)?.Document) is { Text: not null } earlier)
+        {
+            (draft.Predecessor, draft._originalText) = (waiting, earlier._originalText);
+            (draft.Text, draft._isTyped) = (earlier.Seal() ?? earlier.Text, earlier._isTyped);
+            return draft;
+        }
+
         // A planned deletion yields the text as providers decode it, whatever its encoding.
         EtcdSettingsPlan deletion = await draft.PlanAsync(client, cancellationToken);
         draft._originalText = deletion.Changes.FirstOrDefault(change => change.Key == key)?.OldValue;
@@ -76,9 +80,15 @@ public sealed class SettingDraft : Draft
 
     public override Task<EtcdSettingsPlan> PlanAsync(IEtcdClient client, CancellationToken cancellationToken)
     {
+        if (IsNew && SettingName.Split(':').Any(string.IsNullOrWhiteSpace))
+            throw new EtcdConfigurationException("A name must not be empty, or have an empty part. Write it like Section:Name.");
+
         // A textarea turns CRLF into LF.
         bool lostCrlf = _originalText?.Contains("\r\n", StringComparison.Ordinal) == true && Text?.Contains('\r', StringComparison.Ordinal) == false;
         string? text = lostCrlf ? Text!.Replace("\n", "\r\n", StringComparison.Ordinal) : Text;
+        // People press Enter to finish a value.
+        if (_isTyped && !IsDocument && text?.TrimEnd('\r', '\n') is { } line && !line.Contains('\n', StringComparison.Ordinal))
+            text = line;
         return new EtcdSettingsStore(client, Folder)
             .PlanEditAsync(new Dictionary<string, string?> { [SettingName] = Seal() ?? text }, cancellationToken);
     }
@@ -103,5 +113,6 @@ public sealed class SettingDraft : Draft
     }
 
     // A plan also deletes the rest of a list or flag that the edit replaces.
-    private bool IsOwnKey(string key) => KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);
+    private bool IsOwnKey(string key) =>
+        key.StartsWith(Folder, StringComparison.Ordinal) && KeyPath.ToName(key[Folder.Length..]).Equals(SettingName, StringComparison.OrdinalIgnoreCase);
 }

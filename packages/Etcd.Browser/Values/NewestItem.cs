@@ -6,7 +6,8 @@ namespace Etcd.Browser.Values;
 /// <summary>The newest known state of a key. Reads, writes and watch events update it, in whatever order they arrive.</summary>
 internal sealed class NewestItem(EtcdKey key)
 {
-    private long _revision;
+    /// <summary>A store revision at which the key had this state.</summary>
+    public long Revision { get; private set; }
 
     /// <summary>The key; null if it does not exist.</summary>
     public EtcdKeyValue? Item { get; private set; }
@@ -16,8 +17,8 @@ internal sealed class NewestItem(EtcdKey key)
     /// <param name="item">The key; null if it did not exist then.</param>
     public void Take(long revision, EtcdKeyValue? item)
     {
-        if (revision > _revision)
-            (_revision, Item) = (revision, item);
+        if (revision > Revision)
+            (Revision, Item) = (revision, item);
     }
 
     /// <summary>Applies changes, ignoring those of other keys.</summary>

@@ -47,3 +47,22 @@ addEventListener("keydown", e => {
         e.stopPropagation();
     }
 }, true);
+
+// A dialog's input exists nowhere else, so discarding it takes a confirmation.
+const editedDialog = () => document.querySelector("fluent-dialog[data-edited]");
+
+addEventListener("input", e => e.target.closest("fluent-dialog")?.toggleAttribute("data-edited", true), true);
+addEventListener("beforeunload", e => editedDialog() && e.preventDefault());
+addEventListener("keydown", e => {
+    if (e.key === "Escape" && !e.isComposing && editedDialog() && !confirm("Discard what you have typed?")) {
+        e.preventDefault();
+        e.stopPropagation();
+    }
+}, true);
+
+// The second click of a double click would hit what the first has put in its place, such as Overwrite. Only stepping through time repeats.
+addEventListener("click", e => {
+    if (e.detail > 1 && e.target.closest(":is(button, fluent-button):not(.times *, .tree *)")) {
+        e.stopPropagation();
+    }
+}, true);

@@ -63,6 +63,7 @@ public sealed class SavePageTests(KeyBrowserFixture store) : IClassFixture<KeyBr
         await EditAsync(page, "Shop:Limit", "20");
         await page.Button("Save").ClickAsync();
         await Expect(page.Button("Skip the check")).ToBeVisibleAsync();
+        page.Dialog += static (sender, question) => _ = question.AcceptAsync();
         await page.Keyboard.PressAsync("Escape");
         await EditAsync(page, "Shop:Limit", "30");
         await page.Button("Save").ClickAsync();

@@ -15,8 +15,12 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
     private StoredFlag? _stored;
     private string[] _storedFilters = [];
 
-    // For a flag with one key per setting: the text of each key, by name.
+    // For a flag with one key per setting: the text of each key when the edit began, by name.
     private Dictionary<string, string?> _keys = new(Names);
+
+    // The section and the value, as last planned.
+    private string _section = "";
+    private JsonNode? _planned;
 
     // For a flag in JSON: its key, and that key's text in three parts.
     private SettingDraft? _document;
@@ -33,20 +37,21 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
 
     public bool IsDeleted { get; set; }
 
-    public override string Subject => Document?.Subject ?? $"flag {Name.Trim()} in {Folder}";
+    public override string Subject => Document?.Subject ?? Folder + KeyPath.Of(IsInPlace ? _stored!.Section : $"{StoredFlag.DotnetSection}:{Name.Trim()}");
 
     /// <summary>The edit of the JSON value that holds the flag, as last planned; null if the flag gets a key per setting.</summary>
     internal SettingDraft? Document => IsInPlace ? _document : null;
 
     private bool IsInPlace => _stored is not null && Folder == Layers.FolderOf(_stored.Layer);
 
-    /// <summary>Starts from the current text of a flag's keys.</summary>
+    /// <summary>Starts from the flag's edit in the batch, so that edits add up, or from the current text of its keys.</summary>
     /// <exception cref="EtcdConfigurationException">The flag is gone or malformed.</exception>
     public static async Task<FlagDraft> OfAsync(IEtcdClient client, StoredFlag flag, BatchDraft? batch, CancellationToken cancellationToken)
     {
         var draft = new FlagDraft(Layers.FolderOf(flag.Layer), batch) { _stored = flag, Name = flag.Name, IsListed = flag.IsListed };
         JsonNode? node = flag.IsFlat ? await draft.ReadKeysAsync(client, flag, cancellationToken) : await draft.ReadJsonAsync(client, flag, cancellationToken);
-        if (node is not JsonObject && Nodes.SwitchOf(node) is null)
+        bool isOtherFlag = flag.IsListed && (Nodes.TextOf(Nodes.Find(node, "id")) ?? flag.Name) != flag.Name;
+        if (isOtherFlag || (node is not JsonObject && Nodes.SwitchOf(node) is null))
             throw new EtcdConfigurationException($"The flag '{flag.Name}' is gone, or has a form that this editor cannot change. Edit its settings instead.");
 
         draft.Flag = new(node, flag.IsListed);
@@ -62,49 +67,67 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
             throw new EtcdConfigurationException(problem);
 
         bool canBeSwitch = IsNew || _stored is { IsFlat: true, IsMarked: true };
-        JsonNode? node = IsDeleted ? null : Flag.ToNode(IsListed || Flag.IsMicrosoftSchema, canBeSwitch);
+        JsonNode? node = _planned = IsDeleted ? null : Flag.ToNode(IsListed || Flag.IsMicrosoftSchema, canBeSwitch);
         if (IsInPlace && _document is not null)
         {
             _document.Text = node is null ? null : _text.Before + Format(node) + _text.After;
             return await _document.PlanAsync(client, cancellationToken);
         }
 
-        Dictionary<string, string?> settings = IsInPlace ? ReplaceKeys(node) : await CreateKeysAsync(client, node!, cancellationToken);
+        Dictionary<string, string?> settings = IsInPlace
+            ? ReplaceKeys(await ReadSectionAsync(client, cancellationToken), node)
+            : await CreateKeysAsync(client, node!, cancellationToken);
         return await new EtcdSettingsStore(client, Folder).PlanEditAsync(settings, cancellationToken);
     }
 
     public override bool Overwrites(EtcdSettingsPlan plan) => IsInPlace && _document is not null
         ? _document.Overwrites(plan)
-        : plan.Changes.Any(change => change.OldValue != (IsInPlace ? _keys.GetValueOrDefault(NameOf(change)) : null));
+        : !KeysIn(plan).ToHashSet().SetEquals(IsInPlace ? _keys : []);
 
     // The provider ignores the line end that a shell adds.
     private static string? ValueOf(string? text) => text?.TrimEnd('\r', '\n');
 
-    private string NameOf(EtcdSettingChange change) => KeyPath.ToName(change.Key[Folder.Length..]);
+    private static bool IsBelow(string name, string section) => $"{name}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>All keys of the flag at the revision of a plan, which may be that of a parent folder.</summary>
+    private Dictionary<string, string?> KeysIn(EtcdSettingsPlan plan)
+    {
+        string layer = KeyPath.ToName(Folder[plan.Prefix.Length..]);
+        return plan.StoredSettings.Where(s => IsBelow(s.Key, layer + _section)).ToDictionary(s => s.Key[layer.Length..], static s => s.Value, Names);
+    }
+
+    private async Task<Dictionary<string, string?>> ReadSectionAsync(IEtcdClient client, CancellationToken cancellationToken)
+    {
+        _section = _stored!.Section;
+        return KeysIn(await new EtcdSettingsStore(client, Folder).PlanEditAsync(new Dictionary<string, string?>(), cancellationToken));
+    }
 
     private async Task<JsonNode?> ReadKeysAsync(IEtcdClient client, StoredFlag flag, CancellationToken cancellationToken)
     {
-        // A planned deletion yields the texts as providers decode them.
-        EtcdSettingsPlan deletion = await new EtcdSettingsStore(client, Folder)
-            .PlanEditAsync(flag.Settings.ToDictionary(static s => s.Name, static _ => (string?)null, Names), cancellationToken);
-        _keys = deletion.Changes.GroupBy(NameOf, Names).ToDictionary(
-            static keys => keys.Key, keys => keys.MaxBy(key => flag.Settings.Any(s => s.Item.Key.ToString() == key.Key))!.OldValue, Names);
+        if (batch?.Find(Subject) is FlagDraft { IsInPlace: true, _document: null, _planned: { } waiting } earlier)
+        {
+            (Predecessor, _keys) = (earlier, earlier._keys);
+            return Nodes.Parse(waiting.ToJsonString());
+        }
+
+        _keys = await ReadSectionAsync(client, cancellationToken);
         return Nodes.Build(_keys.Select(static key => KeyValuePair.Create(key.Key, ValueOf(key.Value))), flag.Section);
     }
 
     private async Task<JsonNode?> ReadJsonAsync(IEtcdClient client, StoredFlag flag, CancellationToken cancellationToken)
     {
         _document = await SettingDraft.OfAsync(client, flag.Settings[0], batch, cancellationToken);
+        Predecessor = _document.Predecessor;
         _text = JsonText.Cut(flag.Settings[0], _document.Text!, flag.Section);
         return Nodes.Parse(_text.Value);
     }
 
-    // Unchanged settings are included, so that a concurrent change of any part of the flag is noticed.
-    private Dictionary<string, string?> ReplaceKeys(JsonNode? node)
+    // The flag is replaced whole, so that it never becomes a mixture of two edits.
+    private Dictionary<string, string?> ReplaceKeys(Dictionary<string, string?> current, JsonNode? node)
     {
-        var settings = _keys.ToDictionary(static key => key.Key, static _ => (string?)null, Names);
-        foreach ((string name, string value) in Nodes.Flatten(node, _stored!.Section))
-            settings[name] = ValueOf(_keys.GetValueOrDefault(name)) == value ? _keys[name] : value;
+        var settings = current.ToDictionary(static key => key.Key, static _ => (string?)null, Names);
+        foreach ((string name, string value) in Nodes.Flatten(node, _section))
+            settings[name] = ValueOf(current.GetValueOrDefault(name)) == value ? current[name] : value;
         return settings;
     }
 
@@ -118,20 +141,19 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
         source.AddPrefix(WorkNames.Quote(Folder), EtcdValueFormat.ByExtension);
         IReadOnlyList<EtcdEffectiveSetting> layer = await source.ExplainAsync(client, cancellationToken);
         string section = $"{StoredFlag.DotnetSection}:{name}";
-        if (layer.Any(s => IsBelow(s, section) || (IsBelow(s, StoredFlag.MicrosoftSection) && s.Name.Split(':') is [_, _, _, var id] && Names.Equals(id, "id") && Names.Equals(s.Value, name))))
+        if (layer.Any(s => IsBelow(s.Name, section) || (IsBelow(s.Name, StoredFlag.MicrosoftSection) && s.Name.Split(':') is [_, _, _, var id] && Names.Equals(id, "id") && Names.Equals(s.Value, name))))
             throw new EtcdConfigurationException($"'{Folder}' already has the flag '{name}'. Edit that one instead.");
 
         if (IsListed)
         {
             section = Enumerable.Range(0, int.MaxValue).Select(static index => $"{StoredFlag.MicrosoftSection}:{index}")
-                .Where(entry => !layer.Any(s => IsBelow(s, entry))).ElementAt(EntriesAddedBefore());
+                .Where(entry => !layer.Any(s => IsBelow(s.Name, entry))).ElementAt(EntriesAddedBefore());
             node = node as JsonObject ?? new JsonObject { ["enabled"] = Flag.IsOn };
             node["id"] = name;
         }
 
+        _section = section;
         return Nodes.Flatten(node, section).ToDictionary(static s => s.Key, static s => (string?)s.Value, Names);
-
-        static bool IsBelow(EtcdEffectiveSetting setting, string section) => $"{setting.Name}:".StartsWith($"{section}:", StringComparison.OrdinalIgnoreCase);
     }
 
     // The new flags of a batch take the list's free indexes in their order.
