@@ -81,7 +81,7 @@ public interface IEtcdWatch
 
     /// <summary>
     /// Asks the server how far the watches have progressed. Watches with <see cref="EtcdWatchOptions.ReportProgress"/> get the response as a batch.
-    /// The server responds only if no watch on the stream lags behind. This call does not wait for the response.
+    /// The server responds only if no watch on the stream lags behind, so repeat the call. It does not wait for the response.
     /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <remarks>

@@ -47,6 +47,12 @@ internal sealed class Substream
     /// <summary>The revision at which it resumes; 0 for the revision at which a member accepts it. Owned by the hub.</summary>
     public long NextRevision { get; private set; }
 
+    /// <summary>
+    /// The revision at which it starts on the current stream; 0 until the member has chosen it. Events before <see cref="NextRevision"/> are
+    /// dropped, so it may be earlier. Owned by the hub.
+    /// </summary>
+    public long StreamStart { get; set; }
+
     /// <summary>A revision that the cluster has certainly reached; 0 if unknown. Owned by the hub.</summary>
     public long Known { get; private set; }
 
@@ -92,7 +98,7 @@ internal sealed class Substream
         {
             WatchId = Request,
             Key = FirstKey,
-            StartRevision = NextRevision,
+            StartRevision = StreamStart,
             PrevKv = _options.ReturnPrevious,
             ProgressNotify = true,
             Fragment = true,
@@ -117,7 +123,7 @@ internal sealed class Substream
         if (ClusterId == 0)
             ClusterId = cluster;
         if (NextRevision == 0)
-            NextRevision = revision + 1;
+            StreamStart = NextRevision = revision + 1;
         // A proxy that already has the same watch responds without a cluster id, and with the revision that was asked for.
         if (cluster != 0)
             Known = Math.Max(Known, revision);

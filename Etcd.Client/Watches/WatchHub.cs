@@ -93,7 +93,15 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     public void RequestProgress()
     {
         lock (_gate)
-            _session?.RequestProgress();
+        {
+            if (_session is not { } session)
+                return;
+            session.RequestProgress();
+            if (session.IsRewinding || session.StartingLater.FirstOrDefault() is not { } later)
+                return;
+            session.IsRewinding = true;
+            _ = Background.Run(() => RewindAsync(session, later));
+        }
     }
 
     /// <summary>Waits for the loop to end. The client's disposal has already cancelled it.</summary>
@@ -285,6 +293,46 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         return session;
     }
 
+    // A member ignores progress requests while any watch of the stream starts after the store's revision. A watch for changes from now on
+    // does so until the next write. So such watches are recreated at the store's revision. That is done only on demand, because a watch
+    // that starts in the past takes etcd up to 100 ms to catch up.
+    private async Task RewindAsync(WatchSession session, Substream later)
+    {
+        long revision = 0;
+        try
+        {
+            revision = (await ReadHeaderAsync(later, connection.Ending).ConfigureAwait(false)).Revision;
+        }
+        catch (Exception e) when (e is EtcdException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The next progress request tries again.
+        }
+
+        lock (_gate)
+        {
+            session.IsRewinding = false;
+            if (_session != session || revision == 0)
+                return;
+            session.Reached = Math.Max(session.Reached, revision);
+            foreach (Substream substream in session.StartingLater.ToArray())
+                Recreate(session, substream, session.Reached);
+        }
+    }
+
+    private void Recreate(WatchSession session, Substream substream, long? start)
+    {
+        session.Cancel(substream);
+        substream.Detach();
+        session.Create(substream, ++_lastId, start);
+    }
+
+    // It asks for a key that the user may read.
+    private async Task<EtcdHeader> ReadHeaderAsync(Substream substream, CancellationToken ending)
+    {
+        var question = new RangeRequest { Key = substream.FirstKey, CountOnly = true };
+        return (await connection.CallExecutor.CallAsync(RpcMethods.Range, question, null, ending).ConfigureAwait(false)).Header;
+    }
+
     // A member ignores a progress request while any watch lags, or starts in the future.
     private async Task LeaveAsync(WatchSession session)
     {
@@ -338,6 +386,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         _eventsTaken += news.Events.Count;
         lock (_gate)
         {
+            session.Reached = Math.Max(session.Reached, news.Revision);
             if (news.Created)
                 TakeCreated(session, news, endpoint);
             else if (news.Canceled || news.CompactRevision != 0)
@@ -403,12 +452,9 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         (Substream Substream, long Known)[] doubted = Settle(session, [], default);
         while (doubted.Length != 0 && !ending.IsCancellationRequested)
         {
-            // Ask for a key that the user may read.
-            var question = new RangeRequest { Key = doubted[0].Substream.FirstKey, CountOnly = true };
             try
             {
-                RangeResponseFields fields = await connection.CallExecutor.CallAsync(RpcMethods.Range, question, null, ending).ConfigureAwait(false);
-                doubted = Settle(session, doubted, fields.Header);
+                doubted = Settle(session, doubted, await ReadHeaderAsync(doubted[0].Substream, ending).ConfigureAwait(false));
             }
             catch (EtcdException)
             {
@@ -456,6 +502,13 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         // No substream is found if this is the response to a cancel request.
         if (session.Find(news.WatchId) is not { } substream)
             return;
+        // The compaction took only revisions that a rewound watch does not need.
+        if (news.CompactRevision > substream.StreamStart && news.CompactRevision <= substream.NextRevision)
+        {
+            Recreate(session, substream, null);
+            return;
+        }
+
         EtcdException reason = ReasonOf(news, endpoint);
         // A member keeps a compacted watch until it is cancelled, and reports no progress for its stream meanwhile.
         if (reason is EtcdCompactedException)

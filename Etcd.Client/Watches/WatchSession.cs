@@ -27,12 +27,23 @@ internal sealed class WatchSession(CancellationTokenSource ending)
     /// <summary>Whether the call is about to end, unless a watch needs it by then.</summary>
     public bool ClosesSoon { get; set; }
 
+    /// <summary>The highest revision that the store is known to have reached.</summary>
+    public long Reached { get; set; }
+
+    /// <summary>The watches whose start the store may not have reached.</summary>
+    public IEnumerable<Substream> StartingLater => _running.Values.Where(substream => substream.StreamStart > Reached);
+
+    /// <summary>Whether the hub is reading the store's revision for <see cref="StartingLater"/>.</summary>
+    public bool IsRewinding { get; set; }
+
     /// <summary>Creates a watch on the server.</summary>
     /// <param name="substream">The watch.</param>
     /// <param name="request">The number of the request, which the server is asked to use as the watch's id. Each is higher than the one before.</param>
-    public void Create(Substream substream, long request)
+    /// <param name="start">A revision before the one at which the watch resumes; null for that one.</param>
+    public void Create(Substream substream, long request, long? start = null)
     {
         substream.Request = request;
+        substream.StreamStart = start ?? substream.NextRevision;
         _waiting.Enqueue((request, substream));
         SendWaiting();
     }

@@ -45,7 +45,7 @@ internal sealed class ScriptedServer : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _server.DisposeAsync();
 
-    private static async Task<ScriptedServer> StartAsync(
+    public static async Task<ScriptedServer> StartAsync(
         HttpProtocols protocols, Action<IServiceCollection> addServices, Action<WebApplication> map, CancellationToken cancellation, int port = 0)
     {
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();

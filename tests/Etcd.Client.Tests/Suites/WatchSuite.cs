@@ -285,6 +285,27 @@ public abstract class WatchSuite : ClientSuite
         Assert.Empty((await progress).Events);
     }
 
+    /// <summary>A member ignores progress requests while any watch of the stream starts after the store's revision.</summary>
+    [Theory]
+    [InlineData(null)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_newer_watch_on_an_idle_store_neither_holds_up_progress_nor_gets_earlier_events(int? ahead)
+    {
+        EtcdClient client = NewClient();
+        await using EtcdCache cache = await EtcdCache.StartAsync(client, EtcdRange.Prefix(Prefix + "cached/"), cancellationToken: Token);
+        long now = (await client.Kv.PutAsync(Prefix + "k", "before", cancellationToken: Token)).Revision;
+        var options = new EtcdWatchOptions { StartRevision = now + ahead ?? 0 };
+        await using EtcdWatcher newer = await client.Watch.StartAsync(EtcdRange.Single(Prefix + "k"), options, Token);
+
+        Assert.Equal(now, (await cache.GetLatestAsync(Token).AsTask().WaitAsync(Patience, Time, Token)).Revision);
+
+        await client.Kv.PutAsync(Prefix + "k", "first", cancellationToken: Token);
+        await client.Kv.PutAsync(Prefix + "k", "second", cancellationToken: Token);
+        await using IAsyncEnumerator<EtcdWatchBatch> batches = newer.GetAsyncEnumerator(Token);
+        Assert.Equal(now + (ahead ?? 1), (await NextAsync(batches)).Revision);
+    }
+
     [Fact]
     public async Task A_reconnect_is_reported_before_its_events()
     {
