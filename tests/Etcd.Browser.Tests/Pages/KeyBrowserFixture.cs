@@ -37,6 +37,9 @@ public sealed class KeyBrowserFixture : IAsyncLifetime
 
     public string Address { get; } = $"http://127.0.0.1:{FreePorts.Take()}";
 
+    /// <summary>Makes a member look as it does behind a port forward. Pages dial advertised URLs, and port 2379 may be another store's.</summary>
+    internal static string UnreachableUrlFlag => $"--advertise-client-urls=http://127.0.0.1:{FreePorts.Take()}";
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     /// <summary>Starts a store where people have to sign in.</summary>

@@ -33,7 +33,8 @@ public sealed class ProviderRecipeTests
         string issuer = provider.Url + provider.IssuerPath + (row[2].Contains("sts.windows.net", StringComparison.Ordinal) ? "/v1/" : "");
         object[] rules = [new { claims = JsonElement.Parse(row[4]), user = "editors" }];
         string issuers = JsonSerializer.Serialize(new { issuers = new[] { new { issuer, audience = row[3], rules } } });
-        await using ServerProcess etcd = await ServerProcess.StartAsync(ServerProgram.Ours, [.. provider.ServerFlags[..^1], $"--auth-issuers={issuers}"], Cancel);
+        await using ServerProcess etcd = await ServerProcess.StartAsync(
+            ServerProgram.Ours, [.. provider.ServerFlags[..^1], $"--auth-issuers={issuers}", UnreachableUrlFlag], Cancel);
         await using var root = new EtcdClient($"Endpoints={etcd.ClientUrl};Username=root;Password=secret");
         await using var shown = new KeyBrowserFixture();
         Dictionary<string, string> variables = new(provider.BrowserVariables) { ["ETCD_BROWSER_PUBLIC_URL"] = shown.Address, ["ETCD_BROWSER_OIDC_PARAMETER"] = "" };

@@ -28,7 +28,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _provider = await StartAsync();
-        _etcd = await ServerProcess.StartAsync(ServerProgram.Ours, _provider.ServerFlags, Cancel);
+        _etcd = await ServerProcess.StartAsync(ServerProgram.Ours, [.. _provider.ServerFlags, UnreachableUrlFlag], Cancel);
         _root = new EtcdClient(AsRoot);
         await _root.Kv.PutAsync("config/Open", "false", null, Cancel);
         await _root.Kv.PutAsync("private/key", "value", null, Cancel);

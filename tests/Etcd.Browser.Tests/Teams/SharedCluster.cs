@@ -57,6 +57,7 @@ internal sealed class SharedCluster : IAsyncDisposable
             [
                 "--initial-root-password=secret", "--bcrypt-cost=4", $"--audit-log={_auditLog}", $"--auth-issuers={issuers}",
                 $"--managed-users={string.Join(',', grants)}", "--managed-token-users=orders,billing,viewers",
+                KeyBrowserFixture.UnreachableUrlFlag,
             ],
             Cancel));
         _parts.Push(Root = new EtcdClient(AsRoot));
