@@ -77,11 +77,14 @@ internal sealed record Observation(string Endpoint)
 
     /// <summary>Status has them even without a quorum, as <c>memberID:123 alarm:NOSPACE</c>.</summary>
     public IEnumerable<(string Type, ulong Member)> Alarms => Status is { } status
-        ? from error in status.Errors
-          let words = error.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries)
-          where words is [.., "alarm", _]
-          select (words[^1], words is ["memberID", var id, ..] && ulong.TryParse(id, CultureInfo.InvariantCulture, out ulong member) ? member : 0)
+        ? status.Errors.SelectMany(AlarmsIn)
         : (Metrics?["etcd_debugging_server_alarms"] ?? []).Where(static s => s.Value > 0).Select(static s => (s["alarm_type"], IdOf(s["server_id"])));
+
+    /// <summary>The alarm that one of a status's errors reports; none if it is another error.</summary>
+    public static (string Type, ulong Member)[] AlarmsIn(string error) =>
+        error.Split([' ', ':'], StringSplitOptions.RemoveEmptyEntries) is [.., "alarm", var type] words
+            ? [(type, words is ["memberID", var id, ..] && ulong.TryParse(id, CultureInfo.InvariantCulture, out ulong member) ? member : 0)]
+            : [];
 
     public static ulong IdOf(string? hex) => ulong.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong id) ? id : 0;
 

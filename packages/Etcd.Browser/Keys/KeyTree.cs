@@ -15,13 +15,15 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
     // etcd's --max-txn-ops allows 128.
     private const int CountsPerCall = 100;
 
-    private readonly FolderReader _reader = new(kv, readable);
-
     // Changes that arrived during a read, whose response may be older than they are.
     private readonly List<Change> _meanwhile = [];
     private int _openReads;
     private int _reloads;
     private long _readRevision;
+    private EtcdKey _revealed;
+
+    /// <summary>The keys that the user may read. Reload the tree after setting it.</summary>
+    public KeyRanges Readable { get; set; } = readable;
 
     /// <summary>The root, which is not shown as a row.</summary>
     public TreeNode Root { get; private set; } = new(null, default, null) { IsExpanded = true };
@@ -101,24 +103,23 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
         await CountAsync(cancellationToken);
     });
 
-    /// <summary>Opens a folder, or those above a key, and returns its row; null if it is not among the pages that were read.</summary>
-    public async Task<TreeNode?> RevealAsync(EtcdKey path, bool isFolder, CancellationToken cancellationToken)
+    /// <summary>Opens a folder, or those above a key. It gets a row however far down it is, without the pages before it being read.</summary>
+    public Task RevealAsync(EtcdKey path, CancellationToken cancellationToken) => ReadAsync(async () =>
     {
-        TreeNode at = Root;
-        while (path.StartsWith(at.Path) && at.IndexOf(FolderReader.EntryOf(at.Path, path)) is >= 0 and var index)
+        _revealed = path;
+        for (TreeNode at = Root; at.IsFolder && path.StartsWith(at.Path);)
         {
-            TreeNode child = at.Children[index];
-            if (child is { IsFolder: true, IsExpanded: false })
-                await ExpandAsync(child, cancellationToken);
+            await ReadRevealedAsync(at, Revision, cancellationToken);
+            if (at.IndexOf(FolderReader.EntryOf(at.Path, path)) is not (>= 0 and var index))
+                break;
 
-            if (!child.IsFolder || (isFolder && child.Path == path))
-                return child;
-
-            at = child;
+            at = at.Children[index];
+            if (at is { IsFolder: true, IsExpanded: false })
+                await ExpandAsync(at, cancellationToken);
         }
 
-        return null;
-    }
+        List();
+    });
 
     /// <summary>
     /// Applies a revision's changes. If the user may read several ranges, each reports its own part, and one may lag behind another.
@@ -240,8 +241,9 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
 
     private async Task<long> ReloadAsync(TreeNode folder, TreeNode old, long revision, CancellationToken cancellationToken)
     {
-        int size = Math.Clamp(old.Children.Count, FolderReader.PageSize, ReloadMax);
+        int size = Math.Clamp(old.PagedCount, FolderReader.PageSize, ReloadMax);
         long at = await ReadAsync(folder, revision, size, cancellationToken);
+        await ReadRevealedAsync(folder, at, cancellationToken);
         foreach (TreeNode child in folder.Children.Where(static c => c.IsFolder))
         {
             int index = old.IndexOf(child.Path);
@@ -253,6 +255,25 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
         }
 
         return at;
+    }
+
+    /// <summary>Adds the entry that leads to the revealed path, if it lies beyond the folder's loaded pages.</summary>
+    private async Task ReadRevealedAsync(TreeNode folder, long revision, CancellationToken cancellationToken)
+    {
+        if (folder.Next is not { } next || !_revealed.StartsWith(folder.Path) || !_revealed.StartsWith(Prefix))
+            return;
+
+        EtcdKey path = FolderReader.EntryOf(folder.Path, _revealed);
+        if (path < next || folder.IndexOf(path) >= 0)
+            return;
+
+        FolderPage page = await new FolderReader(kv, Readable).ReadAsync(folder.Path, EtcdRange.Prefix(path), revision, 1, cancellationToken);
+        if (page.Entries is not [var entry] || entry.Path != path || folder.IndexOf(path) >= 0)
+            return;
+
+        folder.Children.Insert(~folder.IndexOf(path), new TreeNode(folder, path, entry.Item));
+        foreach ((long changed, EtcdWatchEvent change) in Since(page.Revision, path))
+            Place(changed, change, folder);
     }
 
     private async Task ReadMoreAsync(TreeNode folder, CancellationToken cancellationToken)
@@ -279,7 +300,7 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
         if (folder.Next is { } next)
             range = EtcdRange.Between(next, range.End);
 
-        FolderPage page = await _reader.ReadAsync(folder.Path, range, revision, size, cancellationToken);
+        FolderPage page = await new FolderReader(kv, Readable).ReadAsync(folder.Path, range, revision, size, cancellationToken);
         // A change that arrived meanwhile may have added some of these.
         foreach (FolderEntry entry in page.Entries)
         {
@@ -302,7 +323,7 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
             uncounted = [Root, .. uncounted];
 
         (TreeNode Node, EtcdOp<EtcdRangeResult> Count)[] counts = uncounted.SelectMany(
-            n => readable.Within(EtcdRange.Prefix(n.Parent is null ? Prefix : n.Path)),
+            n => Readable.Within(EtcdRange.Prefix(n.Parent is null ? Prefix : n.Path)),
             (n, range) => (Node: n, Count: EtcdOp.Get(range, new() { CountOnly = true, Revision = Revision }))).ToArray();
         var found = new List<(TreeNode Node, long Count, long Revision)>();
         foreach ((TreeNode Node, EtcdOp<EtcdRangeResult> Count)[] call in counts.Chunk(CountsPerCall))
@@ -328,15 +349,19 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
 
         void Add(TreeNode folder)
         {
-            foreach (TreeNode child in folder.Children)
-            {
-                rows.Add(new(child, folder));
-                if (child.IsExpanded)
-                    Add(child);
-            }
-
+            int paged = folder.PagedCount;
+            folder.Children[..paged].ForEach(AddChild);
             if (folder.Next is not null)
                 rows.Add(new(null, folder));
+
+            folder.Children[paged..].ForEach(AddChild);
+        }
+
+        void AddChild(TreeNode child)
+        {
+            rows.Add(new(child, child.Parent!));
+            if (child.IsExpanded)
+                Add(child);
         }
     }
 }

@@ -27,6 +27,9 @@ public sealed class TreeNode(TreeNode? parent, EtcdKey path, EtcdKeyValue? item)
     /// <summary>Where the next page of the folder begins; null if all is read.</summary>
     public EtcdKey? Next { get; set; }
 
+    /// <summary>How many of the children come before <see cref="Next"/>. The others were revealed by links.</summary>
+    public int PagedCount => Next is { } next ? Children.FindLastIndex(child => child.Path < next) + 1 : Children.Count;
+
     /// <summary>How many keys the folder has; null while that is not known.</summary>
     public long? Count { get; set; }
 

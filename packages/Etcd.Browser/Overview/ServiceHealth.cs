@@ -19,10 +19,11 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
 
     public int Rejecting => Reports.Where(static r => (r.Reason ?? r.Problem ?? r.AbandonedRolloutId) is not null).DistinctBy(static r => r.Instance).Count();
 
+    public IEnumerable<string> PausedJobs => Schedules.Where(static s => s.IsPaused).Select(static s => $"{s.Name}: paused");
+
     public IEnumerable<string> FailedJobs(DateTimeOffset now) =>
         from schedule in Schedules
-        let last = ScheduleText.LastRunOf(schedule)
-        let problem = last?.Result is EtcdRunResult.Failed or EtcdRunResult.TimedOut ? ScheduleText.OutcomeOf(last) : ScheduleText.ProblemOf(schedule, now)
+        let problem = ProblemOf(schedule, now)
         where problem is not null
         select $"{schedule.Name}: {problem}";
 
@@ -45,6 +46,13 @@ internal sealed record ServiceHealth(string Name, EtcdInstanceReport[] Reports, 
                select new ServiceHealth(name, [.. reportsOf[name]], [.. own], [.. schedulesOf[name]]),
         ];
     }
+
+    private static string? ProblemOf(EtcdScheduleStatus schedule, DateTimeOffset now) => schedule switch
+    {
+        { Instances: [] } => "no instance, so nothing runs",
+        _ when ScheduleText.LastRunOf(schedule) is { Result: EtcdRunResult.Failed or EtcdRunResult.TimedOut } last => ScheduleText.OutcomeOf(last),
+        _ => ScheduleText.ProblemOf(schedule, now) ?? schedule.Clash,
+    };
 
     private static async Task<EtcdRolloutProgress[]> FindRolloutsAsync(IEtcdClient client, Access access, string[] layers, CancellationToken cancellationToken)
     {

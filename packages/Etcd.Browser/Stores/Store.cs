@@ -18,13 +18,18 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
     // A page that stays blank for longer than this seems broken.
     private static readonly EtcdRangeOptions Question = new() { CountOnly = true, Serializable = true, Timeout = TimeSpan.FromSeconds(5) };
 
+    // etcd writes each request for roles to its Raft log.
+    private static readonly TimeSpan AccessIntervalOfEtcd = TimeSpan.FromSeconds(15);
+
     private EtcdClient? _client;
     private EtcdClientOptions? _connection;
     private Session? _session;
 
     // The revision of users and roles that Access reflects.
     private ulong? _authRevision;
-    private bool _followsAccess;
+
+    // The user whose roles are followed; null for none.
+    private string? _accessUser;
 
     /// <summary>The client.</summary>
     public EtcdClient Client => _client ?? throw new InvalidOperationException("The store was not opened.");
@@ -59,6 +64,12 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
     /// <summary>What the person may do.</summary>
     public Access Access { get; private set; } = Access.None;
 
+    /// <summary>Incremented when users or roles may have changed. The layout cascades it under its name.</summary>
+    public int AccessVersion { get; private set; }
+
+    /// <summary>The pause between two calls of <see cref="RefreshAccessAsync"/>; null for the usual one.</summary>
+    public TimeSpan? AccessInterval { get; private set; }
+
     /// <summary>The keys that the person may read.</summary>
     public KeyRanges Readable => Access.Readable;
 
@@ -92,8 +103,10 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
             else
                 await ReadAccessAsync(Token is null ? user : UserOfToken, cancellationToken);
 
-            // etcd writes each AuthStatus request to its Raft log, so it is not polled. Unlike this project's server, it lacks RevisionAt.
-            _followsAccess = user is not null && await new RevisionClock(_client).AskAsync(0, cancellationToken) is not null;
+            // Unlike this project's server, etcd lacks RevisionAt.
+            if (_accessUser is not null && await new RevisionClock(_client).AskAsync(0, cancellationToken) is null)
+                AccessInterval = AccessIntervalOfEtcd;
+
             User = user;
             return true;
         }
@@ -110,13 +123,15 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
     {
         try
         {
-            if (_followsAccess && Token?.Problem is null)
-                await ReadAccessAsync(Token is null ? User! : UserOfToken, cancellationToken);
+            if (_accessUser is not null && Token?.Problem is null)
+                await ReadAccessAsync(_accessUser, cancellationToken);
         }
         catch (EtcdException e)
         {
-            // The page's own requests report the cause. Only a token can become valid again without a reload.
-            _followsAccess = e is not EtcdAuthException || Token is not null;
+            // The page's own requests report the cause. Only a token can become valid again without a reload. A denial means that a
+            // role was revoked during the read.
+            if (e is EtcdAuthException { ErrorId: not EtcdErrorId.PermissionDenied } && Token is null)
+                _accessUser = null;
         }
     }
 
@@ -190,8 +205,11 @@ internal sealed class Store(EtcdBrowserOptions options, Sessions sessions, Authe
         // A renewed token may match other rules.
         IReadOnlyList<string> users = Token is null ? [] : await Client.GetTokenUsersAsync(cancellationToken);
         if (revision is null || revision != _authRevision || !users.SequenceEqual(TokenUsers))
+        {
             Access = revision == 0 ? Access.Full : await Access.ReadAsync(Client.Auth, user, Connection.Namespace ?? "", cancellationToken);
+            AccessVersion++;
+        }
 
-        (_authRevision, TokenUsers) = (revision, users);
+        (_accessUser, _authRevision, TokenUsers) = (user, revision, users);
     }
 }

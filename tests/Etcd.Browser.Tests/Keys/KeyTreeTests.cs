@@ -12,6 +12,27 @@ public sealed class KeyTreeTests
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task A_revealed_key_follows_the_gap_until_the_pages_before_it_are_read()
+    {
+        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync(cancellationToken: Cancel);
+        await using EtcdClient client = etcd.CreateClient();
+        foreach (int[] some in Enumerable.Range(0, 150).Chunk(50))
+            await client.Kv.CommitAsync(new EtcdTxn().Then([.. some.Select(static i => EtcdOp.Put($"{i:000}/key", ""))]), null, Cancel);
+
+        var tree = new KeyTree(client.Kv, KeyRanges.All);
+        await tree.ReloadAsync(Cancel);
+        await tree.RevealAsync("130/missing", Cancel);
+        await tree.RevealAsync("14", Cancel);
+        await tree.RevealAsync("130/key", Cancel);
+        await tree.ReloadAsync(Cancel);
+        Assert.Equal(["099/ 1", "...", "130/ 1", "  130/key"], TreeText.Of(tree)[99..]);
+
+        await tree.LoadMoreAsync(tree.Root, Cancel);
+        Assert.Equal(["129/ 1", "130/ 1", "  130/key", "131/ 1"], TreeText.Of(tree)[129..133]);
+        Assert.Equal(151, tree.Rows.Count);
+    }
+
+    [Fact]
     [Trait("Category", "Random")]
     public Task Tree_follows_changes() => Seeded.EachAsync(1, async seed =>
     {

@@ -89,18 +89,17 @@ public sealed class SignInTests
         await page.SignInAsync("ann", "secret");
         await Expect(page.Value).ToHaveValueAsync("green");
         await root.Auth.RevokeRoleAsync("ann", "ann", cancellationToken: Cancel);
-        await ExpectDeniedAsync("yellow");
+        await ExpectDeniedAsync("yellow", "This key is hidden");
 
         await root.Auth.GrantRoleAsync("ann", "ann", cancellationToken: Cancel);
-        await page.Button("Try again").ClickAsync();
         await Expect(page.Value).ToHaveValueAsync("yellow");
         await root.Auth.DeleteUserAsync("ann", cancellationToken: Cancel);
         await ExpectDeniedAsync("red");
 
-        async Task ExpectDeniedAsync(string nextValue)
+        async Task ExpectDeniedAsync(string nextValue, string text = "Access denied")
         {
             await root.Kv.PutAsync("hers/color", nextValue, cancellationToken: Cancel);
-            await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Access denied" })).ToBeVisibleAsync();
+            await Expect(page.GetByText(text)).ToBeVisibleAsync();
             await Expect(page.Value).ToHaveCountAsync(0);
         }
     }

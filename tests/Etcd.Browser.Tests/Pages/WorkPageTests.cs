@@ -35,7 +35,7 @@ public sealed class WorkPageTests
         await Expect(Rows(page, "Billing/report")).ToContainTextAsync("running for");
         await Expect(page.Locator(".work button")).ToHaveTextAsync(["History"]);
         await store.Client.Auth.RevokeRoleAsync("ann", "ann", cancellationToken: Cancel);
-        await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Access denied" })).ToBeVisibleAsync();
+        await Expect(page.GetByText("The keys that you may read have none.")).ToHaveCountAsync(2);
         await Task.WhenAll(orders.StopAsync(Cancel), billing.StopAsync(Cancel));
     }
 

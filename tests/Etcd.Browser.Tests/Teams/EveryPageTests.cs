@@ -50,7 +50,7 @@ public sealed class EveryPageTests : IAsyncLifetime
     private readonly SharedCluster _cluster = new();
     private readonly SortedSet<string> _flaws = [];
 
-    private static IEnumerable<string> Routes =>
+    internal static IEnumerable<string> Routes =>
         from page in typeof(EtcdBrowserOptions).Assembly.GetTypes()
         where !page.IsDefined(typeof(ExcludeFromInteractiveRoutingAttribute))
         from route in page.GetCustomAttributes<Microsoft.AspNetCore.Components.RouteAttribute>()
@@ -128,7 +128,7 @@ public sealed class EveryPageTests : IAsyncLifetime
     }
 
     // By way of another page, so that nothing of the previous one is left. Loading the application again would take much longer.
-    private static async Task GoToAsync(IPage page, string path)
+    internal static async Task GoToAsync(IPage page, string path)
     {
         await page.EvaluateAsync("Blazor.navigateTo('/not-found')");
         ILocator between = page.GetByRole(AriaRole.Heading, new() { Name = "Page not found" });
@@ -169,9 +169,9 @@ public sealed class EveryPageTests : IAsyncLifetime
     private async Task CheckUsabilityAsync(IPage page, string name)
     {
         await CheckAccessibilityAsync(page);
-        foreach (int width in (int[])[390, 1280])
+        foreach ((int width, int height) in ((int, int)[])[(390, 800), (1366, 650)])
         {
-            await page.SetViewportSizeAsync(width, 800);
+            await page.SetViewportSizeAsync(width, height);
             string[] cut = await page.EvaluateAsync<string[]>("""
                 [...document.querySelectorAll('.top a, main')]
                     .filter(e => e.getBoundingClientRect().right > innerWidth || (e.matches('main') && e.scrollWidth > e.clientWidth)).map(e => e.tagName)
