@@ -19,8 +19,8 @@ public sealed record EtcdRollbackOptions : EtcdCallOptions
     /// <summary>
     /// The revision whose state the rollback replaces; null (the default) for the current one. Only keys that differ between it and the
     /// target are written. Those that no longer have their value of this revision are kept and reported.
-    /// <para>Set it to the revision of a preview, so that no more changes than the preview showed. To undo a rollback but keep what others
-    /// have written, roll back to its <see cref="EtcdRollbackResult.RevisionBefore"/> from its <see cref="EtcdRollbackResult.Revision"/>.</para>
+    /// <para>Set it to the revision of a preview, so that no more changes than the preview showed. To undo a rollback, set it to
+    /// <see cref="EtcdRollbackResult.UndoFromRevision"/>.</para>
     /// </summary>
     public long? FromRevision { get; init; }
 

@@ -11,15 +11,21 @@ public sealed class EtcdRollbackResult
 
     internal EtcdRollbackResult(long revision, long revisionBefore)
     {
-        Revision = revision;
-        RevisionBefore = revisionBefore;
+        Revision = UndoFromRevision = revision;
+        RevisionBefore = UndoToRevision = revisionBefore;
     }
 
     /// <summary>The revision whose keys were restored.</summary>
     public long Revision { get; }
 
-    /// <summary>The newest revision before the rollback. To undo the rollback, see <see cref="EtcdRollbackOptions.FromRevision"/>.</summary>
+    /// <summary>The newest revision before the rollback.</summary>
     public long RevisionBefore { get; }
+
+    /// <summary>To undo the rollback, and keep what others have written, roll back to this revision from <see cref="UndoFromRevision"/>.</summary>
+    public long UndoToRevision { get; internal set; }
+
+    /// <summary>The <see cref="EtcdRollbackOptions.FromRevision"/> of the undo.</summary>
+    public long UndoFromRevision { get; internal set; }
 
     /// <summary>The number of keys that were restored to their earlier values.</summary>
     public long RestoredCount { get; private set; }

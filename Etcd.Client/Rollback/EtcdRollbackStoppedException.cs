@@ -2,7 +2,7 @@ namespace Etcd.Client;
 
 /// <summary>
 /// A rollback failed after it had begun to write, so some keys are rolled back and others are not. Run it again to the same revision to finish it, unless
-/// that was compacted, or undo it with <see cref="EtcdRollbackOptions.FromRevision"/>.
+/// that was compacted, or undo it with <see cref="EtcdRollbackResult.UndoToRevision"/>.
 /// </summary>
 public sealed class EtcdRollbackStoppedException : EtcdException
 {

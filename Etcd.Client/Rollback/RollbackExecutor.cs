@@ -29,6 +29,7 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
     // The revision of the newest response. Any later write has a higher revision.
     private long _revision;
     private long _revisionsWritten;
+    private (long First, long Last) _written;
 
     // Whether a response was lost. After that, no failure may claim that nothing was written.
     private bool _mayHaveWritten;
@@ -49,6 +50,10 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
                 cancellation.ThrowIfCancellationRequested();
                 await WriteAsync(part, result).ConfigureAwait(false);
             }
+
+            // Without another write between its own, the undo is exact, and outlasts the compaction of the target.
+            if (!_mayHaveWritten && _revisionsWritten > 0 && _written.Last - _written.First + 1 == _revisionsWritten)
+                (result.UndoToRevision, result.UndoFromRevision) = (_written.First - 1, _written.Last);
 
             long end = await _comparison.FindNowAsync(cancellation).ConfigureAwait(false);
             if (end != now + _revisionsWritten)
@@ -284,7 +289,11 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
         }
 
         if (results.Any(one => one.Succeeded))
+        {
+            _written = (_revisionsWritten == 0 ? _revision : _written.First, _revision);
             _revisionsWritten++;
+        }
+
         for (int i = 0; i < writes.Length; i++)
         {
             EtcdKeyValue? found = results[i].Succeeded ? null : results[i].ResultOf(reads[i]).Items is [var item, ..] ? item : null;

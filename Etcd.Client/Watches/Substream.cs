@@ -53,6 +53,11 @@ internal sealed class Substream
     /// </summary>
     public long StreamStart { get; set; }
 
+    /// <summary>
+    /// Whether it is being created again on the same stream. Its reader is not told: many take that for a reconnect, and watch anew. Owned by the hub.
+    /// </summary>
+    public bool IsRecreated { get; set; }
+
     /// <summary>A revision that the cluster has certainly reached; 0 if unknown. Owned by the hub.</summary>
     public long Known { get; private set; }
 
@@ -128,7 +133,7 @@ internal sealed class Substream
         if (cluster != 0)
             Known = Math.Max(Known, revision);
         _created.TrySetResult(NextRevision);
-        if (_options.ReportCreated)
+        if (_options.ReportCreated && !IsRecreated)
             _queue.Add(new EtcdWatchBatch(EtcdWatchBatchKind.Created, revision, []));
     }
 
@@ -136,6 +141,7 @@ internal sealed class Substream
     public void Detach()
     {
         Request = 0;
+        IsRecreated = false;
         _fragments = null;
     }
 

@@ -298,10 +298,15 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     // that starts in the past takes etcd up to 100 ms to catch up.
     private async Task RewindAsync(WatchSession session, Substream later)
     {
-        long revision = 0;
+        long? revision = null;
         try
         {
             revision = (await ReadHeaderAsync(later, connection.Ending).ConfigureAwait(false)).Revision;
+        }
+        catch (EtcdAuthException)
+        {
+            // On etcd, a watch outlives its permission. The revision that the stream has reported will do.
+            revision = 0;
         }
         catch (Exception e) when (e is EtcdException or OperationCanceledException or ObjectDisposedException)
         {
@@ -311,9 +316,9 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
         lock (_gate)
         {
             session.IsRewinding = false;
-            if (_session != session || revision == 0)
+            if (_session != session || revision is null)
                 return;
-            session.Reached = Math.Max(session.Reached, revision);
+            session.Reached = Math.Max(session.Reached, revision.Value);
             foreach (Substream substream in session.StartingLater.ToArray())
                 Recreate(session, substream, session.Reached);
         }
@@ -323,6 +328,7 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
     {
         session.Cancel(substream);
         substream.Detach();
+        substream.IsRecreated = true;
         session.Create(substream, ++_lastId, start);
     }
 

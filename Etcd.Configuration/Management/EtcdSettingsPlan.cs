@@ -63,7 +63,7 @@ public sealed class EtcdSettingsPlan
     }
 
     /// <summary>
-    /// Whether applying the plan ends a rollout, because both specify a value for the same setting. That includes a setting that
+    /// Whether applying the plan ends a rollout, because both specify a value for the same setting or flag. That includes a setting that
     /// already has the planned value, so even a plan without changes can end a rollout.
     /// </summary>
     public bool Ends(EtcdRunningRollout rollout)
@@ -78,7 +78,7 @@ public sealed class EtcdSettingsPlan
 
     /// <summary>Whether the plan specifies the value of a key below its prefix, whether or not it changes that value.</summary>
     internal bool Decides(string key) => _basis.NameOf(key) is var name
-        && (Imported is null ? IsGuarded(name) : Prunes || Imported.ContainsKey(name) || Replaced.Contains(name));
+        && (Imported is null ? IsGuarded(name) || Flags.Contains(name, null) : Prunes || Imported.ContainsKey(name) || Replaced.Contains(name));
 
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal SettingsWrite WriteFor(FolderSnapshot now, HistorySnapshot history)

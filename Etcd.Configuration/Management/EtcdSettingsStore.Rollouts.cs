@@ -160,10 +160,21 @@ public sealed partial class EtcdSettingsStore
     /// <param name="id">The rollout that is meant; null for whichever is in progress.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>False if no such rollout is in a stage.</returns>
-    public async Task<bool> PromoteRolloutAsync(bool all = false, string? id = null, CancellationToken cancellationToken = default)
+    public Task<bool> PromoteRolloutAsync(bool all = false, string? id = null, CancellationToken cancellationToken = default) =>
+        PromoteAsync(all, id, null, cancellationToken);
+
+    /// <summary>Like <see cref="PromoteRolloutAsync"/>, but only for a stage that somebody has looked at, and not for the next.</summary>
+    /// <param name="id">The rollout.</param>
+    /// <param name="stage">Its stage, as in <see cref="EtcdRolloutProgress.Stage"/>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>False if that stage has ended.</returns>
+    public Task<bool> PromoteStageAsync(string id, int stage, CancellationToken cancellationToken = default) =>
+        PromoteAsync(all: false, id ?? throw new ArgumentNullException(nameof(id)), stage, cancellationToken);
+
+    private async Task<bool> PromoteAsync(bool all, string? id, int? stage, CancellationToken cancellationToken)
     {
         if (await RolloutRecords.ReadStatusAsync(_kv, Prefix, cancellationToken).ConfigureAwait(false) is not ({ } item, { Progress: { Phase: EtcdRolloutPhase.Baking } progress })
-            || progress.Id != (id ?? progress.Id))
+            || (progress.Id, progress.Stage) != (id ?? progress.Id, stage ?? progress.Stage))
         {
             return false;
         }

@@ -128,6 +128,29 @@ public sealed class ReviewedWritePageTests(KeyBrowserFixture store) : IClassFixt
     }
 
     [Fact]
+    public async Task A_first_keystroke_that_crosses_a_change_is_a_conflict()
+    {
+        await PutAsync("item", "old");
+        IPage page = await store.OpenAsync("keys");
+        await page.AddInitScriptAsync("""
+            const send = WebSocket.prototype.send;
+            WebSocket.prototype.send = function (data) { window.held ? held.push(() => send.call(this, data)) : send.call(this, data); };
+            """);
+        await page.GotoAsync($"{page.Url}?key={_folder}item");
+        await Expect(page.Value).ToHaveValueAsync("old");
+        await page.EvaluateAsync("window.held = []");
+        await page.Value.FillAsync("old, and mine");
+        await PutAsync("item", "theirs");
+        await Expect(page.Status).ToContainTextAsync("Just modified");
+
+        await page.EvaluateAsync("() => { const all = held; held = null; all.forEach(send => send()); }");
+
+        await Expect(page.Button("Overwrite")).ToBeVisibleAsync();
+        await Expect(page.Value).ToHaveValueAsync("old, and mine");
+        await Expect(page.GetByRole(AriaRole.Textbox, new() { Name = "Stored value" })).ToHaveValueAsync("theirs");
+    }
+
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_edit_survives_an_outage()
     {

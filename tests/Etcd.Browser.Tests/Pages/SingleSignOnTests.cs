@@ -101,6 +101,7 @@ public sealed class SingleSignOnTests : IAsyncLifetime
         await SignOnAsync(fault);
         await PrepareRolloutAsync();
         await _page.GetByLabel("Bake time").FillAsync("3600");
+        await _page.GetByLabel("Commit even if a key is not tried").CheckAsync();
         await _page.Button("Start rollout").ClickAsync();
         await Expect(_page.Button("Promote to all")).ToBeVisibleAsync();
         await _page.GetByRole(AriaRole.Link, new() { Name = Person }).ClickAsync();

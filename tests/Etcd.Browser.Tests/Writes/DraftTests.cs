@@ -78,6 +78,8 @@ public sealed class DraftTests(FlagEditorTests.Member member) : IClassFixture<Fl
         Task<EtcdRolloutProgress> rollout = Store.RollOutAsync(off, "ann", null, new() { Bake = TimeSpan.FromHours(1) }, Cancel);
         await UntilAsync(async () => await Store.GetRolloutProgressAsync(Cancel) is { Phase: EtcdRolloutPhase.Baking }, "the first stage");
 
+        var filter = new SettingDraft(_layer) { Name = "FeatureManagement:Beta:EnabledFor:1:Name", Text = "AlwaysOn" };
+        Assert.True((await filter.PlanAsync(member.Client, Cancel)).Ends(Assert.Single(await Store.GetRunningRolloutsAsync(Cancel))));
         await member.Client.Kv.PutAsync($"{_layer}FeatureManagement/Beta/EnabledFor/1/Name", "AlwaysOn", null, Cancel);
 
         Assert.Equal(EtcdSettingsFailure.Conflict, (await rollout.WaitAsync(Patience, Cancel)).Failure);

@@ -24,7 +24,7 @@ public sealed class TwoKeyWritersTests(FlagEditorTests.Member member) : IClassFi
             folder.OpenAsync(seen => KeyWriter.RollBackAsync(folder.Client, EtcdRange.Single(folder.Path + "changed"), seen, folder.Past)),
         ["roll back folder"] = static (folder, _) => folder.OpenAsync(seen => KeyWriter.RollBackAsync(folder.Client, folder.Range, seen, folder.Past)),
         ["undo"] = static (folder, _) =>
-            folder.OpenAsync(_ => KeyWriter.RollBackAsync(folder.Client, folder.Range, folder.Rollback.Revision, folder.Rollback.RevisionBefore)),
+            folder.OpenAsync(_ => KeyWriter.RollBackAsync(folder.Client, folder.Range, folder.Rollback.UndoFromRevision, folder.Rollback.UndoToRevision)),
         ["attach to lease"] = static (folder, writer) => folder.OpenAsync(_ => folder.Client.Kv.CommitAsync(
             new EtcdTxn().If(EtcdCompare.Exists(folder.Path + "leased")).Then(EtcdOp.Put(folder.Path + writer, writer, new() { Lease = folder.Lease })),
             null,

@@ -58,7 +58,7 @@ public abstract class RollbackSuite : ClientSuite
         await client.Kv.DeleteAsync(Prefix + "removed", Token);
 
         EtcdRollbackResult undone =
-            await client.RollbackAsync(range, EtcdPointInTime.AtRevision(done.RevisionBefore), new() { FromRevision = done.Revision }, Token);
+            await client.RollbackAsync(range, EtcdPointInTime.AtRevision(done.UndoToRevision), new() { FromRevision = done.UndoFromRevision }, Token);
 
         Assert.Equal(["contested", "removed"], undone.Kept.Select(Name));
         Assert.Equal(
@@ -67,6 +67,23 @@ public abstract class RollbackSuite : ClientSuite
 
         async Task PutAsync(string value, params string[] names) =>
             await client.Kv.CommitAsync(new EtcdTxn().Then([.. names.Select(name => EtcdOp.Put(Prefix + name, value))]), cancellationToken: Token);
+    }
+
+    [Fact]
+    public async Task An_undo_does_not_revive_a_key_that_the_rollback_left_alone()
+    {
+        EtcdClient client = NewClient();
+        var range = EtcdRange.Prefix(Prefix);
+        long then = (await client.Kv.PutAsync(Prefix + "changed", "good", cancellationToken: Token)).Revision;
+        long shown = (await client.Kv.PutAsync(Prefix + "changed", "bad", cancellationToken: Token)).Revision;
+        await client.Kv.PutAsync(Prefix + "new", "theirs", cancellationToken: Token);
+        EtcdRollbackResult done = await client.RollbackAsync(range, EtcdPointInTime.AtRevision(then), new() { FromRevision = shown }, Token);
+        await client.Kv.DeleteAsync(Prefix + "new", Token);
+
+        await client.RollbackAsync(range, EtcdPointInTime.AtRevision(done.UndoToRevision), new() { FromRevision = done.UndoFromRevision }, Token);
+
+        Assert.Equal(
+            ["changed=bad"], (await client.Kv.GetRangeAsync(range, cancellationToken: Token)).Items.Select(item => $"{Name(item.Key)}={item.Value}"));
     }
 
     [Fact]

@@ -307,6 +307,22 @@ public abstract class WatchSuite : ClientSuite
     }
 
     [Fact]
+    public async Task Progress_on_an_idle_store_is_not_reported_as_a_reconnect_of_a_newer_watch()
+    {
+        EtcdClient client = NewClient();
+        await using EtcdCache cache = await EtcdCache.StartAsync(client, EtcdRange.Prefix(Prefix + "cached/"), cancellationToken: Token);
+        await client.Kv.PutAsync(Prefix + "k", "before", cancellationToken: Token);
+        await using EtcdWatcher newer = await client.Watch.StartAsync(EtcdRange.Single(Prefix + "k"), new() { ReportCreated = true }, Token);
+        await using IAsyncEnumerator<EtcdWatchBatch> batches = newer.GetAsyncEnumerator(Token);
+        Assert.Equal(EtcdWatchBatchKind.Created, (await NextAsync(batches)).Kind);
+
+        await cache.GetLatestAsync(Token).AsTask().WaitAsync(Patience, Time, Token);
+        await client.Kv.PutAsync(Prefix + "k", "after", cancellationToken: Token);
+
+        Assert.Equal(EtcdWatchBatchKind.Events, (await NextAsync(batches)).Kind);
+    }
+
+    [Fact]
     public async Task A_reconnect_is_reported_before_its_events()
     {
         FaultProxy proxy = NewProxy();

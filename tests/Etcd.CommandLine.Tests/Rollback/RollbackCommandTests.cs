@@ -38,7 +38,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
             "config/color: \"red\" -> \"blue\"\nconfig/new: \"x\" -> (none)\nconfig/size: (none) -> \"4\"\n3 keys would change, to the state at revision 4\n",
             await SucceedAsync("rollback", "--prefix", "config/", "--to", to, "--dry-run"));
         Assert.Equal(
-            $"2 restored, 1 deleted, as at revision 4\nto undo it: etcdctl --endpoints={_member.Url} rollback --to 8 --from-revision 4 --prefix config/\n",
+            $"2 restored, 1 deleted, as at revision 4\nto undo it: etcdctl --endpoints={_member.Url} rollback --to 8 --from-revision 9 --prefix config/\n",
             await SucceedAsync("rollback", "--prefix", "config/", "--to", to));
         Assert.Equal("config/color\nblue\nconfig/size\n4\nother\n2\n", await SucceedAsync("get", "--prefix", ""));
 
@@ -60,6 +60,17 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_printed_undo_outlasts_the_compaction_of_the_target()
+    {
+        string[] undo = Printed(await SucceedAsync("rollback", "--prefix", "config/", "--to", "4"));
+        await SucceedAsync("compact", "8");
+
+        Assert.Equal(0, (await Ctl.RunAsync(undo)).ExitCode);
+
+        Assert.Equal("config/color\nred\nconfig/new\nx\n", await SucceedAsync("get", "--prefix", "config/"));
+    }
+
+    [Fact]
     public async Task The_command_that_a_dry_run_prints_changes_no_more_than_it_showed()
     {
         string[] command = Printed((await RunAsync(["rollback", "--prefix", "config/", "--to", "10m", "--dry-run"])).Stderr);
@@ -74,11 +85,12 @@ public sealed class RollbackCommandTests : IAsyncLifetime
     public async Task Output_supports_the_standard_formats()
     {
         Assert.Equal(
-            """{"revision":4,"changes":[{"action":"restore","key":"b3RoZXI=","now":{"mod_revision":8,"value":"Mg=="},"then":{"mod_revision":4,"value":"MQ=="}}]}""" + "\n",
+            """{"revision":4,"from_revision":8,"changes":[{"action":"restore","key":"b3RoZXI=","now":{"mod_revision":8,"value":"Mg=="},"then":{"mod_revision":4,"value":"MQ=="}}]}""" + "\n",
             await SucceedAsync("rollback", "other", "--to", "4", "--dry-run", "-w", "json"));
         Assert.Contains("│ restore │ other │ \"2\" │  \"1\" │", await SucceedAsync("rollback", "other", "--to", "4", "--dry-run", "-w", "table"), StringComparison.Ordinal);
         Assert.Equal(
-            """{"revision":4,"revision_before":8,"restored":1,"deleted":0}""" + "\n", await SucceedAsync("rollback", "other", "--to", "4", "-w", "json"));
+            """{"revision":4,"revision_before":8,"restored":1,"deleted":0,"undo_to":8,"undo_from":9}""" + "\n",
+            await SucceedAsync("rollback", "other", "--to", "4", "-w", "json"));
     }
 
     [Theory]
@@ -149,7 +161,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
 
         CommandResult exact = await RunAsync(["rollback", "--all", "--to", "9", "--exact"]);
         Assert.StartsWith("Warning: --exact ", exact.Stderr, StringComparison.Ordinal);
-        Assert.EndsWith("rollback --to 11 --from-revision 9 --exact --all\n", exact.Stdout, StringComparison.Ordinal);
+        Assert.EndsWith("rollback --to 11 --from-revision 12 --exact --all\n", exact.Stdout, StringComparison.Ordinal);
         Assert.Equal("lock/released\na\n", await SucceedAsync("get", "--prefix", "lock/"));
     }
 
@@ -171,7 +183,7 @@ public sealed class RollbackCommandTests : IAsyncLifetime
         var variables = new Dictionary<string, string> { ["ETCDCTL_ENDPOINTS"] = _member.Url };
         CommandResult result = await Ctl.RunAsync(new EtcdctlCommand(), ["rollback", "other", "--to", "10m", .. login], variables: variables);
         string program = OperatingSystem.IsWindows() ? "etcdctl" : $"ETCDCTL_ENDPOINTS={_member.Url} etcdctl";
-        Assert.Contains($"to finish it: {program} --user=root rollback --to 4 other\n", result.Stderr, StringComparison.Ordinal);
+        Assert.Contains($"to finish it: {program} --user=root rollback --to 4 --from-revision 8 other\n", result.Stderr, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", result.Stdout + result.Stderr, StringComparison.Ordinal);
     }
 

@@ -26,7 +26,9 @@ public abstract partial class RolloutSuite : ConfigurationSuite
         Assert.True(await Store.PromoteRolloutAsync(cancellationToken: Token));
         await UntilStageAsync(3);
         Assert.Equal((3, "red"), (instances.Count(root => root["Color"] == "blue"), (await Store.ExportAsync(Token))["Color"]));
-        Assert.True(await Store.PromoteRolloutAsync(cancellationToken: Token));
+        string id = Assert.Single(await Store.GetRunningRolloutsAsync(Token)).Progress.Id;
+        Assert.False(await Store.PromoteStageAsync(id, 1, Token));
+        Assert.True(await Store.PromoteStageAsync(id, 3, Token));
 
         EtcdRolloutProgress end = await rollout;
         await UntilAsync(() => instances.All(root => ProviderOf(root).Status is { RolloutId: null } status && status.Revision >= end.Revision));

@@ -157,7 +157,7 @@ internal sealed class RollbackCommand : ClientCommand
             call.Terminal.Error.WriteLine("Schedules would be skipped, so that no job runs again. To roll them back too, use --prefix schedules/");
         if (server.Style.Format != "simple")
         {
-            server.Print(RollbackOutput.Answer(revision, await plan.ToListAsync(cancellation), call.Get(_showSecrets)));
+            server.Print(RollbackOutput.Answer(revision, shown, await plan.ToListAsync(cancellation), call.Get(_showSecrets)));
             return;
         }
 
@@ -196,7 +196,7 @@ internal sealed class RollbackCommand : ClientCommand
         {
             string advice = call.Has(_from)
                 ? "To overwrite one, roll it back without --from-revision"
-                : $"Stop the writers, or skip their keys with --exclude\n{FinishOrUndo(call, result)}";
+                : $"Stop the writers, or skip their keys with --exclude\n{FinishOrUndo(call, result, overwritesOthers: true)}";
             throw new CommandFailedException(ExitCodes.Error, $"{result.Kept.Count} keys were kept, because somebody else has written them. {advice}");
         }
     }
@@ -242,11 +242,14 @@ internal sealed class RollbackCommand : ClientCommand
     private static string Incomplete(EtcdRollbackResult result) =>
         $"the rollback stopped after changing at least {result.RestoredCount + result.DeletedCount} keys";
 
-    private string FinishOrUndo(Invocation call, EtcdRollbackResult result) =>
-        $"  to finish it: {CommandTo(call, result.Revision, OptionsOf(call).FromRevision, _withoutLease)}\n  to undo it: {Undo(call, result)}";
+    private string FinishOrUndo(Invocation call, EtcdRollbackResult result, bool overwritesOthers = false)
+    {
+        long? from = overwritesOthers ? null : OptionsOf(call).FromRevision ?? result.RevisionBefore;
+        return $"  to finish it: {CommandTo(call, result.Revision, from, _withoutLease)}\n  to undo it: {Undo(call, result)}";
+    }
 
     // Without --restore-without-lease, which would also revive the keys whose leases have expired since the rollback began.
-    private string Undo(Invocation call, EtcdRollbackResult result) => CommandTo(call, result.RevisionBefore, from: result.Revision);
+    private string Undo(Invocation call, EtcdRollbackResult result) => CommandTo(call, result.UndoToRevision, result.UndoFromRevision);
 
     /// <summary>The command that rolls the same keys back to a revision.</summary>
     private string CommandTo(Invocation call, long revision, long? from, params Flag<bool>[] more)

@@ -37,24 +37,27 @@ internal static class RollbackOutput
             json.ByteStrings("kept", result.Kept.Select(key => key.Memory));
             json.ByteStrings("left_out", result.LeftOut.Select(key => key.Memory));
             json.ByteStrings("leased", result.Leased.Select(key => key.Memory));
+            json.Number("undo_to", result.UndoToRevision);
+            json.Number("undo_from", result.UndoFromRevision);
         }),
         Table = () => new TextTable(
-            ["revision", "restored", "deleted", "kept", "left out", "undo with revision", "leased"],
+            ["revision", "restored", "deleted", "kept", "left out", "undo with", "leased"],
             [
                 [
                     GoText.Number(result.Revision), GoText.Number(result.RestoredCount), GoText.Number(result.DeletedCount),
-                    GoText.Number(result.Kept.Count), GoText.Number(result.LeftOut.Count), GoText.Number(result.RevisionBefore),
-                    GoText.Number(result.Leased.Count),
+                    GoText.Number(result.Kept.Count), GoText.Number(result.LeftOut.Count),
+                    $"--to {GoText.Number(result.UndoToRevision)} --from-revision {GoText.Number(result.UndoFromRevision)}", GoText.Number(result.Leased.Count),
                 ],
             ]),
     };
 
     /// <summary>What a rollback would do, in the formats that need all of it at once.</summary>
-    public static CommandOutput Answer(long revision, IReadOnlyCollection<EtcdRollbackChange> changes, bool showsSecrets) => new()
+    public static CommandOutput Answer(long revision, long from, IReadOnlyCollection<EtcdRollbackChange> changes, bool showsSecrets) => new()
     {
         Json = json => json.Object(null, () =>
         {
             json.Number("revision", revision);
+            json.Number("from_revision", from);
             json.List("changes", changes, (item, change) => WriteChange(item, change, showsSecrets), always: true);
         }),
         Table = () => new TextTable(
