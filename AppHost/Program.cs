@@ -29,6 +29,12 @@ if (builder.Configuration["Etcd:Executable"] is { Length: > 0 } executable)
 if (builder.Configuration["Etcd:Archive"] is { Length: > 0 } archive)
     _ = archive == "none" ? etcd.PublishWithoutArchive() : etcd.WithArchive(archive);
 
+foreach (string name in (string[])["Etcd:PersistentVolumes", "Etcd:Tls"])
+{
+    if (builder.Configuration[name] is { Length: > 0 } value && !bool.TryParse(value, out _))
+        return ExitMessage.Failure($"{name} must be true or false.").Print();
+}
+
 if (builder.Configuration.GetValue<bool>("Etcd:PersistentVolumes"))
     etcd.PublishWithPersistentVolumes();
 

@@ -1,4 +1,6 @@
 using System.Runtime.CompilerServices;
+using Etcd.Protocol.Errors;
+using Grpc.Core;
 
 namespace Etcd.Client;
 
@@ -28,7 +30,22 @@ internal sealed class RollbackComparison(IEtcdClient client, EtcdRange range, Et
     {
         IAsyncEnumerator<EtcdKeyValue> basis = _reader.ReadAsync(from, cancellation).GetAsyncEnumerator(cancellation);
         await using ConfiguredAsyncDisposable basisEnd = basis.ConfigureAwait(false);
-        EtcdKeyValue? next = await NextAsync(basis).ConfigureAwait(false);
+        EtcdKeyValue? next;
+        try
+        {
+            next = await NextAsync(basis).ConfigureAwait(false);
+        }
+        catch (EtcdCompactedException e)
+        {
+            string message = $"Revision {from}, from which the rollback starts, has been compacted, so later writes cannot be told apart.";
+            throw new EtcdCompactedException(new Failure { Message = message, Code = e.Code, ErrorId = e.ErrorId });
+        }
+        catch (EtcdException e) when (e.ErrorId == EtcdErrorId.FutureRevision)
+        {
+            string message = $"The rollback cannot start from revision {from}, because the newest is {now}.";
+            throw new EtcdException(new Failure { Message = message, Code = StatusCode.FailedPrecondition, ErrorId = e.ErrorId });
+        }
+
         await foreach (EtcdRollbackChange change in FindAllAsync(then, now, cancellation).ConfigureAwait(false))
         {
             while (next is not null && next.Key < change.Key)

@@ -66,3 +66,9 @@ addEventListener("click", e => {
         e.stopPropagation();
     }
 }, true);
+
+// Without a connection, the server would miss what is typed. After its restart, only a reload helps, which asks first if there is an edit.
+const connectionNotice = document.getElementById("components-reconnect-modal");
+
+addEventListener("beforeinput", e => connectionNotice.checkVisibility() && e.preventDefault(), true);
+connectionNotice.addEventListener("components-reconnect-state-changed", e => e.detail.state === "rejected" && location.reload());

@@ -79,6 +79,12 @@ public sealed class KeyBrowserFixture : IAsyncLifetime
         });
     }
 
+    internal async Task StopProgramAsync()
+    {
+        await _program!.DisposeAsync();
+        _program = null;
+    }
+
     /// <summary>Opens a page as a new visitor. Closes those of earlier tests, which would keep rendering every change.</summary>
     /// <param name="path">What follows the address.</param>
     /// <param name="width">The width of the window; that of a phone makes it one.</param>

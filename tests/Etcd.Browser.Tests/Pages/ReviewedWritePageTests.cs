@@ -12,6 +12,8 @@ namespace Etcd.Browser.Tests.Pages;
 [Needs("chromium")]
 public sealed class ReviewedWritePageTests(KeyBrowserFixture store) : IClassFixture<KeyBrowserFixture>
 {
+    private const string AsksBeforeReload = "() => !dispatchEvent(new Event('beforeunload', { cancelable: true }))";
+
     private readonly string _folder = $"{Guid.NewGuid():N}/";
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -58,6 +60,60 @@ public sealed class ReviewedWritePageTests(KeyBrowserFixture store) : IClassFixt
 
         await Expect(page.Status).ToContainTextAsync("Undone");
         Assert.Equal("item=bad new=theirs other=theirs", await ReadAsync());
+    }
+
+    [Theory]
+    [InlineData(false, "Undone: 1 restored", "bad")]
+    [InlineData(true, "Nothing was written", "good")]
+    public async Task Undo_tells_its_outcome_after_a_compaction(bool isRollbackCompacted, string outcome, string value)
+    {
+        IPage page = await OpenRollbackAsync();
+        await page.Button("Roll back").ClickAsync();
+        await Expect(page.Status).ToContainTextAsync("1 restored");
+        await Expect(page.GetByText("Nothing has changed since")).ToBeVisibleAsync();
+        long rollback = (await store.Client.Kv.GetAsync(_folder + "item", null, Cancel))!.ModRevision;
+        await store.Client.Kv.CompactAsync(isRollbackCompacted ? rollback : rollback - 1, null, Cancel);
+
+        await page.Button("Undo").ClickAsync();
+
+        await Expect(page.Locator(".bring")).ToContainTextAsync(outcome);
+        await Expect(page.Locator(".bring")).ToContainTextAsync("compacted");
+        Assert.Equal($"item={value} other=old", await ReadAsync());
+    }
+
+    [Fact]
+    public async Task A_batch_is_protected_from_a_reload_of_any_page()
+    {
+        await PutAsync("Limit", "10");
+        IPage page = await store.OpenAsync($"settings?layer={_folder}");
+        await page.GetByLabel("Edit Limit").ClickAsync();
+        await page.Value.FillAsync("20");
+        await page.Button("Review").ClickAsync();
+        await page.Button("Add to batch").ClickAsync();
+        await Expect(page.OpenDialog).ToHaveCountAsync(0);
+
+        await page.GetByRole(AriaRole.Link, new() { Name = "Members", Exact = true }).ClickAsync();
+
+        await Expect(page.GetByText("1 unsaved edit")).ToHaveCountAsync(0);
+        await page.WaitForFunctionAsync(AsksBeforeReload);
+    }
+
+    [Fact]
+    public async Task An_edit_can_be_copied_when_the_program_is_gone()
+    {
+        await PutAsync("item", "old");
+        await using var shown = new KeyBrowserFixture();
+        await shown.ShowAsync(store.Etcd.Url);
+        IPage page = await shown.OpenAsync($"keys?key={_folder}item");
+        await page.Value.FillAsync("mine");
+        await Expect(page.Button("Save")).ToBeVisibleAsync();
+
+        await shown.StopProgramAsync();
+
+        await Expect(page.GetByText("The connection to this program is lost")).ToBeVisibleAsync();
+        await page.Value.ClickAsync();
+        await page.Keyboard.TypeAsync("unseen");
+        await Expect(page.Value).ToHaveValueAsync("mine");
     }
 
     [Fact]
@@ -170,7 +226,10 @@ public sealed class ReviewedWritePageTests(KeyBrowserFixture store) : IClassFixt
         await Expect(page.Button("Try again")).ToBeVisibleAsync();
         await PutAsync("item", "theirs");
         proxy.Accept();
-        await page.Button("Try again").ClickAsync();
+        await page.GetByRole(AriaRole.Link, new() { Name = "Members", Exact = true }).ClickAsync();
+        await Expect(page.Button("Try again")).ToHaveCountAsync(0);
+        await page.WaitForFunctionAsync(AsksBeforeReload);
+        await page.GetByRole(AriaRole.Link, new() { Name = $"{_folder}item" }).ClickAsync();
 
         await Expect(page.Value).ToHaveValueAsync("mine");
         await page.Button("Overwrite").ClickAsync();

@@ -70,6 +70,19 @@ public sealed class RollbackCommandTests : IAsyncLifetime
         Assert.Equal("config/color\nred\nconfig/new\nx\n", await SucceedAsync("get", "--prefix", "config/"));
     }
 
+    [Theory]
+    [InlineData("3", "Revision 3, from which the rollback starts, has been compacted")]
+    [InlineData("99", "cannot start from revision 99, because the newest is 8")]
+    public async Task A_starting_revision_that_cannot_be_read_is_named(string from, string expected)
+    {
+        await SucceedAsync("compact", "4");
+
+        CommandResult result = await Ctl.RunAsync([$"--endpoints={_member.Url}", "rollback", "--all", "--to", "4", "--from-revision", from]);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(expected, result.Stderr, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_command_that_a_dry_run_prints_changes_no_more_than_it_showed()
     {
