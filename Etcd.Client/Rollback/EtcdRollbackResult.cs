@@ -12,7 +12,7 @@ public sealed class EtcdRollbackResult
     internal EtcdRollbackResult(long revision, long revisionBefore)
     {
         Revision = UndoFromRevision = revision;
-        RevisionBefore = UndoToRevision = revisionBefore;
+        RevisionBefore = revisionBefore;
     }
 
     /// <summary>The revision whose keys were restored.</summary>

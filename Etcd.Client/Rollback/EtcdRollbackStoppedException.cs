@@ -12,7 +12,7 @@ public sealed class EtcdRollbackStoppedException : EtcdException
             Message = $"The rollback stopped after {result.RestoredCount + result.DeletedCount} keys: {cause.Message} "
                 + (cause is EtcdCompactedException
                     ? $"Roll back to revision {result.RevisionBefore} to undo it and all later writes."
-                    : $"Roll back to revision {result.Revision} again to finish it, or from it to revision {result.RevisionBefore} to undo it."),
+                    : $"Roll back to revision {result.Revision} from {result.UndoToRevision} to finish it, or the other way to undo it."),
             Code = cause.Code,
             ErrorId = cause.ErrorId,
             Cause = cause,

@@ -38,7 +38,7 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
     public async ValueTask<EtcdRollbackResult> RunAsync(long revision)
     {
         long now = await _comparison.FindNowAsync(cancellation).ConfigureAwait(false);
-        var result = new EtcdRollbackResult(revision, now);
+        var result = new EtcdRollbackResult(revision, now) { UndoToRevision = options.FromRevision ?? now };
         List<EtcdRollbackChange>? held = await CheckAsync(revision, now).ConfigureAwait(false);
         result.KeptSchedules = [.. _comparison.KeptSchedules];
         _revision = Math.Max(_revision, now);

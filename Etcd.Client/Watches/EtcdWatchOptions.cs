@@ -37,7 +37,7 @@ public sealed record EtcdWatchOptions
 
     /// <summary>
     /// Whether to yield batches of kind <see cref="EtcdWatchBatchKind.Created"/>: one when a member accepts the watch, and another whenever the watch
-    /// resumes on another connection or member. False by default.
+    /// resumes, for example on another connection or member. False by default.
     /// </summary>
     public bool ReportCreated { get; init; }
 

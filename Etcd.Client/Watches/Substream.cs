@@ -135,6 +135,7 @@ internal sealed class Substream
         _created.TrySetResult(NextRevision);
         if (_options.ReportCreated && !IsRecreated)
             _queue.Add(new EtcdWatchBatch(EtcdWatchBatchKind.Created, revision, []));
+        IsRecreated = false;
     }
 
     /// <summary>Handles the end of the stream. Fragments of an incomplete response are discarded.</summary>

@@ -319,7 +319,8 @@ internal sealed class WatchHub(EtcdConnection connection, bool requireLeader) : 
             if (_session != session || revision is null)
                 return;
             session.Reached = Math.Max(session.Reached, revision.Value);
-            foreach (Substream substream in session.StartingLater.ToArray())
+            // A start revision of 0 would mean "from now on".
+            foreach (Substream substream in session.Reached == 0 ? [] : session.StartingLater.ToArray())
                 Recreate(session, substream, session.Reached);
         }
     }

@@ -75,11 +75,20 @@ internal sealed class PlanApplier(
     private string KeyThatEnds(EtcdRunningRollout rollout, FolderSnapshot now) =>
         plan.Changes.Select(static change => change.Key).Concat(now.Items.Keys)
             .Intersect(rollout.Changes.Select(static change => change.Key), StringComparer.OrdinalIgnoreCase).FirstOrDefault()
+        ?? ChangeInFlagOf(rollout, now)
         ?? throw new EtcdConfigurationException(
             $"Nothing was written. {rollout} adds '{rollout.Changes[0].Key}', and only an editor of its enclosing prefix can abort it.")
         {
             Failure = EtcdSettingsFailure.Busy,
         };
+
+    // The driver aborts on any change of a flag that it rolls out, so a kill switch needs no further permission.
+    private string? ChangeInFlagOf(EtcdRunningRollout rollout, FolderSnapshot now)
+    {
+        IEnumerable<string> keys = rollout.Changes.Select(static change => change.Key).Where(key => key.StartsWith(plan.Prefix, StringComparison.Ordinal));
+        var flags = new TouchedFlags(now, [.. keys.Select(now.NameOf)], []);
+        return plan.Changes.Select(static change => change.Key).FirstOrDefault(key => flags.Contains(now.NameOf(key), null));
+    }
 
     private string WarningOf(EtcdRunningRollout rollout) =>
         _ended.Contains(rollout) ? $"{rollout} was ended, and its instances go back."

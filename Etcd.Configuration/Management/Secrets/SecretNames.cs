@@ -21,6 +21,11 @@ internal static partial class SecretNames
     private const string Strong = @"pa?ss?w(o?r?d|ort)(?!less)|pass ?(phrase|code)|pwr?d|secret(?!ar)|credential|authorization"
         + $@"|connection ?string|web ?hook|(pass(?! through)|p(a?ss?)?w|(?<!to)pword|creds?)(?<!{OrdinaryWord}){End}";
 
+    // Unlike these, a plain key or token may be a header's name, and a connection string a host's.
+    private const string Certain = $"(?!connection|web ?hook|authorization)({Strong})|(api|access|auth|bearer|refresh) ?tokens?{End}"
+        + "|(api|access|account|private|signing|encryption|license|jwt|master|admin|shared|client|app|auth|primary|secondary) ?key"
+        + @"|salt|pepper|\b(pin|psk|hmac|sas|pat|mnemonic|seed)\b";
+
     [GeneratedRegex(@"[^\p{L}]+|(?<=\p{Ll})(?=\p{Lu})|(?<=\p{Lu})(?=\p{Lu}\p{Ll}{2})")]
     private static partial Regex WordBreak { get; }
 
@@ -74,12 +79,10 @@ internal static partial class SecretNames
     [GeneratedRegex($"({Strong})$", Words)]
     private static partial Regex StrongEnd { get; }
 
-    // Unlike these, a plain key or token may be a header's name, and a connection string a host's.
-    [GeneratedRegex(
-        $"(?!connection|web ?hook|authorization)({Strong})|(api|access|auth|bearer|refresh) ?tokens?{End}"
-            + "|(api|access|account|private|signing|encryption|license|jwt|master|admin|shared|client|app|auth|primary|secondary) ?key"
-            + @"|salt|pepper|\b(pin|psk|hmac|sas|pat|mnemonic|seed)\b",
-        Words)]
+    [GeneratedRegex($"({Certain})( ?key)?s?$", Words)]
+    private static partial Regex UnambiguousSection { get; }
+
+    [GeneratedRegex(Certain, Words)]
     private static partial Regex Unambiguous { get; }
 
     [GeneratedRegex("conn(ection)?[_-]?str(ings?)?|dsn", Words | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
@@ -99,7 +102,9 @@ internal static partial class SecretNames
         Connection.IsMatch(name) ? StrongWord.IsMatch(WordsOf(Connection.Replace(name, " "))) : Matches(name, value);
 
     /// <summary>Whether a name says that any value is a secret, even an ordinary word.</summary>
-    public static bool IsUnambiguous(string name) => Unambiguous.IsMatch(WordsOf(name));
+    /// <remarks>A section says so only if it ends in the secret, as Passwords does and PasswordReset does not.</remarks>
+    public static bool IsUnambiguous(string name) => PartsOf(name) is [.. var sections, var leaf]
+        && (Unambiguous.IsMatch($"{sections.LastOrDefault()?.Split(' ')[^1]} {leaf}") || sections.Any(UnambiguousSection.IsMatch));
 
     /// <param name="name">A name or a key.</param>
     /// <param name="value">Its value; null if it is unknown.</param>
@@ -110,9 +115,7 @@ internal static partial class SecretNames
             return false;
 
         bool isOpaque = value is not null && Opaque.IsMatch(value);
-        // An index has no words, so a list's items are judged by the list's name.
-        string[] parts = [.. name.Split(':', '/').SelectMany(part => part.Split("__"))
-            .Select(part => isOpaque ? WordsOf(part) : OtherMeaning.Replace(WordsOf(part), "other")).Where(words => words.Length > 0)];
+        string[] parts = [.. PartsOf(name).Select(words => isOpaque ? words : OtherMeaning.Replace(words, "other"))];
         if (parts is not [.. var sections, var leaf])
             return false;
         if (sections.Any(Collection.IsMatch))
@@ -132,6 +135,10 @@ internal static partial class SecretNames
     // Categories have names such as Microsoft.AspNetCore.Authorization.
     private static bool IsLogLevel(string name, string value) => name.Contains("Level", StringComparison.OrdinalIgnoreCase)
         && value.ToUpperInvariant() is "TRACE" or "VERBOSE" or "DEBUG" or "INFORMATION" or "WARNING" or "ERROR" or "CRITICAL" or "FATAL" or "NONE";
+
+    // An index has no words, so a list's items are judged by the list's name.
+    private static string[] PartsOf(string name) =>
+        [.. name.Split(':', '/').SelectMany(static part => part.Split("__")).Select(WordsOf).Where(static words => words.Length > 0)];
 
     private static string WordsOf(string part) =>
         string.Join(' ', WordBreak.Split(part).Where(word => word.Length > 0)).ToLowerInvariant();

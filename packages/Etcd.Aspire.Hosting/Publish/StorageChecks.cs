@@ -50,8 +50,8 @@ internal static partial class StorageChecks
 
         if (DataElsewhere.IsMatch(string.Join('\n', arguments)))
         {
-            throw new DistributedApplicationException($"{member.Name}: --data-dir is not below the volume {PublishedServer.DataVolumePath}, so every "
-                + $"update would delete the data. Pass it only if builder.ExecutionContext.IsRunMode. If the cluster is deployed, {PublishChecks.MoveData}");
+            throw new DistributedApplicationException($"{member.Name}: --data-dir must be an absolute path below {PublishedServer.DataVolumePath}, the "
+                + $"volume that outlasts an update. Pass another only if builder.ExecutionContext.IsRunMode. If the cluster is deployed, {PublishChecks.MoveData}");
         }
     }
 

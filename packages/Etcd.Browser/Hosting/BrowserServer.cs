@@ -34,7 +34,10 @@ internal static class BrowserServer
             .AddFilter("Microsoft.Extensions.Hosting", LogLevel.None);
         // A form from before a restart is not an error. The sign-in page says that it has expired.
         builder.Logging.AddFilter("Microsoft.AspNetCore.Antiforgery", LogLevel.None);
-        builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(static hub => hub.MaximumReceiveMessageSize = MessageBytesMax);
+        // A resumed page would start anew without its unsaved edits, whereas a reload asks first.
+        builder.Services.AddRazorComponents()
+            .AddInteractiveServerComponents(static circuits => circuits.PersistedCircuitInMemoryMaxRetained = 0)
+            .AddHubOptions(static hub => hub.MaximumReceiveMessageSize = MessageBytesMax);
         builder.Services.AddFluentUIComponents();
         builder.Services.AddSingleton(options).AddSingleton<Sessions>().AddScoped<Store>().AddScoped<LocalTime>().AddScoped<BatchDraft>();
         builder.Services.AddScoped<Polling>().AddScoped<CircuitHandler>(static page => page.GetRequiredService<Polling>());

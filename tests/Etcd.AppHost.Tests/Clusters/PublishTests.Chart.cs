@@ -26,7 +26,7 @@ public sealed partial class PublishTests
         ["write limit"] = static (etcd, shop) => shop.WithEtcdUser(etcd, ["a/"], limits: new() { WriteBytes = 1_000_000_001 }),
         ["but no user"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithSealedSettings(etcd, "config/b/"),
         ["the same arguments"] = static (etcd, _) => etcd.WithMembers(3).ConfigureMembers(static m => m.WithEnvironment("ZONE", m.Resource.Name)),
-        ["--data-dir is not below the volume"] = static (etcd, _) => etcd.WithMemberArgs("--data-dir=/tmp/x"),
+        ["--data-dir must be an absolute path below"] = static (etcd, _) => etcd.WithMemberArgs("--data-dir=/tmp/x"),
         ["overrides the variable"] = static (etcd, _) => etcd.ConfigureMembers(static m => m.WithEnvironment("ETCD_QUOTA_BACKEND_BYTES", "1")),
         ["that is not published"] = static (etcd, _) => etcd.ApplicationBuilder.AddContainer("b", "b").WithEtcdUser(etcd, ["a/"], userName: "shop").ExcludeFromManifest(),
         ["--flag=value"] = static (etcd, _) => etcd.WithMemberArgs("-v"),

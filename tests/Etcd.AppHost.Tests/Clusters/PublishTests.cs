@@ -156,7 +156,7 @@ public sealed partial class PublishTests : IDisposable
     [InlineData("--data-dir=/var/etcd/data", true)]
     [InlineData("--data-dir /var/lib/etcd/member --log-level=warn", false)]
     public async Task Data_outside_the_volume_is_refused(string arguments, bool isRefused) => Assert.Matches(
-        isRefused ? "^refused etcd-0: --data-dir is not below the volume" : "^$",
+        isRefused ? "^refused etcd-0: --data-dir must be an absolute path below" : "^$",
         await OutcomeAsync(builder => AddCluster(builder, "compose").WithMemberArgs(arguments.Split(' '))));
 
     [Theory]

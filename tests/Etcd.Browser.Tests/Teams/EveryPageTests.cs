@@ -192,7 +192,7 @@ public sealed class EveryPageTests : IAsyncLifetime
             select $"{page.Url}: {violation.Id} at {node.Target}. {node.Any.FirstOrDefault()?.Message}");
     }
 
-    private static ILocator Errors(IPage page) => page.Locator("[role=alert], .problem");
+    private static ILocator Errors(IPage page) => page.Locator("[role=alert]:visible, .problem");
 
     /// <summary>Uses buttons whose names are new, up to the first that opens a dialog. Returns whether there was one.</summary>
     private async Task<bool> MakeChangeAsync(IPage page, string? service, List<string> used)

@@ -69,18 +69,23 @@ public abstract class RollbackSuite : ClientSuite
             await client.Kv.CommitAsync(new EtcdTxn().Then([.. names.Select(name => EtcdOp.Put(Prefix + name, value))]), cancellationToken: Token);
     }
 
-    [Fact]
-    public async Task An_undo_does_not_revive_a_key_that_the_rollback_left_alone()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_undo_does_not_revive_a_key_that_the_rollback_left_alone(bool isToldInAdvance)
     {
         EtcdClient client = NewClient();
         var range = EtcdRange.Prefix(Prefix);
         long then = (await client.Kv.PutAsync(Prefix + "changed", "good", cancellationToken: Token)).Revision;
         long shown = (await client.Kv.PutAsync(Prefix + "changed", "bad", cancellationToken: Token)).Revision;
         await client.Kv.PutAsync(Prefix + "new", "theirs", cancellationToken: Token);
-        EtcdRollbackResult done = await client.RollbackAsync(range, EtcdPointInTime.AtRevision(then), new() { FromRevision = shown }, Token);
+        (long To, long From) undo = default;
+        var options = new EtcdRollbackOptions { FromRevision = shown, BeforeFirstWrite = begun => undo = (begun.UndoToRevision, begun.UndoFromRevision) };
+        EtcdRollbackResult done = await client.RollbackAsync(range, EtcdPointInTime.AtRevision(then), options, Token);
+        undo = isToldInAdvance ? undo : (done.UndoToRevision, done.UndoFromRevision);
         await client.Kv.DeleteAsync(Prefix + "new", Token);
 
-        await client.RollbackAsync(range, EtcdPointInTime.AtRevision(done.UndoToRevision), new() { FromRevision = done.UndoFromRevision }, Token);
+        await client.RollbackAsync(range, EtcdPointInTime.AtRevision(undo.To), new() { FromRevision = undo.From }, Token);
 
         Assert.Equal(
             ["changed=bad"], (await client.Kv.GetRangeAsync(range, cancellationToken: Token)).Items.Select(item => $"{Name(item.Key)}={item.Value}"));

@@ -122,6 +122,28 @@ public sealed class PipelineTests : ConfigurationSuite
         Assert.Empty(await own.GetOverwrittenEditsAsync(await ImportOfAsync(own, "Color=green"), Token));
     }
 
+    [Fact]
+    public async Task An_editor_of_a_subfolder_turns_off_a_flag_to_which_a_rollout_of_its_parent_adds()
+    {
+        const string Flag = "FeatureManagement:Beta";
+        EtcdClient root = await EnableAuthAsync();
+        var all = new EtcdSettingsStore(root, "config/", Time);
+        string bob = await AddUserAsync(root, "bob", ["config@history/"], ["config/orders/", "config@history/orders/"]);
+        var own = new EtcdSettingsStore(NewClient(bob), "config/orders/", Time);
+        await own.ApplyAsync(await EditAsync(own, $"{Flag}:EnabledFor:0:Name", "AlwaysOn"), "bob", null, Token);
+        Build(source => RejectPink(source.AddPrefix("config/orders/")), $"Endpoints={Url};Username=root;Password=pw");
+        await UntilAsync(async () => (await all.GetInstancesAsync(Token)).Count == 1);
+        Task<EtcdRolloutProgress> rollout = all.RollOutAsync(await EditAsync(all, $"orders:{Flag}:RequirementType", "All"), "ann", null, Endless, Token);
+        await UntilAsync(async () => await all.GetRolloutProgressAsync(Token) is { BakesUntil: not null });
+
+        Assert.Single((await own.ApplyAsync(await EditAsync(own, $"{Flag}:Status", "Disabled"), "bob", null, Token)).Warnings);
+
+        Assert.Equal(EtcdSettingsFailure.Conflict, (await rollout).Failure);
+
+        Task<EtcdSettingsPlan> EditAsync(EtcdSettingsStore store, string name, string value) =>
+            store.PlanEditAsync(new Dictionary<string, string?> { [name] = value }, Token);
+    }
+
     [Theory]
     [InlineData("Color=blue", true)]
     [InlineData("Added=1", true)]
