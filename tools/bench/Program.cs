@@ -25,6 +25,7 @@ var root = new RootCommand("Benchmarks for the server and the SDK.")
     LimitsCommand.Create(),
     FailoverCommand.Create(),
     FaultsCommand.Create(),
+    FeaturesCommand.Create(),
     FloodCommand.Create(),
     LeaderCommand.Create(),
     LocksCommand.Create(),

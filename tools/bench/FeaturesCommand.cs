@@ -1,0 +1,67 @@
+using System.CommandLine;
+using Etcd.Bench.Compare;
+using Etcd.Bench.Features;
+using Etcd.Bench.Options;
+
+namespace Etcd.Bench;
+
+/// <summary>The command <c>features</c>: what one operation of each feature costs at a usual size, and at ten times that.</summary>
+internal static class FeaturesCommand
+{
+    private const int Growth = 10;
+
+    private static readonly Feature[] All = [.. QueueFeatures.All, .. LockFeatures.All, .. DataFeatures.All];
+    private static readonly Option<string[]> Names = Values.Names("--features", "features to time", [.. All.Select(static feature => feature.Name)]);
+    private static readonly Option<int> Scale = Values.Whole("--scale", "multiplies both sizes", 1);
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "longest time for each measurement", 1.5, 0.1);
+    private static readonly Option<int[]> RoundTrips = Values.RoundTrips(0, 2);
+
+    public static Command Create()
+    {
+        var command = new Command("features", "Times the SDK's recipes, the provider and the JSON gateway at two sizes, on three members.")
+        {
+            Names, Scale, Seconds, RoundTrips,
+        };
+        command.AddSides();
+        command.SetAction(RunAsync);
+        return command;
+    }
+
+    private static async Task<int> RunAsync(ParseResult typed, CancellationToken stop)
+    {
+        List<Side> sides = Side.Choose(
+            !typed.GetValue(ServerOptions.OursOnly), !typed.GetValue(ServerOptions.EtcdOnly), typed.GetValue(ServerOptions.Server)?.FullName, stop);
+        string folder = WorkFolder.Create(ServerOptions.WorkFolderOf(typed));
+        Feature[] features = [.. All.Where(feature => typed.GetValue(Names)!.Contains(feature.Name))];
+        var duration = TimeSpan.FromSeconds(typed.GetValue(Seconds));
+        List<string> columns = [];
+        Dictionary<Feature, List<string>> cells = features.ToDictionary(static feature => feature, static _ => new List<string>());
+        foreach ((int roundTrip, Side side) in typed.GetValue(RoundTrips)!.SelectMany(roundTrip => sides.Select(side => (roundTrip, side))))
+        {
+            columns.Add($"{side.Name}, {roundTrip} ms apart");
+            using var server = RunningServer.StartHealthy(side, 3, folder, side.Name, stop, TimeSpan.FromMilliseconds(roundTrip));
+            foreach (Feature feature in features)
+            {
+                // The first pass compiles the code.
+                await feature.MeasureAsync(server, SizeOf(feature), duration, stop);
+                double usual = await feature.MeasureAsync(server, SizeOf(feature), duration, stop);
+                double large = await feature.MeasureAsync(server, Growth * SizeOf(feature), duration, stop);
+                cells[feature].Add(FormattableString.Invariant($"{usual:F2} / {large:F2}"));
+                Console.Error.WriteLine($"{columns[^1]}: {feature.Name} {cells[feature][^1]}");
+            }
+        }
+
+        Console.WriteLine("Elapsed milliseconds per operation, at the smaller / the larger size.\n");
+        Console.WriteLine($"| Feature | Size | {string.Join(" | ", columns)} |\n|---|---|{string.Concat(columns.Select(static _ => "---:|"))}");
+        foreach (Feature feature in features)
+        {
+            string sizes = FormattableString.Invariant($"{SizeOf(feature):N0} / {Growth * SizeOf(feature):N0} {feature.Unit}");
+            Console.WriteLine($"| {feature.Name} | {sizes} | {string.Join(" | ", cells[feature])} |");
+        }
+
+        Directory.Delete(folder, recursive: true);
+        return 0;
+
+        int SizeOf(Feature feature) => feature.Size * typed.GetValue(Scale);
+    }
+}
