@@ -22,6 +22,10 @@ public sealed class EtcdRollbackResult
     public long RevisionBefore { get; }
 
     /// <summary>To undo the rollback, and keep what others have written, roll back to this revision from <see cref="UndoFromRevision"/>.</summary>
+    /// <remarks>
+    /// If the rollback stopped, or other writes came between its transactions, the undo cannot tell who gave a key its value of the target.
+    /// It then reverts that key too.
+    /// </remarks>
     public long UndoToRevision { get; internal set; }
 
     /// <summary>The <see cref="EtcdRollbackOptions.FromRevision"/> of the undo.</summary>

@@ -1,8 +1,8 @@
 namespace Etcd.Client;
 
 /// <summary>
-/// A rollback failed after it had begun to write, so some keys are rolled back and others are not. Run it again to the same revision to finish it, unless
-/// that was compacted, or undo it with <see cref="EtcdRollbackResult.UndoToRevision"/>.
+/// A rollback failed after it had begun to write, so some keys are rolled back and others are not. The message names the revisions with which
+/// to finish or undo it.
 /// </summary>
 public sealed class EtcdRollbackStoppedException : EtcdException
 {

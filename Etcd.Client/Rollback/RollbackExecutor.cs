@@ -51,10 +51,6 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
                 await WriteAsync(part, result).ConfigureAwait(false);
             }
 
-            // Without another write between its own, the undo is exact, and outlasts the compaction of the target.
-            if (!_mayHaveWritten && _revisionsWritten > 0 && _written.Last - _written.First + 1 == _revisionsWritten)
-                (result.UndoToRevision, result.UndoFromRevision) = (_written.First - 1, _written.Last);
-
             long end = await _comparison.FindNowAsync(cancellation).ConfigureAwait(false);
             if (end != now + _revisionsWritten)
                 await ReportConcurrentWritesAsync(revision, end, result).ConfigureAwait(false);
@@ -63,6 +59,12 @@ internal sealed class RollbackExecutor(IEtcdClient client, EtcdRange range, Etcd
         {
             throw new EtcdRollbackStoppedException(result, e);
         }
+
+        // Without another write between its own, the undo is exact, and outlasts the compaction of the target.
+        if (!_mayHaveWritten && _revisionsWritten == 0)
+            (result.UndoToRevision, result.UndoFromRevision) = (now, now);
+        else if (!_mayHaveWritten && _written.Last - _written.First + 1 == _revisionsWritten)
+            (result.UndoToRevision, result.UndoFromRevision) = (_written.First - 1, _written.Last);
 
         return result;
     }

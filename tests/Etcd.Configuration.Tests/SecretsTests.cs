@@ -195,6 +195,7 @@ public sealed class SecretsTests
     [InlineData("Consumers:WebhookConsumer:Queue", "webhook_orders_file_created", false)]
     [InlineData("Webhooks:Created:PayloadUrl", "https://shop.example/webhooks/created", false)]
     [InlineData("Client:SecretBinding:Ownership", "External", false)]
+    [InlineData("CredentialsByTenant:Acme", "swordfish", true)]
     [InlineData("PasswordReset:Theme", "dark", false)]
     [InlineData("PasswordOptions:Default", "P@ssw0rd!", true)]
     [InlineData("Tracing:RequestIdKey", "X-B3-TraceId", false)]

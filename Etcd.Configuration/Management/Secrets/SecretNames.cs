@@ -79,7 +79,7 @@ internal static partial class SecretNames
     [GeneratedRegex($"({Strong})$", Words)]
     private static partial Regex StrongEnd { get; }
 
-    [GeneratedRegex($"({Certain})( ?key)?s?$", Words)]
+    [GeneratedRegex($@"({Certain})( ?key)?s?$|\b(secrets|passwords|credentials)\b", Words)]
     private static partial Regex UnambiguousSection { get; }
 
     [GeneratedRegex(Certain, Words)]
@@ -102,7 +102,7 @@ internal static partial class SecretNames
         Connection.IsMatch(name) ? StrongWord.IsMatch(WordsOf(Connection.Replace(name, " "))) : Matches(name, value);
 
     /// <summary>Whether a name says that any value is a secret, even an ordinary word.</summary>
-    /// <remarks>A section says so only if it ends in the secret, as Passwords does and PasswordReset does not.</remarks>
+    /// <remarks>A section says so only if it ends in the secret or has its plural, unlike PasswordReset.</remarks>
     public static bool IsUnambiguous(string name) => PartsOf(name) is [.. var sections, var leaf]
         && (Unambiguous.IsMatch($"{sections.LastOrDefault()?.Split(' ')[^1]} {leaf}") || sections.Any(UnambiguousSection.IsMatch));
 

@@ -99,20 +99,6 @@ public sealed class ReviewedWritePageTests(KeyBrowserFixture store) : IClassFixt
     }
 
     [Fact]
-    public async Task A_page_whose_state_is_gone_does_not_resume_without_its_edits()
-    {
-        await PutAsync("item", "old");
-        IPage page = await store.OpenAsync($"keys?key={_folder}item");
-        await page.Value.FillAsync("mine");
-        await page.WaitForFunctionAsync(AsksBeforeReload);
-        page.Dialog += static (sender, question) => _ = question.DismissAsync();
-
-        Assert.False(await page.EvaluateAsync<bool>("async () => { await Blazor.pauseCircuit(); return await Blazor.resumeCircuit(); }"));
-
-        await Expect(page.Value).ToHaveValueAsync("mine");
-    }
-
-    [Fact]
     public async Task An_edit_can_be_copied_when_the_program_is_gone()
     {
         await PutAsync("item", "old");

@@ -9,7 +9,7 @@ internal static class DataFeatures
 {
     private const int Accounts = 1000;
 
-    private static readonly HttpClient Http = new();
+    private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
     public static Feature[] All { get; } =
     [
@@ -30,8 +30,9 @@ internal static class DataFeatures
             await scene.Client.Kv.RunStmAsync(
                 async stm =>
                 {
-                    stm.Put(from, await stm.GetAsync(to) ?? FeatureScene.Value);
-                    stm.Put(to, await stm.GetAsync(from) ?? FeatureScene.Value);
+                    (EtcdValue? first, EtcdValue? second) = (await stm.GetAsync(from), await stm.GetAsync(to));
+                    stm.Put(from, second ?? FeatureScene.Value);
+                    stm.Put(to, first ?? FeatureScene.Value);
                 },
                 null,
                 scene.Stop);

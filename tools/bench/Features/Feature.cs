@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Etcd.Bench.Compare;
+using Etcd.Client;
 
 namespace Etcd.Bench.Features;
 
@@ -18,7 +19,9 @@ internal sealed record Feature(string Name, int Size, string Unit, Func<FeatureS
     /// <returns>The elapsed milliseconds, divided by the operations of all callers.</returns>
     public async Task<double> MeasureAsync(RunningServer server, int size, TimeSpan duration, CancellationToken stop)
     {
-        await using var scene = new FeatureScene(server, size, stop);
+        await using var scene = new FeatureScene([.. server.Members.Select(static member => $"http://127.0.0.1:{member.Port}")], size, stop);
+        // Connecting is not timed.
+        await scene.Client.Kv.DeleteAsync(scene.Prefix, stop);
         FeatureLoad load = await PrepareAsync(scene);
         int started = 0;
         var running = Stopwatch.StartNew();

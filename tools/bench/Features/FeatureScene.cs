@@ -1,10 +1,9 @@
-using Etcd.Bench.Compare;
 using Etcd.Client;
 
 namespace Etcd.Bench.Features;
 
 /// <summary>The clients and keys of one measurement. Disposal removes them.</summary>
-internal sealed class FeatureScene(RunningServer server, int size, CancellationToken stop) : IAsyncDisposable
+internal sealed class FeatureScene(string[] urls, int size, CancellationToken stop) : IAsyncDisposable
 {
     public static readonly string Value = new('v', 256);
 
@@ -17,10 +16,10 @@ internal sealed class FeatureScene(RunningServer server, int size, CancellationT
     /// <summary>The beginning of all its keys.</summary>
     public string Prefix { get; } = $"{Guid.NewGuid():N}/";
 
-    public string[] Urls { get; } = [.. server.Members.Select(static member => $"http://127.0.0.1:{member.Port}")];
+    public string[] Urls => urls;
 
     /// <summary>The client of the callers that share a process.</summary>
-    public EtcdClient Client => field ??= new(new EtcdClientOptions { Endpoints = Urls });
+    public EtcdClient Client { get; } = new(new EtcdClientOptions { Endpoints = [.. urls] });
 
     public T Keep<T>(T item)
         where T : IAsyncDisposable
@@ -56,5 +55,7 @@ internal sealed class FeatureScene(RunningServer server, int size, CancellationT
         while (_kept.TryPop(out IAsyncDisposable? item))
             await item.DisposeAsync();
         await client.Kv.DeleteAsync(EtcdRange.Prefix(Prefix), null, stop);
+        // A priority queue's guard keys.
+        await client.Kv.DeleteAsync(EtcdRange.Prefix("__" + Prefix), null, stop);
     }
 }

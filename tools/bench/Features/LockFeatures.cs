@@ -2,7 +2,7 @@ using Etcd.Client;
 
 namespace Etcd.Bench.Features;
 
-/// <summary>Acquiring and releasing locks and leaderships. Callers that compete have a session each.</summary>
+/// <summary>Acquiring and releasing locks and leaderships. Callers that compete have a session each, and share a client.</summary>
 internal static class LockFeatures
 {
     private const int Places = 3;
