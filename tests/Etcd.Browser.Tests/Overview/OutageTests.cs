@@ -47,6 +47,7 @@ public sealed class OutageTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task An_alarm_and_a_dead_member_leave_no_good_news_on_the_page()
     {
         await using EtcdTestCluster cluster = await EtcdTestCluster.StartAsync(cancellationToken: Cancel);
@@ -71,6 +72,7 @@ public sealed class OutageTests
     }
 
     [Fact]
+    [Trait("Category", "Slow")]
     public async Task Without_a_quorum_connecting_and_signing_in_say_so()
     {
         await using EtcdTestCluster cluster = await EtcdTestCluster.StartAsync(options: new() { RootPassword = "secret" }, cancellationToken: Cancel);

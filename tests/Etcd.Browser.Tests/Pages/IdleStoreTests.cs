@@ -57,7 +57,7 @@ public sealed class IdleStoreTests : IAsyncLifetime
     [Fact]
     public async Task Ages_advance()
     {
-        await StartAsync(ServerProgram.Ours);
+        await StartAsync(ServerProgram.Ours, needsTimes: true);
         IPage page = await _browser.OpenAsync("keys?key=q/a");
         await page.Button("Previous revision").ClickAsync();
         foreach (ILocator age in (ILocator[])[page.Locator(".when .soft"), page.Locator(".edge"), page.Locator(".facts time").First])
@@ -116,12 +116,19 @@ public sealed class IdleStoreTests : IAsyncLifetime
         await Expect(page.Row("3000")).ToHaveAttributeAsync("aria-selected", "true");
     }
 
-    private async Task StartAsync(ServerProgram program)
+    // A revision has a time only if it was written after the first second that the member has recorded.
+    private async Task<bool> KnowsTimesAsync() => await Record.ExceptionAsync(
+        async () => await _client.Kv.FindRevisionAsync(EtcdPointInTime.Ago(TimeSpan.FromSeconds(1)), null, Cancel)) is null;
+
+    private async Task StartAsync(ServerProgram program, bool needsTimes = false)
     {
         _etcd = ServerProcess.Create(program);
         _etcd.Flags = ["--unsafe-no-fsync", $"--advertise-client-urls={_etcd.ClientUrl}"];
         await _etcd.StartAsync(Cancel);
         _client = new EtcdClient(_etcd.ClientUrl);
+        if (needsTimes)
+            await UntilAsync(KnowsTimesAsync, "the member to record times");
+
         var settings = new EtcdSettingsStore(_client, "config/common/");
         await settings.ApplyAsync(await settings.PlanEditAsync(new Dictionary<string, string?> { ["Color"] = "teal" }, Cancel), "ann", null, Cancel);
         EtcdLeaseId lease = (await _client.Leases.GrantAsync(TimeSpan.FromHours(1), cancellationToken: Cancel)).Id;
