@@ -194,7 +194,7 @@ internal sealed class WriteTxn : IStoreReads
     private void CollectLive(ReadOnlySpan<byte> from, KeyRange range)
     {
         _found.Clear();
-        IndexWalker walker = new IndexReader(_state.Index, _state.Index.Root).From(from);
+        IndexWalker walker = new IndexReader(_state.Index, _state.Index.Root).From(from, skipsDeleted: true);
         for (; _found.Count < FoundMax && walker.IsValid && range.EndsAfter(KeyRecord.Span(_state.Index.Slabs, walker.Key)); walker.Next())
         {
             if (walker.IsLive)

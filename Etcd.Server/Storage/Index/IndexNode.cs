@@ -21,6 +21,12 @@ internal abstract class IndexNode
     /// <summary>The length of the prefix that all keys share.</summary>
     public int Skip;
 
+    /// <summary>
+    /// The lowest create revision of the live keys below this node; 0 if unknown. Readers fill it in, even after the node is published.
+    /// They all get the same result, because creating or deleting a key copies its nodes. The writer only resets it.
+    /// </summary>
+    public long OldestCreated;
+
     public Chunks64 Chunks;
 
     public Handles64 Keys;

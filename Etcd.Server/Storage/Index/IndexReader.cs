@@ -55,9 +55,9 @@ internal readonly ref struct IndexReader(KeyIndex index, IndexNode root)
     }
 
     /// <summary>Walks the keys, beginning with the first one not below <paramref name="start"/>.</summary>
-    public IndexWalker From(ReadOnlySpan<byte> start)
+    public IndexWalker From(ReadOnlySpan<byte> start, bool skipsDeleted = false)
     {
-        var walker = new IndexWalker();
+        var walker = new IndexWalker(skipsDeleted);
         walker.Seek(_index.Slabs, _root, start);
         return walker;
     }
@@ -65,7 +65,7 @@ internal readonly ref struct IndexReader(KeyIndex index, IndexNode root)
     /// <summary>Walks the keys, beginning with the one that has exactly <paramref name="rank"/> existing keys below it.</summary>
     public IndexWalker FromLiveRank(long rank)
     {
-        var walker = new IndexWalker();
+        var walker = new IndexWalker(skipsDeleted: true);
         walker.SeekLiveRank(_root, rank);
         return walker;
     }

@@ -3,14 +3,15 @@ using System.Runtime.CompilerServices;
 namespace Etcd.Server.Storage.Index;
 
 /// <summary>A position in one root of the index that moves up in key order. Keeps its path on the stack and allocates nothing.</summary>
-internal ref struct IndexWalker
+/// <param name="skipsDeleted">Whether to pass over nodes without a live key. It still stops at the deleted keys of other nodes.</param>
+internal ref struct IndexWalker(bool skipsDeleted)
 {
     private const int DepthMax = 16;
 
     private Path _path;
     private Steps _steps;
     private int _depth;
-    private LeafNode _leaf;
+    private LeafNode _leaf = null!;
     private int _at;
 
     /// <summary>False once the position is after the last key.</summary>
@@ -69,7 +70,7 @@ internal ref struct IndexWalker
     private void NextLeaf()
     {
         int level = _depth - 1;
-        while (level >= 0 && _steps[level] == _path[level].Count)
+        while (level >= 0 && FirstChild(_path[level], _steps[level] + 1) == _path[level].ChildCount)
             level--;
 
         if (level < 0)
@@ -79,12 +80,20 @@ internal ref struct IndexWalker
         }
 
         _depth = level;
-        IndexNode node = Push(_path[level], _steps[level] + 1);
+        IndexNode node = Push(_path[level], FirstChild(_path[level], _steps[level] + 1));
         while (node is InnerNode inner)
-            node = Push(inner, 0);
+            node = Push(inner, FirstChild(inner, 0));
 
         _leaf = (LeafNode)node;
         _at = 0;
+    }
+
+    private readonly int FirstChild(InnerNode inner, int from)
+    {
+        while (skipsDeleted && from < inner.ChildCount && inner.Live[from] == 0)
+            from++;
+
+        return from;
     }
 
     [InlineArray(DepthMax)]

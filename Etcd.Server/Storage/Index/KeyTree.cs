@@ -125,33 +125,15 @@ internal sealed class KeyTree(Slabs slabs)
     // Makes the located path belong to this batch. Nodes that already do are changed in place.
     private LeafNode EditPath()
     {
+        IndexNode node = _root = Editable(_root);
         for (int level = 0; level < _depth; level++)
         {
-            InnerNode inner = _path[level];
-            if (inner.Batch == _batch)
-                continue;
-
-            inner = inner.Clone(_batch);
-            _path[level] = inner;
-            Link(level, inner);
+            _path[level] = (InnerNode)node;
+            ref IndexNode child = ref _path[level].Children[_pathChild[level]];
+            node = child = Editable(child);
         }
 
-        var leaf = (LeafNode)(_depth == 0 ? _root : _path[_depth - 1].Children[_pathChild[_depth - 1]]);
-        if (leaf.Batch != _batch)
-        {
-            leaf = leaf.Clone(_batch);
-            Link(_depth, leaf);
-        }
-
-        return leaf;
-    }
-
-    private void Link(int level, IndexNode node)
-    {
-        if (level == 0)
-            _root = node;
-        else
-            _path[level - 1].Children[_pathChild[level - 1]] = node;
+        return (LeafNode)node;
     }
 
     private void SplitLeaf(LeafNode leaf, ReadOnlySpan<byte> key)
@@ -269,7 +251,7 @@ internal sealed class KeyTree(Slabs slabs)
         if (a.Count + b.Count + 1 > MergedMax)
             return;
 
-        a = Editable(parent, left, a);
+        a = parent.Children[left] = Editable(a);
         uint separator = parent.Keys[left];
         if (a is LeafNode leaf)
         {
@@ -288,13 +270,12 @@ internal sealed class KeyTree(Slabs slabs)
         parent.Recount(left);
     }
 
-    private IndexNode Editable(InnerNode parent, int child, IndexNode node)
+    private IndexNode Editable(IndexNode node)
     {
-        if (node.Batch == _batch)
-            return node;
+        if (node.Batch != _batch)
+            return node.Clone(_batch);
 
-        node = node.Clone(_batch);
-        parent.Children[child] = node;
+        node.OldestCreated = 0;
         return node;
     }
 }

@@ -33,6 +33,8 @@ internal static class RangeExecutor
             FindOne(index, reader, query, atMain, result);
         else if (query.CountOnly)
             result.Count = CountRange(index, reader, new KeyRange(query.Key, query.RangeEnd), atMain, state.Revision);
+        else if (atMain == state.Revision && OldestKeySearch.Serves(query))
+            FindOldest(index, reader, query, state, result);
         else
             FindRange(index, reader, query, atMain, state, withCount, result);
 
@@ -116,6 +118,13 @@ internal static class RangeExecutor
         return count;
     }
 
+    private static void FindOldest(KeyIndex index, IndexReader reader, in RangeQuery query, in StoreState state, RangeResult result)
+    {
+        long first = reader.LiveRank(query.Key);
+        result.Count = reader.LiveCount(new KeyRange(query.Key, query.RangeEnd));
+        new OldestKeySearch(index, state.Revision, query, result).Search(state.Root, first, first + result.Count);
+    }
+
     private static void FindRange(
         KeyIndex index, IndexReader reader, in RangeQuery query, long atMain, in StoreState state, bool withCount, RangeResult result)
     {
@@ -130,7 +139,7 @@ internal static class RangeExecutor
         if (isCurrent && TakesLastKeys(query) && total - 1 > query.Limit)
             walker = reader.FromLiveRank(reader.LiveRank(range.Start) + total - query.Limit - 1);
         else
-            walker = reader.From(range.Start);
+            walker = reader.From(range.Start, skipsDeleted: isCurrent);
 
         long count = 0;
         uint firstKey = 0;
@@ -173,7 +182,7 @@ internal static class RangeExecutor
     }
 
     // Keeps one more than the limit, to know that there are more. A sort by key expects the items in key order.
-    private static void DropBeyondLimit(in RangeQuery query, List<RangeItem> items)
+    internal static void DropBeyondLimit(in RangeQuery query, List<RangeItem> items)
     {
         int excess = items.Count - (int)query.Limit - 1;
         if (query.SortTarget != RangeSortTarget.Key)

@@ -30,7 +30,8 @@ internal static class RangeMeasure
         long keysMax = VisitsMax(state, query);
         RangeSize size = default;
         long skipped = 0;
-        for (IndexWalker walker = reader.From(range.Start); walker.IsValid && size.Keys < keysMax; walker.Next())
+        IndexWalker walker = reader.From(range.Start, skipsDeleted: query.Revision <= 0);
+        for (; walker.IsValid && size.Keys < keysMax; walker.Next())
         {
             if (!range.EndsAfter(KeyRecord.Span(index.Slabs, walker.Key)))
                 break;

@@ -52,6 +52,81 @@ public class MvccStoreModelTests
         }
     });
 
+    /// <summary>The index has three levels, and whole nodes are emptied, refilled and merged between the reads, and within transactions.</summary>
+    [Fact]
+    [Trait("Category", "Random")]
+    public void The_oldest_keys_of_a_large_range_are_those_of_the_model() => Seeded.EachRandom(1, random =>
+    {
+        const int Keys = 5000;
+        var store = new MvccStore();
+        var model = new NaiveStore();
+        var driver = new Driver(store, model, random, Keys, "");
+        foreach (int run in Enumerable.Range(0, Keys / 20).OrderBy(run => run + random.Next(100)))
+            driver.Txn(_ => PutRun(run * 20, 20));
+
+        for (int step = 0; step < 120; step++)
+        {
+            driver.Txn(_ => Change(), _ => Read(), _ => Change(), _ => Read());
+            Read();
+            if (step % 20 == 19)
+            {
+                driver.Compact(model.Revision);
+                driver.FinishBackgroundWork();
+            }
+        }
+
+        void PutRun(int first, int count)
+        {
+            for (int key = first; key < first + count; key++)
+                driver.Put($"{key:d4}", "", 0);
+        }
+
+        void Change()
+        {
+            int first = random.Next(Keys);
+            if (random.Next(2) == 0)
+                PutRun(first, random.Next(100));
+            else
+                driver.Delete($"{first:d4}", $"{first + random.Next(150):d4}");
+        }
+
+        void Read()
+        {
+            int first = random.Next(2) * random.Next(Keys);
+            string end = random.Next(2) == 0 ? "\0" : $"{random.Next(first, Keys):d4}";
+            long[] bounds = new long[4];
+            bounds[random.Next(4)] = random.Next(2) * random.NextInt64(model.Revision);
+            RangeSortTarget target = random.GetItems([RangeSortTarget.Create, RangeSortTarget.Mod, RangeSortTarget.Key], 1)[0];
+            driver.CheckRange($"{first:d4}", end, 0, random.GetItems([1, 4, 40, 300], 1)[0], RangeSortOrder.Ascend, target, bounds, keysOnly: false);
+        }
+    });
+
+    /// <summary>Published or not, a node that was empty at one read holds the oldest keys at the next.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Keys_that_are_created_again_are_found_among_the_oldest(bool isPublished)
+    {
+        var driver = new Driver(new MvccStore(), new NaiveStore(), new Random(1), 0, "") { Publishes = isPublished };
+        driver.Txn(_ => Put(0, 9000));
+        driver.Txn(_ => driver.Delete("1000", "5000"), _ => driver.Delete("5001", "9000"), _ => Read());
+        driver.Txn(_ => Put(4500, 4501));
+        driver.Txn(_ => Put(0, 1000), _ => Put(5000, 5001), _ => Read());
+
+        void Put(int from, int to)
+        {
+            for (int key = from; key < to; key++)
+                driver.Put($"{key:d4}", "", 0);
+        }
+
+        // The driver turns some reads into counts.
+        void Read()
+        {
+            for (int limit = 1; limit <= 4; limit++)
+                driver.CheckRange("0", "\0", 0, limit, RangeSortOrder.Ascend, RangeSortTarget.Mod, new long[4], keysOnly: false);
+        }
+    }
+
     private static void Run(Random random, int keys, int steps, string prefix = "")
     {
         var store = new MvccStore();
@@ -83,6 +158,9 @@ public class MvccStoreModelTests
     {
         private readonly RangeResult _result = new();
         private WriteTxn? _txn;
+
+        /// <summary>False to keep all transactions in one batch.</summary>
+        public bool Publishes { get; init; } = true;
 
         public void Txn(params Action<Driver>[] actions)
         {
@@ -267,7 +345,7 @@ public class MvccStoreModelTests
 
         private void Delete((string Key, string? End) bounds) => Delete(bounds.Key, bounds.End);
 
-        private void Delete(string key, string? end)
+        public void Delete(string key, string? end)
         {
             List<NaiveStore.Change> expected = model.DeleteRange(key, end);
             List<(long, string)> detached = [];
@@ -287,6 +365,9 @@ public class MvccStoreModelTests
             Assert.Equal(model.ReadRevision, _txn!.End());
             model.End();
             _txn = null;
+            if (!Publishes)
+                return;
+
             store.Publish();
             Assert.Equal(model.Revision, store.CurrentRevision);
         }
