@@ -20,11 +20,15 @@ namespace Etcd.Client;
 /// </example>
 public sealed class EtcdPriorityQueue
 {
+    // Competing writers each offer several numbers, and repeat the value for each.
+    private const int ChainBytesMax = 64 * 1024;
+
     private static readonly EtcdRangeOptions Last = new() { Order = EtcdSortOrder.Descending, Limit = 1, KeysOnly = true };
 
     private readonly IEtcdClient _client;
     private readonly EtcdKey _name;
     private readonly QueueReader _reader;
+    private readonly TxnChain _writes;
 
     /// <summary>Creates a handle to a queue. Sends no request.</summary>
     public EtcdPriorityQueue(IEtcdClient client, EtcdKey name)
@@ -33,6 +37,7 @@ public sealed class EtcdPriorityQueue
         _client = client;
         _name = name;
         _reader = new QueueReader(client, EtcdRange.Prefix(name.Append("/")), EtcdSortBy.Key);
+        _writes = new TxnChain(client);
     }
 
     /// <summary>Adds an item.</summary>
@@ -43,17 +48,24 @@ public sealed class EtcdPriorityQueue
     {
         EtcdKey folder = _name.Append("/" + priority.ToString("D5", CultureInfo.InvariantCulture));
         EtcdKey guard = new EtcdKey("__").Append(folder);
-        bool done = false;
-        while (!done)
+        var items = EtcdRange.Prefix(folder.Append("/"));
+        await _writes.CommitAsync(PrepareWritesAsync, cancellationToken).ConfigureAwait(false);
+
+        async ValueTask<EtcdTxn[]> PrepareWritesAsync(int count)
         {
-            EtcdRangeResult last = await _client.Kv.GetRangeAsync(
-                EtcdRange.Prefix(folder.Append("/")), Last, cancellationToken).ConfigureAwait(false);
-            EtcdKey key = folder.Append("/" + NumberAfter(last).ToString("D16", CultureInfo.InvariantCulture));
-            // Without the guard key, a number could be reused if its item were taken between the read and the write.
-            EtcdTxn create = new EtcdTxn()
-                .If(EtcdCompare.ModRevision(guard).LessThan(last.Header.Revision + 1))
-                .Then(EtcdOp.Put(guard, default), EtcdOp.Put(key, value));
-            done = (await _client.Kv.CommitAsync(create, null, cancellationToken).ConfigureAwait(false)).Succeeded;
+            EtcdRangeResult last = await _client.Kv.GetRangeAsync(items, Last, cancellationToken).ConfigureAwait(false);
+            long next = NumberAfter(last);
+            var writes = new EtcdTxn[Math.Clamp(ChainBytesMax / (folder.Length + value.Length), 1, count)];
+            for (int i = 0; i < writes.Length; i++)
+            {
+                EtcdKey key = folder.Append("/" + (next + i).ToString("D16", CultureInfo.InvariantCulture));
+                // Without the guard key, a number could be reused if its item were taken between the read and the write. Go's writers
+                // rely on it alone, so every write changes it.
+                EtcdCompare[] isLast = i == 0 ? [EtcdCompare.ModRevision(guard).LessThan(last.Header.Revision + 1)] : NoItemFrom(key, items.End);
+                writes[i] = new EtcdTxn().If(isLast).Then(EtcdOp.Put(guard, default), EtcdOp.Put(key, value));
+            }
+
+            return writes;
         }
     }
 
@@ -62,6 +74,10 @@ public sealed class EtcdPriorityQueue
 
     /// <summary>Removes and returns the first item; null if the queue is empty.</summary>
     public ValueTask<EtcdKeyValue?> TryDequeueAsync(CancellationToken cancellationToken = default) => _reader.TryTakeAsync(cancellationToken);
+
+    // The first condition spares the member reading the range for each number that is taken.
+    private static EtcdCompare[] NoItemFrom(EtcdKey key, EtcdKey end) =>
+        [EtcdCompare.NotExists(key), EtcdCompare.CreateRevision(EtcdRange.Between(key, end)).EqualTo(0)];
 
     private static long NumberAfter(EtcdRangeResult last)
     {

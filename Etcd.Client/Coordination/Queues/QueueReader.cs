@@ -3,12 +3,14 @@ namespace Etcd.Client;
 /// <summary>Takes items off a queue. Each item goes to one caller. Safe for concurrent use.</summary>
 internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortBy order)
 {
-    // Read a few items per request: if another reader wins the first, try the next without another request.
-    private const int ItemsPerRead = 4;
+    // Competing readers each fetch the values of several items, to claim whichever is left.
+    private const int ReadBytesMax = 1024 * 1024;
+    private const int LargeItemsPerRead = 4;
 
     private static readonly EtcdWatchOptions Puts = new() { NoDeletes = true };
 
-    private readonly EtcdRangeOptions _first = new() { SortBy = order, Order = EtcdSortOrder.Ascending, Limit = ItemsPerRead };
+    private readonly TxnChain _claims = new(client);
+    private int _itemsPerReadMax = LargeItemsPerRead;
 
     public async ValueTask<EtcdKeyValue?> TryTakeAsync(CancellationToken cancellation) =>
         (await TakeFirstAsync(cancellation).ConfigureAwait(false)).Item;
@@ -26,22 +28,27 @@ internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortB
 
     private async ValueTask<(EtcdKeyValue? Item, EtcdHeader Seen)> TakeFirstAsync(CancellationToken cancellation)
     {
-        while (true)
-        {
-            EtcdRangeResult found = await client.Kv.GetRangeAsync(range, _first, cancellation).ConfigureAwait(false);
-            foreach (EtcdKeyValue item in found.Items)
-            {
-                EtcdTxn claim = new EtcdTxn().If(EtcdCompare.ModRevision(item.Key).EqualTo(item.ModRevision)).Then(EtcdOp.Delete(item.Key));
-                cancellation.ThrowIfCancellationRequested();
-                // Not cancellable: an item that was deleted but not returned would be lost. The call's timeout still bounds it.
-                if ((await client.Kv.CommitAsync(claim, null, CancellationToken.None).ConfigureAwait(false)).Succeeded)
-                    return (item, found.Header);
-            }
+        EtcdRangeResult found = null!;
+        // Not cancellable: an item that was deleted but not returned would be lost. The call's timeout still bounds it.
+        int? claimed = await _claims.CommitAsync(PrepareClaimsAsync, CancellationToken.None).ConfigureAwait(false);
+        return (claimed is { } position ? found.Items[position] : null, found.Header);
 
+        async ValueTask<EtcdTxn[]> PrepareClaimsAsync(int count)
+        {
+            var first = new EtcdRangeOptions { SortBy = order, Order = EtcdSortOrder.Ascending, Limit = Math.Min(count, _itemsPerReadMax) };
+            found = await client.Kv.GetRangeAsync(range, first, cancellation).ConfigureAwait(false);
             if (found.Items.Count == 0)
-                return (null, found.Header);
+                return [];
+
+            _itemsPerReadMax = Math.Max(LargeItemsPerRead, ReadBytesMax / found.Items.Max(static item => item.Key.Length + item.Value.Length));
+            cancellation.ThrowIfCancellationRequested();
+            return [.. found.Items.Select(Claim)];
         }
     }
+
+    // It returns no value, because the cluster does not keep a large response for a retry.
+    private static EtcdTxn Claim(EtcdKeyValue item) =>
+        new EtcdTxn().If(EtcdCompare.ModRevision(item.Key).EqualTo(item.ModRevision)).Then(EtcdOp.Delete(item.Key));
 
     private async ValueTask UntilMoreAsync(EtcdHeader seen, CancellationToken cancellation)
     {

@@ -164,6 +164,51 @@ public abstract class RecipeSuite : CoordinationSuite
     }
 
     [Fact]
+    public async Task Many_readers_take_each_item_once_and_in_order()
+    {
+        string name = Prefix + "queue";
+        var queue = new EtcdQueue(Client, name);
+        await Task.WhenAll(Enumerable.Range(0, 200).Select(i => queue.EnqueueAsync($"{i}", Token).AsTask()));
+        List<EtcdKeyValue> items = await Client.Kv.ListAsync(EtcdRange.Prefix(name), cancellationToken: Token).ToListAsync(Token);
+        var fromNow = new EtcdWatchOptions { StartRevision = items.Max(item => item.ModRevision) + 1 };
+
+        List<EtcdKeyValue>[] taken = await InTimeAsync(Task.WhenAll(Enumerable.Range(0, 50).Select(async reader =>
+        {
+            EtcdQueue handle = reader % 2 == 0 ? queue : new EtcdQueue(Client, name);
+            List<EtcdKeyValue> own = [];
+            while (await handle.TryDequeueAsync(Token) is { } item)
+                own.Add(item);
+            return own;
+        })));
+
+        Assert.Equal(items.Select(item => (item.Key, item.Value)), taken.SelectMany(own => own).Select(item => (item.Key, item.Value)).OrderBy(item => item.Key));
+        Assert.Equal(
+            items.OrderBy(item => item.ModRevision).Select(item => item.Key),
+            await Client.Watch.WatchAsync(EtcdRange.Prefix(name), fromNow, Token).SelectMany(batch => batch.Events).Take(items.Count)
+                .Select(deletion => deletion.Key).ToListAsync(Token));
+    }
+
+    [Fact]
+    public async Task Many_writers_of_one_priority_number_their_items_in_the_order_of_writing()
+    {
+        string name = Prefix + "priority";
+        var queue = new EtcdPriorityQueue(Client, name);
+        await InTimeAsync(Task.WhenAll(Enumerable.Range(0, 50).Select(async writer =>
+        {
+            for (int i = 0; i < 4; i++)
+                await queue.EnqueueAsync($"{writer}/{i}", 5, Token);
+            return writer;
+        })));
+
+        List<EtcdKeyValue> items = await Client.Kv.ListAsync(EtcdRange.Prefix(name), cancellationToken: Token).ToListAsync(Token);
+
+        Assert.Equal(Enumerable.Range(0, 200).Select(i => $"{name}/00005/{i:d16}"), items.Select(item => item.Key.ToString()));
+        Assert.Equal(items.OrderBy(item => item.ModRevision), items);
+        // Go's writers notice another write only by the guard key.
+        Assert.Equal(200, (await Client.Kv.GetAsync($"__{name}/00005", cancellationToken: Token))!.Version);
+    }
+
+    [Fact]
     public async Task A_priority_queue_gives_the_lowest_number_first()
     {
         var queue = new EtcdPriorityQueue(Client, Prefix + "priority");
