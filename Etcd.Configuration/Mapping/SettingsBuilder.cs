@@ -87,14 +87,14 @@ internal sealed class SettingsBuilder(IReadOnlyList<SettingNameMapper> selection
         bool isRepeatable = mapName is null && !selection.HasParser;
         var layer = new List<EtcdEffectiveSetting>(before.Count);
         int next = 0;
-        foreach (EtcdKeyValue item in view.In(selection.Range))
+        foreach (EtcdKeyValue item in view.AllIn(selection.Range))
         {
             while (next < before.Count && !IsOf(before[next], item) && before[next].Item.Key.CompareTo(item.Key) <= 0)
                 changed.Add(before[next++]);
             int first = layer.Count;
             while (next < before.Count && IsOf(before[next], item))
                 layer.Add(before[next++]);
-            if (layer.Count == first && Read(selection, item, parsed) is var settings)
+            if (layer.Count == first && !BookkeepingKeys.Contains(item.Key) && Read(selection, item, parsed) is var settings)
             {
                 layer.AddRange(settings);
                 changed.AddRange(settings);

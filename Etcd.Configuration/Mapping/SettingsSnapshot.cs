@@ -47,9 +47,13 @@ internal sealed record SettingsSnapshot(EtcdConfigurationOrigin Origin, long Rev
             return changed;
 
         int kept = 0;
+        using IEnumerator<KeyValuePair<string, string?>> others = other.Values.GetEnumerator();
         foreach ((string name, string? value) in Values)
         {
-            bool existed = other.Values.TryGetValue(name, out string? before);
+            // Settings that were patched from the others have most names in the same places, which saves hashing them.
+            bool isInPlace = others.MoveNext() && others.Current.Key == name;
+            string? before = isInPlace ? others.Current.Value : null;
+            bool existed = isInPlace || other.Values.TryGetValue(name, out before);
             kept += existed ? 1 : 0;
             if (!existed || before != value)
                 changed.Add(name);

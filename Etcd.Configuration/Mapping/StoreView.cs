@@ -63,18 +63,20 @@ internal sealed class StoreView(ulong clusterId, long revision, List<EtcdKeyValu
     public List<EtcdKeyValue> Root(int index) => roots[index];
 
     /// <summary>Returns the settings keys of a range within one of the provider's, in order.</summary>
-    public IEnumerable<EtcdKeyValue> In(EtcdRange range)
+    public IEnumerable<EtcdKeyValue> In(EtcdRange range) => AllIn(range).Where(static item => !BookkeepingKeys.Contains(item.Key));
+
+    /// <summary>The same with the <see cref="BookkeepingKeys"/>, which saves looking at each key.</summary>
+    public IEnumerable<EtcdKeyValue> AllIn(EtcdRange range)
     {
         foreach (List<EtcdKeyValue> root in roots)
         {
-            int first = IndexOf(root, range.Start);
-            for (int i = first < 0 ? ~first : first; i < root.Count && range.Contains(root[i].Key); i++)
-            {
-                if (!BookkeepingKeys.Contains(root[i].Key))
-                    yield return root[i];
-            }
+            int end = range.IsOpen ? root.Count : CountBelow(root, range.IsSingle ? range.Start.Append("\0") : range.End);
+            for (int i = CountBelow(root, range.Start); i < end; i++)
+                yield return root[i];
         }
     }
+
+    private static int CountBelow(List<EtcdKeyValue> items, EtcdKey key) => IndexOf(items, key) is var at && at < 0 ? ~at : at;
 
     private static int IndexOf(List<EtcdKeyValue> items, EtcdKey key) => items.BinarySearch(new(key, default, 0, 0, 0), ByKey);
 }
