@@ -7,8 +7,8 @@ namespace Etcd.Client;
 /// PriorityQueue recipe of etcd's Go client of the same name. Safe for concurrent use.
 /// </summary>
 /// <remarks>
-/// An item's key is <c>name/priority/number</c>, with five and sixteen digits; <c>__name/priority</c> prevents a number from being used twice. For
-/// delivery guarantees see <see cref="EtcdQueue"/>.
+/// An item's key is <c>name/priority/number</c>, with five and sixteen digits. A new item's number is above those of all waiting items of
+/// its priority. Every write also changes <c>__name/priority</c>. For delivery guarantees see <see cref="EtcdQueue"/>.
 /// </remarks>
 /// <example>
 /// <code>
@@ -59,8 +59,7 @@ public sealed class EtcdPriorityQueue
             for (int i = 0; i < writes.Length; i++)
             {
                 EtcdKey key = folder.Append("/" + (next + i).ToString("D16", CultureInfo.InvariantCulture));
-                // Without the guard key, a number could be reused if its item were taken between the read and the write. Go's writers
-                // rely on it alone, so every write changes it.
+                // An item must sort after those that wait. Go's writers know that only from the guard key, so every write changes it.
                 EtcdCompare[] isLast = i == 0 ? [EtcdCompare.ModRevision(guard).LessThan(last.Header.Revision + 1)] : NoItemFrom(key, items.End);
                 writes[i] = new EtcdTxn().If(isLast).Then(EtcdOp.Put(guard, default), EtcdOp.Put(key, value));
             }

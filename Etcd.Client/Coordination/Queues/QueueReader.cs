@@ -3,7 +3,7 @@ namespace Etcd.Client;
 /// <summary>Takes items off a queue. Each item goes to one caller. Safe for concurrent use.</summary>
 internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortBy order)
 {
-    // Competing readers each fetch the values of several items, to claim whichever is left.
+    // Competing readers each fetch the values of several items, to claim whichever is left. The size is estimated from the last read.
     private const int ReadBytesMax = 1024 * 1024;
     private const int LargeItemsPerRead = 4;
 

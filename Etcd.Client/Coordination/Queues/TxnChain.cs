@@ -34,15 +34,16 @@ internal sealed class TxnChain(IEtcdClient client)
                 if (failed < chain.Length)
                     return failed;
             }
-            catch (EtcdException e) when (length > 1 && IsRefusal(e))
+            catch (EtcdException e) when (length > 1)
             {
-                // A chain may exceed a limit of size or operations, or the user's permissions, where its first transaction does not.
+                // A chain may exceed a limit of size, operations or time, or the user's permissions, where its first transaction does not.
+                _length = 1;
+                if (e.OutcomeUnknown || e.IsTransient)
+                    throw;
                 wasRefused = true;
             }
         }
     }
-
-    private static bool IsRefusal(EtcdException e) => !e.OutcomeUnknown && e is not (EtcdUnavailableException or EtcdTimeoutException);
 
     /// <returns>How many transactions failed.</returns>
     private async ValueTask<int> CommitOnceAsync(EtcdTxn[] chain, CancellationToken cancellation)

@@ -3,9 +3,9 @@ using System.Runtime.CompilerServices;
 namespace Etcd.Server.Storage.Index;
 
 /// <summary>
-/// A node of the counted B+tree. It does not change once its batch is published; a later batch clones it. Keys are handles into
-/// <see cref="Slabs"/>. To keep searches inside the node, it also stores the length of the prefix that all its keys share, and the next eight
-/// bytes of each key as a number. Only ties compare whole keys.
+/// A node of the counted B+tree. Its keys and counts do not change once its batch is published; a later batch clones it. Keys are handles
+/// into <see cref="Slabs"/>. To keep searches inside the node, it also stores the length of the prefix that all its keys share, and the next
+/// eight bytes of each key as a number. Only ties compare whole keys.
 /// </summary>
 internal abstract class IndexNode
 {

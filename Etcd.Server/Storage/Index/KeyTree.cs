@@ -3,9 +3,9 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Storage.Index;
 
 /// <summary>
-/// The keys as a counted B+tree in key order, copied on write, per batch: <see cref="BeginBatch"/> freezes the nodes of earlier batches, so a
-/// root taken from <see cref="Root"/> never changes. Nodes are copied only if their shape or counts change (a key is new, deleted, created
-/// again, or removed by compaction). Writer thread only.
+/// The keys as a counted B+tree in key order, copied on write, per batch: <see cref="BeginBatch"/> freezes the nodes of earlier batches, so the
+/// keys of a root taken from <see cref="Root"/> never change. Nodes are copied only if their shape or counts change (a key is new, deleted,
+/// created again, or removed by compaction). Writer thread only.
 /// </summary>
 internal sealed class KeyTree(Slabs slabs)
 {
