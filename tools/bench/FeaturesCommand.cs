@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using Etcd.Bench.Compare;
 using Etcd.Bench.Features;
 using Etcd.Bench.Options;
@@ -10,17 +11,24 @@ internal static class FeaturesCommand
 {
     private const int Growth = 10;
 
-    private static readonly Feature[] All = [.. QueueFeatures.All, .. LockFeatures.All, .. DataFeatures.All];
+    private static readonly Feature[] All =
+    [
+        .. QueueFeatures.All, .. LockFeatures.All, .. DataFeatures.All, .. StreamFeatures.All, .. WorkFeatures.All, .. ProgramFeatures.All,
+        // Last, because Chromium keeps running until the cluster stops.
+        .. PageFeatures.All,
+    ];
+
     private static readonly Option<string[]> Names = Values.Names("--features", "features to time", [.. All.Select(static feature => feature.Name)]);
     private static readonly Option<int> Scale = Values.Whole("--scale", "multiplies both sizes", 1);
-    private static readonly Option<double> Seconds = Values.Number("--seconds", "longest time for each measurement", 1.5, 0.1);
+    private static readonly Option<double> Seconds = Values.Number("--seconds", "longest time for each measurement", 1, 0.1);
     private static readonly Option<int[]> RoundTrips = Values.RoundTrips(0, 2);
 
     public static Command Create()
     {
-        var command = new Command("features", "Times the SDK's recipes, the provider and the JSON gateway at two sizes, on three members.")
+        var command = new Command("features", "Times each feature at two sizes, on three members.")
         {
             Names, Scale, Seconds, RoundTrips,
+            OurProgram.Ctl.Option, OurProgram.Utl.Option, OurProgram.Browser.Option, OurProgram.AppHost.Option,
         };
         command.AddSides();
         command.SetAction(RunAsync);
@@ -40,13 +48,11 @@ internal static class FeaturesCommand
         {
             columns.Add($"{side.Name}, {roundTrip} ms apart");
             using var server = RunningServer.StartHealthy(side, 3, folder, side.Name, stop, TimeSpan.FromMilliseconds(roundTrip));
+            await using var stage = new FeatureStage(server, folder, typed);
             foreach (Feature feature in features)
             {
-                // The first pass compiles the code.
-                await feature.MeasureAsync(server, SizeOf(feature), duration, stop);
-                double usual = await feature.MeasureAsync(server, SizeOf(feature), duration, stop);
-                double large = await feature.MeasureAsync(server, Growth * SizeOf(feature), duration, stop);
-                cells[feature].Add(FormattableString.Invariant($"{usual:F2} / {large:F2}"));
+                bool isSkipped = (feature.IsOursOnly && !stage.IsOurs) || (feature.IsLocal && roundTrip != typed.GetValue(RoundTrips)![0]);
+                cells[feature].Add(isSkipped ? "–" : await MeasureAsync(feature, stage, SizeOf(feature), duration, stop));
                 Console.Error.WriteLine($"{columns[^1]}: {feature.Name} {cells[feature][^1]}");
             }
         }
@@ -63,5 +69,17 @@ internal static class FeaturesCommand
         return 0;
 
         int SizeOf(Feature feature) => feature.Size * typed.GetValue(Scale);
+    }
+
+    private static async Task<string> MeasureAsync(Feature feature, FeatureStage stage, int size, TimeSpan duration, CancellationToken stop)
+    {
+        // The first pass compiles the code.
+        await feature.MeasureAsync(stage, size, duration, stop);
+        double usual = await feature.MeasureAsync(stage, size, duration, stop);
+        double large = await feature.MeasureAsync(stage, Growth * size, duration, stop);
+        return $"{Format(usual)} / {Format(large)}";
+
+        static string Format(double time) =>
+            time.ToString(time switch { < 0.01 => "F4", < 0.1 => "F3", < 100 => "F2", _ => "N0" }, CultureInfo.InvariantCulture);
     }
 }

@@ -13,13 +13,22 @@ internal static class DataFeatures
 
     public static Feature[] All { get; } =
     [
+        new("range", 100, "callers", ReadAsync),
         new("stm", 5, "callers", TransferAsync),
         new("watch-start", 100, "open watches", StartWatchAsync),
         new("cache", 1000, "keys", FollowCacheAsync),
+        new("mirror", 1000, "keys", FollowMirrorAsync),
         new("discovery", 100, "endpoints", FollowEndpointsAsync),
         new("provider", 1000, "settings", FollowSettingsAsync),
         new("gateway", 5, "callers", ReadJsonAsync),
     ];
+
+    private static async Task<FeatureLoad> ReadAsync(FeatureScene scene)
+    {
+        await scene.FillAsync();
+        return await scene.CallersAsync(i => Task.FromResult<Func<Task>>(
+            async () => await scene.Client.Kv.GetAsync($"{scene.Prefix}{i}", null, scene.Stop)));
+    }
 
     private static Task<FeatureLoad> TransferAsync(FeatureScene scene) => scene.CallersAsync(caller =>
     {
@@ -58,6 +67,27 @@ internal static class DataFeatures
         }]);
     }
 
+    private static async Task<FeatureLoad> FollowMirrorAsync(FeatureScene scene)
+    {
+        await scene.FillAsync();
+        string copies = "copy/" + scene.Prefix;
+        scene.DeleteLater(copies);
+        var options = new EtcdMirrorOptions { Prefix = scene.Prefix, DestinationPrefix = copies, FenceKey = copies + "fence" };
+        var mirror = new EtcdMirror(scene.Client, await scene.ConnectAsync(), options);
+        var ending = new CancellationTokenSource();
+        Task running = mirror.RunAsync(ending.Token);
+        scene.Defer(async () => await Task.WhenAll(ending.CancelAsync(), running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
+        await scene.UntilAsync(() => mirror.Revision != 0);
+        IAsyncEnumerator<EtcdWatchBatch> copy = scene.Keep(
+            scene.Client.Watch.GetThenWatchAsync(EtcdRange.Single(copies + "0"), null, scene.Stop).GetAsyncEnumerator(scene.Stop));
+        await copy.MoveNextAsync();
+        return new([async () =>
+        {
+            await scene.Client.Kv.PutAsync(scene.Prefix + "0", FeatureScene.Value, null, scene.Stop);
+            await copy.MoveNextAsync();
+        }]);
+    }
+
     private static async Task<FeatureLoad> FollowEndpointsAsync(FeatureScene scene)
     {
         var service = new EtcdEndpointManager(scene.Client, scene.Prefix + "orders");
@@ -78,7 +108,7 @@ internal static class DataFeatures
     {
         await scene.FillAsync();
         IConfigurationRoot settings = new ConfigurationBuilder().AddEtcd(string.Join(',', scene.Urls), scene.Prefix, reloadOnChange: true).Build();
-        scene.Keep(new Disposal((IDisposable)settings));
+        scene.Defer(((IDisposable)settings).Dispose);
         int value = 0;
         return new([async () =>
         {
@@ -98,14 +128,5 @@ internal static class DataFeatures
             using HttpResponseMessage response = await Http.PostAsJsonAsync($"{scene.Urls[i % scene.Urls.Length]}/v3/kv/range", request, scene.Stop);
             response.EnsureSuccessStatusCode();
         }));
-    }
-
-    private sealed class Disposal(IDisposable item) : IAsyncDisposable
-    {
-        public ValueTask DisposeAsync()
-        {
-            item.Dispose();
-            return ValueTask.CompletedTask;
-        }
     }
 }

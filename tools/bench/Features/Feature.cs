@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using Etcd.Bench.Compare;
 using Etcd.Client;
 
 namespace Etcd.Bench.Features;
@@ -7,7 +6,14 @@ namespace Etcd.Bench.Features;
 /// <summary>What to time: callers that each repeat an operation.</summary>
 /// <param name="Callers">The operation of each caller.</param>
 /// <param name="CountMax">How often all of them together may run it, if it uses something up.</param>
-internal sealed record FeatureLoad(IReadOnlyList<Func<Task>> Callers, int CountMax = int.MaxValue);
+internal sealed record FeatureLoad(IReadOnlyList<Func<Task>> Callers, int CountMax = int.MaxValue)
+{
+    /// <summary>How many operations one call counts as, such as the waiters that pass a barrier.</summary>
+    public int OperationsPerCall { get; init; } = 1;
+
+    /// <summary>Cleans up after each call while the clock stands still. Only for a single caller.</summary>
+    public Func<Task>? ResetAsync { get; init; }
+}
 
 /// <summary>One row of <c>bench features</c>.</summary>
 /// <param name="Name">Its name on the command line.</param>
@@ -16,10 +22,16 @@ internal sealed record FeatureLoad(IReadOnlyList<Func<Task>> Callers, int CountM
 /// <param name="PrepareAsync">Creates the keys and the callers for a size.</param>
 internal sealed record Feature(string Name, int Size, string Unit, Func<FeatureScene, Task<FeatureLoad>> PrepareAsync)
 {
+    /// <summary>Whether etcd has no counterpart.</summary>
+    public bool IsOursOnly { get; init; }
+
+    /// <summary>Whether it does not use the cluster, so that the distance between members is of no account.</summary>
+    public bool IsLocal { get; init; }
+
     /// <returns>The elapsed milliseconds, divided by the operations of all callers.</returns>
-    public async Task<double> MeasureAsync(RunningServer server, int size, TimeSpan duration, CancellationToken stop)
+    public async Task<double> MeasureAsync(FeatureStage stage, int size, TimeSpan duration, CancellationToken stop)
     {
-        await using var scene = new FeatureScene([.. server.Members.Select(static member => $"http://127.0.0.1:{member.Port}")], size, stop);
+        await using var scene = new FeatureScene(stage, size, stop);
         // Connecting is not timed.
         await scene.Client.Kv.DeleteAsync(scene.Prefix, stop);
         FeatureLoad load = await PrepareAsync(scene);
@@ -28,8 +40,16 @@ internal sealed record Feature(string Name, int Size, string Unit, Func<FeatureS
         await Task.WhenAll(load.Callers.Select(async operation =>
         {
             while (running.Elapsed < duration && Interlocked.Increment(ref started) <= load.CountMax)
+            {
                 await operation();
+                if (load.ResetAsync is null)
+                    continue;
+
+                running.Stop();
+                await load.ResetAsync();
+                running.Start();
+            }
         }));
-        return running.Elapsed.TotalMilliseconds / Math.Min(started, load.CountMax);
+        return running.Elapsed.TotalMilliseconds / Math.Min(started, load.CountMax) / load.OperationsPerCall;
     }
 }

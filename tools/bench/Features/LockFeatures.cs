@@ -2,7 +2,7 @@ using Etcd.Client;
 
 namespace Etcd.Bench.Features;
 
-/// <summary>Acquiring and releasing locks and leaderships. Callers that compete have a session each, and share a client.</summary>
+/// <summary>Acquiring and releasing locks, leaderships and barriers. Callers that compete have a session each, and share a client.</summary>
 internal static class LockFeatures
 {
     private const int Places = 3;
@@ -18,6 +18,8 @@ internal static class LockFeatures
         new("election", 10, "candidates", static scene => TakeTurnsAsync(
             scene, (session, i) => async () => await new EtcdElection(session, scene.Prefix + "one").CampaignAsync($"{i}", scene.Stop))),
         new("read-write-lock", 10, "callers", ReadAndWriteAsync),
+        new("barrier", 10, "waiters", PassBarrierAsync),
+        new("double-barrier", 10, "participants", EnterAndLeaveAsync),
         new("session", 100, "open sessions", OpenSessionAsync),
     ];
 
@@ -41,6 +43,36 @@ internal static class LockFeatures
             await using EtcdLock held = await (i % 10 == 0 ? locks.AcquireWriteAsync(name, scene.Stop) : locks.AcquireReadAsync(name, scene.Stop));
         }
     });
+
+    private static Task<FeatureLoad> PassBarrierAsync(FeatureScene scene)
+    {
+        var barrier = new EtcdBarrier(scene.Client, scene.Prefix + "one");
+        return Task.FromResult(new FeatureLoad([PassAsync]) { OperationsPerCall = scene.Size });
+
+        async Task PassAsync()
+        {
+            await barrier.HoldAsync(null, scene.Stop);
+            var waiters = Task.WhenAll(Enumerable.Range(0, scene.Size).Select(_ => barrier.WaitAsync(scene.Stop).AsTask()));
+            // One more read, behind those of the waiters, lets them find the barrier up.
+            await scene.Client.Kv.GetAsync(scene.Prefix + "one", null, scene.Stop);
+            await barrier.ReleaseAsync(scene.Stop);
+            await waiters;
+        }
+    }
+
+    private static async Task<FeatureLoad> EnterAndLeaveAsync(FeatureScene scene)
+    {
+        FeatureLoad participants = await scene.CallersAsync(async _ =>
+        {
+            var barrier = new EtcdDoubleBarrier(await scene.OpenSessionAsync(), scene.Prefix + "one", scene.Size);
+            return async () =>
+            {
+                await barrier.EnterAsync(scene.Stop);
+                await barrier.LeaveAsync(scene.Stop);
+            };
+        });
+        return new([() => Task.WhenAll(participants.Callers.Select(static pass => pass()))]) { OperationsPerCall = scene.Size };
+    }
 
     private static async Task<FeatureLoad> OpenSessionAsync(FeatureScene scene)
     {
