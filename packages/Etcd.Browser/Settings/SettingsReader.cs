@@ -31,7 +31,10 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
     private IEnumerable<string> Folders => Visible.Select(Layers.FolderOf).Where(static folder => folder != "").Distinct();
 
     /// <exception cref="EtcdConfigurationException">A layer is too large.</exception>
-    public async Task<SettingsView> ReadAsync(CancellationToken cancellationToken)
+    public Task<SettingsView> ReadAsync(CancellationToken cancellationToken) => ReadAsync(withHistory: true, cancellationToken);
+
+    /// <exception cref="EtcdConfigurationException">A layer is too large.</exception>
+    public async Task<SettingsView> ReadAsync(bool withHistory, CancellationToken cancellationToken)
     {
         int forgotten = _forgotten;
         // Reports do not name a value format, so the key's extension decides.
@@ -48,10 +51,9 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
         }
 
         IReadOnlyList<EtcdEffectiveSetting> settings = visible is [] ? [] : await source.ExplainAsync(client, cancellationToken);
-        Listing<HistoryItem> history = ++_reads % HistoryReusesMax != 0 && forgotten == _forgottenAtLast && _last is { } last
-            && last.Settings.SelectMany(RevisionsOf).SequenceEqual(settings.SelectMany(RevisionsOf))
-                ? last.History
-                : await ReadHistoryAsync(cancellationToken);
+        Listing<HistoryItem> history = withHistory
+            ? ReusableHistory(settings, forgotten) ?? await ReadHistoryAsync(cancellationToken)
+            : new([], null) { IsLoading = true };
         (Listing<Instance> instances, KeyEffects effects) =
             await ReadInstancesAsync(HistoryItem.LatestOf(history)?.Entry.Changes ?? [], cancellationToken);
         IEnumerable<EtcdInstanceReport> rejecting = instances.Items.Where(static i => i.State == InstanceState.Rejected).Select(static i => i.Report);
@@ -71,6 +73,15 @@ internal sealed class SettingsReader(IEtcdClient client, IReadOnlyList<string> l
 
     private static IEnumerable<long> RevisionsOf(EtcdEffectiveSetting? setting) =>
         setting is null ? [] : RevisionsOf(setting.Overrides).Append(setting.Item.ModRevision);
+
+    private Listing<HistoryItem>? ReusableHistory(IReadOnlyList<EtcdEffectiveSetting> settings, int forgotten)
+    {
+        bool isDue = ++_reads % HistoryReusesMax == 0 || forgotten != _forgottenAtLast;
+        if (isDue || _last is not { History.IsLoading: false } last)
+            return null;
+
+        return last.Settings.SelectMany(RevisionsOf).SequenceEqual(settings.SelectMany(RevisionsOf)) ? last.History : null;
+    }
 
     private async Task CheckSizeAsync(string prefix, CancellationToken cancellationToken)
     {

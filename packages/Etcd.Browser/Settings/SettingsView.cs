@@ -41,6 +41,9 @@ public sealed record Listing<T>(IReadOnlyList<T> Items, string? Problem)
 {
     /// <summary>What the user's permissions leave out; null if nothing.</summary>
     public string? Hidden { get; init; }
+
+    /// <summary>Whether it is empty only because it has not been read yet.</summary>
+    public bool IsLoading { get; init; }
 }
 
 /// <summary>Everything that the page shows for one set of layers.</summary>

@@ -94,6 +94,19 @@ public sealed class SettingsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Settings_can_be_read_before_their_history()
+    {
+        await _client.Kv.PutAsync("c/a", "1", null, Cancel);
+        var reader = new SettingsReader(_client, ["c/"]);
+
+        SettingsView first = await reader.ReadAsync(withHistory: false, Cancel);
+        SettingsView second = await reader.ReadAsync(Cancel);
+
+        Assert.Equal(("1", true, 0), (Assert.Single(first.Settings).Value, first.History.IsLoading, first.History.Items.Count));
+        Assert.Equal((false, 1), (second.History.IsLoading, second.History.Items.Count));
+    }
+
+    [Fact]
     public async Task A_single_key_is_shown_without_reading_its_oversized_folder()
     {
         await _client.Kv.PutAsync("data/a", "1", null, Cancel);
