@@ -11,8 +11,10 @@ internal sealed class IdleMemoryTrimmer(Func<HeapSizes> read, Action collect)
 {
     // The most that an idle member allocates per interval: enough for heartbeats, probes, metrics and a few requests a second.
     private const long IdleBytesMax = 2L << 20;
-    private const long GrowthBytesMin = 32L << 20;
     private const long HeapBytesMax = 256L << 20;
+
+    // Above the 12 MiB of garbage that even an idle member accumulates (Gen0MaxBudget), which would cause a pause every few minutes.
+    private const long GrowthBytesMin = 16L << 20;
 
     // The pause grows with the number of objects. Keys and records are stored in a few large objects, so they do not count.
     private const long SmallObjectBytesMax = 64L << 20;

@@ -11,21 +11,23 @@ public sealed class IdleMemoryTrimmerTests
     private HeapSizes _heap = new(AllocatedEver: 20 * MiB, Used: 5 * MiB, SmallObjects: 4 * MiB, Committed: 20 * MiB);
     private int _collections;
 
-    [Fact]
-    public void Memory_is_released_once_after_a_burst_ends()
+    [Theory]
+    [InlineData(90, 180)]
+    [InlineData(10, 25)]
+    public void Memory_is_released_once_after_a_burst_ends(int used, int committed)
     {
         using IDisposable? freeing = Start(1000);
-        _heap = _heap with { Used = 90 * MiB, Committed = 180 * MiB };
+        _heap = _heap with { Used = used * MiB, Committed = committed * MiB };
 
         PassAMinute(bytesPerSecond: MiB);
         Assert.Equal(1, _collections);
 
         PassAMinute(bytesPerSecond: 20_000);
-        Assert.Equal((2, 90 * MiB), (_collections, _heap.Committed));
+        Assert.Equal((2, used * MiB), (_collections, _heap.Committed));
     }
 
     [Theory]
-    [InlineData(10, 5, 30, 1000)]
+    [InlineData(10, 5, 20, 1000)]
     [InlineData(300, 5, 600, 1000)]
     [InlineData(100, 80, 200, 1000)]
     [InlineData(100, 5, 200, 200)]
