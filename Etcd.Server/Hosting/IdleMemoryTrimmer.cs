@@ -13,7 +13,7 @@ internal sealed class IdleMemoryTrimmer(Func<HeapSizes> read, Action collect)
     private const long IdleBytesMax = 2L << 20;
     private const long HeapBytesMax = 256L << 20;
 
-    // Above the 12 MiB of garbage that even an idle member accumulates (Gen0MaxBudget), which would cause a pause every few minutes.
+    // Even an idle member accumulates 12 MiB of garbage (Gen0MaxBudget). A lower threshold would pause it every few minutes.
     private const long GrowthBytesMin = 16L << 20;
 
     // The pause grows with the number of objects. Keys and records are stored in a few large objects, so they do not count.

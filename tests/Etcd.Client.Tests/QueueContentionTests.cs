@@ -123,6 +123,25 @@ public sealed class QueueContentionTests
         await ExpectAsync(rival, "a", "b", null);
     }
 
+    [Fact]
+    public async Task After_a_failed_chain_a_writer_starts_with_one_transaction()
+    {
+        await using InProcessMember member = await InProcessMember.StartAsync();
+        await using var client = new EtcdClient(member.Url);
+        var rival = new EtcdPriorityQueue(client, "q");
+        var queue = new EtcdPriorityQueue(Contested(client), "q");
+        _rivals.Enqueue(() => AddAsync(rival, "a"));
+        _rivals.Enqueue(() => Task.FromResult(_losesResponse = true));
+        await Assert.ThrowsAsync<EtcdException>(() => AddAsync(queue, "b"));
+        (_losesResponse, _commits) = (false, 0);
+
+        _rivals.Enqueue(() => AddAsync(rival, "c"));
+        await AddAsync(queue, "d");
+
+        Assert.Equal(2, _commits);
+        await ExpectAsync(rival, "a", "b", "c", "d", null);
+    }
+
     private static async Task AddAsync(EtcdPriorityQueue queue, params string[] items)
     {
         foreach (string item in items)

@@ -39,8 +39,11 @@ internal static class FeaturesCommand
     {
         List<Side> sides = Side.Choose(
             !typed.GetValue(ServerOptions.OursOnly), !typed.GetValue(ServerOptions.EtcdOnly), typed.GetValue(ServerOptions.Server)?.FullName, stop);
-        string folder = WorkFolder.Create(ServerOptions.WorkFolderOf(typed));
         Feature[] features = [.. All.Where(feature => typed.GetValue(Names)!.Contains(feature.Name))];
+        if (features.Any(PageFeatures.All.Contains) && !typed.GetValue(ServerOptions.EtcdOnly))
+            BrowserTab.FindChromium();
+
+        string folder = WorkFolder.Create(ServerOptions.WorkFolderOf(typed));
         var duration = TimeSpan.FromSeconds(typed.GetValue(Seconds));
         List<string> columns = [];
         Dictionary<Feature, List<string>> cells = features.ToDictionary(static feature => feature, static _ => new List<string>());
@@ -68,7 +71,7 @@ internal static class FeaturesCommand
         Directory.Delete(folder, recursive: true);
         return 0;
 
-        int SizeOf(Feature feature) => feature.Size * typed.GetValue(Scale);
+        int SizeOf(Feature feature) => feature.IsAtLimit ? feature.Size : feature.Size * typed.GetValue(Scale);
     }
 
     private static async Task<string> MeasureAsync(Feature feature, FeatureStage stage, int size, TimeSpan duration, CancellationToken stop)

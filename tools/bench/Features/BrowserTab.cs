@@ -16,15 +16,17 @@ internal sealed class BrowserTab : IAsyncDisposable
     public BrowserTab(string executable, string[] urls) =>
         _program = new(Path.GetTempPath(), [executable, "--endpoints", string.Join(',', urls), "--listen", _address]);
 
+    public static string FindChromium() =>
+        Environment.GetEnvironmentVariable("PATH")!.Split(':').Select(static folder => Path.Combine(folder, "chromium")).FirstOrDefault(File.Exists)
+            ?? throw new SetupException("The pages need chromium on the PATH.");
+
     public async Task StartAsync(CancellationToken stop)
     {
-        string chromium = Environment.GetEnvironmentVariable("PATH")!.Split(':').Select(static folder => Path.Combine(folder, "chromium"))
-            .FirstOrDefault(File.Exists) ?? throw new SetupException("The pages need chromium on the PATH.");
         await _program.ReadAsync("The key browser is listening", stop);
         _playwright = await Playwright.CreateAsync();
         _chromium = await _playwright.Chromium.LaunchAsync(new()
         {
-            ExecutablePath = chromium,
+            ExecutablePath = FindChromium(),
             Args = ["--disable-gpu", "--disable-quic", "--disable-background-networking", "--disable-component-update", "--disable-sync"],
         });
         _page = await _chromium.NewPageAsync();
@@ -34,7 +36,7 @@ internal sealed class BrowserTab : IAsyncDisposable
     public async Task ShowAsync(string path, string selector)
     {
         await _page!.GotoAsync($"{_address}/{path}");
-        // This looks at every frame. A locator would look ever more rarely.
+        // Polls on every animation frame; a locator would back off.
         await _page.WaitForFunctionAsync("selector => document.querySelector(selector) !== null", selector);
     }
 

@@ -11,7 +11,7 @@ internal sealed record FeatureLoad(IReadOnlyList<Func<Task>> Callers, int CountM
     /// <summary>How many operations one call counts as, such as the waiters that pass a barrier.</summary>
     public int OperationsPerCall { get; init; } = 1;
 
-    /// <summary>Cleans up after each call while the clock stands still. Only for a single caller.</summary>
+    /// <summary>Cleans up after each call, untimed. Only for a single caller.</summary>
     public Func<Task>? ResetAsync { get; init; }
 }
 
@@ -25,13 +25,18 @@ internal sealed record Feature(string Name, int Size, string Unit, Func<FeatureS
     /// <summary>Whether etcd has no counterpart.</summary>
     public bool IsOursOnly { get; init; }
 
-    /// <summary>Whether it does not use the cluster, so that the distance between members is of no account.</summary>
+    /// <summary>Whether it does not use the cluster, so that the distance between members does not matter.</summary>
     public bool IsLocal { get; init; }
+
+    /// <summary>Whether the product refuses more than its larger size, so that it cannot be scaled.</summary>
+    public bool IsAtLimit { get; init; }
 
     /// <returns>The elapsed milliseconds, divided by the operations of all callers.</returns>
     public async Task<double> MeasureAsync(FeatureStage stage, int size, TimeSpan duration, CancellationToken stop)
     {
-        await using var scene = new FeatureScene(stage, size, stop);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        deadline.CancelAfter(duration + TimeSpan.FromMinutes(10));
+        await using var scene = new FeatureScene(stage, size, deadline.Token);
         // Connecting is not timed.
         await scene.Client.Kv.DeleteAsync(scene.Prefix, stop);
         FeatureLoad load = await PrepareAsync(scene);

@@ -53,7 +53,7 @@ internal static class LockFeatures
         {
             await barrier.HoldAsync(null, scene.Stop);
             var waiters = Task.WhenAll(Enumerable.Range(0, scene.Size).Select(_ => barrier.WaitAsync(scene.Stop).AsTask()));
-            // One more read, behind those of the waiters, lets them find the barrier up.
+            // One more read, after those of the waiters, lets them find the barrier up.
             await scene.Client.Kv.GetAsync(scene.Prefix + "one", null, scene.Stop);
             await barrier.ReleaseAsync(scene.Stop);
             await waiters;

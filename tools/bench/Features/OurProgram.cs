@@ -4,7 +4,7 @@ using Etcd.Bench.Compare;
 
 namespace Etcd.Bench.Features;
 
-/// <summary>A program that a feature runs. Unless its option names an executable, it is built on first use, as its package has it.</summary>
+/// <summary>A program that a feature runs. Unless its option names an executable, it is built in Release on first use.</summary>
 internal sealed class OurProgram(string option, string project, string name)
 {
     private Task? _built;

@@ -8,7 +8,7 @@ internal static class PageFeatures
     public static Feature[] All { get; } =
     [
         Page("keys", 1000, static scene => scene.FillAsync(), "folder", "body:has([role=treeitem]) .facts dd:not(:empty)"),
-        Page("settings", 1000, static scene => scene.FillAsync(), "prefix", "[aria-label='Effective settings'] tbody tr"),
+        Page("settings", 1000, static scene => scene.FillAsync(), "prefix", "[aria-label='Effective settings'] tbody tr") with { IsAtLimit = true },
         Page("leases", 100, static scene => scene.RepeatAsync(scene.Size, _ => scene.OpenSessionAsync())),
         Page("locks", 100, LockAsync),
         Page("schedules", 50, static scene => WorkFeatures.StartSchedulesAsync(scene, instances: 1)),

@@ -83,8 +83,9 @@ internal static class ProgramFeatures
             "--no-samples", "--cluster", AppHostCluster, "--port-base", $"{AppHostPortBase}",
         ];
         ProcessFamily? app = null;
+        DirectoryInfo data = Directory.CreateDirectory(Path.Combine(project, ".data", AppHostCluster));
+        scene.Defer(() => data.Delete(recursive: true));
         await StartAsync("--fresh");
-        scene.Defer(() => Directory.Delete(Path.Combine(project, ".data", AppHostCluster), recursive: true));
         await FillAsync(scene, $"http://127.0.0.1:{AppHostPortBase}");
         await StopAsync();
         return new([() => StartAsync()]) { ResetAsync = StopAsync };

@@ -60,8 +60,20 @@ internal static class StreamFeatures
         return new([async () => streams = await Task.WhenAll(channels.Select(FillStreamAsync))])
         {
             OperationsPerCall = Connections * scene.Size,
-            ResetAsync = () => Task.Run(() => Array.ForEach(streams, static stream => stream.Dispose()), scene.Stop),
+            ResetAsync = CloseStreamsAsync,
         };
+
+        // The members remove the watches afterwards, which must not count for the next call.
+        async Task CloseStreamsAsync()
+        {
+            Array.ForEach(streams, static stream => stream.Dispose());
+            using var http = new HttpClient();
+            foreach (string url in scene.Urls)
+            {
+                while (!(await http.GetStringAsync(new Uri(url + "/metrics"), scene.Stop)).Split('\n').Contains("etcd_debugging_mvcc_watcher_total 0"))
+                    await Task.Delay(5, scene.Stop);
+            }
+        }
 
         async Task<IDisposable> FillStreamAsync(GrpcChannel channel)
         {

@@ -54,9 +54,10 @@ internal static class WorkFeatures
     private static async Task<FeatureLoad> MoveAsync(FeatureScene scene)
     {
         int share = scene.Size / Instances;
-        var staying = new Workers();
-        await StartAsync(scene, Instances - 1, services => Add(services, staying));
-        await scene.UntilAsync(() => staying.Count == scene.Size);
+        Workers[] staying = [.. Enumerable.Range(0, Instances - 1).Select(static _ => new Workers())];
+        foreach (Workers workers in staying)
+            await StartAsync(scene, 1, services => Add(services, workers));
+        await scene.UntilAsync(IsBalanced);
         return new([JoinAndLeaveAsync]) { OperationsPerCall = 2 * share };
 
         async Task JoinAndLeaveAsync()
@@ -66,8 +67,10 @@ internal static class WorkFeatures
             await host.StartAsync(scene.Stop);
             await scene.UntilAsync(() => joining.Count >= share);
             await host.StopAsync(scene.Stop);
-            await scene.UntilAsync(() => staying.Count == scene.Size);
+            await scene.UntilAsync(IsBalanced);
         }
+
+        bool IsBalanced() => staying.All(workers => workers.Count == scene.Size / staying.Length);
 
         void Add(IServiceCollection services, Workers workers) =>
             services.AddSingleton(workers).AddEtcdPartitions(scene.Prefix + "outbox", scene.Size).AddPartitionService<Workers>();
