@@ -76,11 +76,18 @@ internal static class FeaturesCommand
 
     private static async Task<string> MeasureAsync(Feature feature, FeatureStage stage, int size, TimeSpan duration, CancellationToken stop)
     {
-        // The first pass compiles the code.
-        await feature.MeasureAsync(stage, size, duration, stop);
-        double usual = await feature.MeasureAsync(stage, size, duration, stop);
-        double large = await feature.MeasureAsync(stage, Growth * size, duration, stop);
-        return $"{Format(usual)} / {Format(large)}";
+        try
+        {
+            // The first pass compiles the code.
+            await feature.MeasureAsync(stage, size, duration, stop);
+            double usual = await feature.MeasureAsync(stage, size, duration, stop);
+            double large = await feature.MeasureAsync(stage, Growth * size, duration, stop);
+            return $"{Format(usual)} / {Format(large)}";
+        }
+        catch (OperationCanceledException) when (!stop.IsCancellationRequested)
+        {
+            throw stage.Server.Explain($"{feature.Name} did not finish");
+        }
 
         static string Format(double time) =>
             time.ToString(time switch { < 0.01 => "F4", < 0.1 => "F3", < 100 => "F2", _ => "N0" }, CultureInfo.InvariantCulture);
