@@ -124,6 +124,35 @@ public sealed class QueueContentionTests
     }
 
     [Fact]
+    public async Task A_reader_that_competed_for_small_items_does_not_fetch_many_large_ones()
+    {
+        await using InProcessMember member = await InProcessMember.StartAsync();
+        await using var client = new EtcdClient(member.Url);
+        var rival = new EtcdPriorityQueue(client, "q");
+        int mostFetched = 0;
+        var queue = new EtcdPriorityQueue(
+            KvInterceptor.Create(Contested(client), (name, _, go) => name == nameof(IEtcdKv.GetRangeAsync) ? InterceptingProxy.Answer(CountAsync(go)) : go()),
+            "q");
+        await AddAsync(rival, "a", "b", "c", "d", "e");
+        _rivals.Enqueue(() => ExpectAsync(rival, "a"));
+        _rivals.Enqueue(() => ExpectAsync(rival, "b", "c", "d", "e"));
+        await ExpectAsync(queue, [null]);
+
+        string large = new('x', 100_000);
+        await AddAsync(rival, [.. Enumerable.Repeat(large, 10)]);
+        await ExpectAsync(queue, large);
+
+        Assert.Equal(4, mostFetched);
+
+        async ValueTask<EtcdRangeResult> CountAsync(Func<object?> read)
+        {
+            EtcdRangeResult result = await (ValueTask<EtcdRangeResult>)read()!;
+            mostFetched = Math.Max(mostFetched, result.Items.Count);
+            return result;
+        }
+    }
+
+    [Fact]
     public async Task After_a_failed_chain_a_writer_starts_with_one_transaction()
     {
         await using InProcessMember member = await InProcessMember.StartAsync();

@@ -3,14 +3,13 @@ namespace Etcd.Client;
 /// <summary>Takes items off a queue. Each item goes to one caller. Safe for concurrent use.</summary>
 internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortBy order)
 {
-    // Competing readers each fetch the values of several items, to claim whichever is left. The size is estimated from the last read.
-    private const int ReadBytesMax = 1024 * 1024;
-    private const int LargeItemsPerRead = 4;
+    // Competing readers each fetch the values of several items, to claim whichever is left. A read cannot be limited in bytes, and any
+    // item may be large, so they fetch only a few.
+    private const int ItemsPerReadMax = 4;
 
     private static readonly EtcdWatchOptions Puts = new() { NoDeletes = true };
 
     private readonly TxnChain _claims = new(client);
-    private int _itemsPerReadMax = LargeItemsPerRead;
 
     public async ValueTask<EtcdKeyValue?> TryTakeAsync(CancellationToken cancellation) =>
         (await TakeFirstAsync(cancellation).ConfigureAwait(false)).Item;
@@ -35,12 +34,8 @@ internal sealed class QueueReader(IEtcdClient client, EtcdRange range, EtcdSortB
 
         async ValueTask<EtcdTxn[]> PrepareClaimsAsync(int count)
         {
-            var first = new EtcdRangeOptions { SortBy = order, Order = EtcdSortOrder.Ascending, Limit = Math.Min(count, _itemsPerReadMax) };
+            var first = new EtcdRangeOptions { SortBy = order, Order = EtcdSortOrder.Ascending, Limit = Math.Min(count, ItemsPerReadMax) };
             found = await client.Kv.GetRangeAsync(range, first, cancellation).ConfigureAwait(false);
-            if (found.Items.Count == 0)
-                return [];
-
-            _itemsPerReadMax = Math.Max(LargeItemsPerRead, ReadBytesMax / found.Items.Max(static item => item.Key.Length + item.Value.Length));
             cancellation.ThrowIfCancellationRequested();
             return [.. found.Items.Select(Claim)];
         }
