@@ -130,9 +130,9 @@ public sealed class QueueContentionTests
         await using var client = new EtcdClient(member.Url);
         var rival = new EtcdPriorityQueue(client, "q");
         int mostFetched = 0;
-        var queue = new EtcdPriorityQueue(
-            KvInterceptor.Create(Contested(client), (name, _, go) => name == nameof(IEtcdKv.GetRangeAsync) ? InterceptingProxy.Answer(CountAsync(go)) : go()),
-            "q");
+        IEtcdClient counted = KvInterceptor.Create(
+            Contested(client), (name, _, go) => name == nameof(IEtcdKv.GetRangeAsync) ? InterceptingProxy.Answer(CountAsync(go)) : go());
+        var queue = new EtcdPriorityQueue(counted, "q");
         await AddAsync(rival, "a", "b", "c", "d", "e");
         _rivals.Enqueue(() => ExpectAsync(rival, "a"));
         _rivals.Enqueue(() => ExpectAsync(rival, "b", "c", "d", "e"));

@@ -2,8 +2,8 @@ namespace Etcd.Client;
 
 /// <summary>
 /// Commits the first of several transactions whose conditions hold, in one request: each is nested in the Else of the one before. So
-/// callers that compete for the same key each succeed, where otherwise all but one would start again. Without competition, a chain is one
-/// plain transaction. Safe for concurrent use.
+/// as many competing callers succeed as the chain has transactions, where otherwise all but one would start again. Without competition, a
+/// chain is one plain transaction. Safe for concurrent use.
 /// </summary>
 internal sealed class TxnChain(IEtcdClient client)
 {
