@@ -80,7 +80,8 @@ public sealed class IdleStoreTests : IAsyncLifetime
         await Expect(page.Slider).Not.ToHaveValueAsync("1000");
 
         await page.Button("Now").ClickAsync();
-        await page.WaitForURLAsync(static url => !url.Contains("revision", StringComparison.Ordinal));
+        // WaitForURLAsync can miss a navigation that happens while it starts: https://github.com/microsoft/playwright-dotnet/issues/3364
+        await Assertions.Expect(page).Not.ToHaveURLAsync(new Regex("revision"));
         await Expect(page.Value).ToHaveValueAsync("bad");
         await page.GoBackAsync();
         await Expect(page.Value).ToHaveValueAsync("good");
