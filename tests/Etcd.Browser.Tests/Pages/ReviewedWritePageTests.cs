@@ -208,6 +208,28 @@ public sealed class ReviewedWritePageTests(KeyBrowserFixture store) : IClassFixt
     }
 
     [Fact]
+    public async Task A_click_on_the_time_bar_before_the_keys_have_loaded_takes_effect()
+    {
+        await PutAsync("item", "old");
+        long revision = (await store.Client.Kv.GetAsync($"{_folder}item", null, Cancel))!.ModRevision;
+        await PutAsync("item", "new");
+        await using var proxy = FaultProxy.Start(store.Etcd.Url);
+        await using var shown = new KeyBrowserFixture();
+        await shown.ShowAsync(proxy.Url);
+        IPage page = await shown.OpenAsync($"keys?key={_folder}item&revision={revision}");
+        await Expect(page.Value).ToHaveValueAsync("old");
+        await page.GetByRole(AriaRole.Link, new() { Name = "Members", Exact = true }).ClickAsync();
+        await Expect(page.Slider).ToHaveCountAsync(0);
+
+        proxy.Hold(ProxyDirection.ToClient);
+        await page.GoBackAsync();
+        await page.Button("Now").ClickAsync();
+        proxy.Release();
+
+        await Expect(page.Value).ToHaveValueAsync("new");
+    }
+
+    [Fact]
     [Trait("Category", "Slow")]
     public async Task An_edit_survives_an_outage()
     {
