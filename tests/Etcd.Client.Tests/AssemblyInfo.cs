@@ -1,4 +1,5 @@
 using Etcd.Client.Tests;
+using Etcd.Client.Tests.Errors;
 using Etcd.TestKit;
 
 // More than there are processors: many tests wait for a timeout or an election.

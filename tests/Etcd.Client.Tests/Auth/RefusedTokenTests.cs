@@ -1,0 +1,97 @@
+using System.Globalization;
+using Etcd.Client.Tests.Suites;
+using Etcd.Protocol.Errors;
+using Etcd.Protocol.Etcdserverpb;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+
+namespace Etcd.Client.Tests.Auth;
+
+/// <summary>Goal: the client signs in again for as long as that can help. Method: a scripted server refuses the first six calls.</summary>
+public sealed class RefusedTokenTests : ClientSuite
+{
+    private string _url = "";
+    private int _refusalsLeft = 6;
+
+    protected override string Url => _url;
+
+    [Theory]
+    [InlineData("Username=app;Password=p", false)]
+    [InlineData("Username=app;Password=p", true)]
+    [InlineData("", false)] // As with a client certificate.
+    [InlineData("", true)]
+    [InlineData("Token=simple.7", false)]
+    [InlineData("Token=simple.7", true)]
+    public async Task A_call_outlasts_a_series_of_changes_to_users(string credentials, bool watches)
+    {
+        await CallAsync(await ConnectAsync(EtcdErrors.AuthOldRevision, credentials), watches);
+
+        Assert.True(_refusalsLeft < 0);
+    }
+
+    [Fact]
+    public async Task A_call_with_a_fixed_JWT_outlasts_a_member_that_is_briefly_behind()
+    {
+        _refusalsLeft = 2;
+        await CallAsync(await ConnectAsync(EtcdErrors.AuthOldRevision, "Token=header.claims.signature"), watches: false);
+
+        Assert.True(_refusalsLeft < 0);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task An_outdated_JWT_of_the_application_fails_the_call(bool watches)
+    {
+        EtcdClient client = await ConnectAsync(EtcdErrors.AuthOldRevision, "Token=header.claims.signature");
+
+        Assert.Equal(EtcdErrorId.AuthOldRevision, (await Assert.ThrowsAsync<EtcdException>(() => CallAsync(client, watches))).ErrorId);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Invalid_new_tokens_fail_a_call_and_do_not_count_against_the_next(bool watches)
+    {
+        EtcdClient client = await ConnectAsync(EtcdErrors.InvalidAuthToken, "Username=app;Password=p");
+
+        await Assert.ThrowsAsync<EtcdAuthException>(() => CallAsync(client, watches));
+        await CallAsync(client, watches);
+    }
+
+    private async Task CallAsync(EtcdClient client, bool watches)
+    {
+        if (watches)
+            Keep(await client.Watch.StartAsync(EtcdRange.All, null, Token).AsTask().WaitAsync(Patience, Token));
+        else
+            await client.Kv.GetAsync("k", null, Token);
+    }
+
+    private async Task<EtcdClient> ConnectAsync(EtcdError refusal, string credentials)
+    {
+        _url = Keep(await ScriptedServer.StartAsync(HttpProtocols.Http2, http => RespondAsync(http, refusal), Token)).Url;
+        return NewClient($"Endpoints={Url};{credentials}", static options => options.Retry.BaseDelay = TimeSpan.FromMilliseconds(1));
+    }
+
+    private async Task RespondAsync(HttpContext http, EtcdError refusal)
+    {
+        var header = new ResponseHeader { Revision = 1 };
+        await http.Request.Body.ReadExactlyAsync(new byte[1]);
+        if (http.Request.Path == "/etcdserverpb.Auth/Authenticate")
+        {
+            await ScriptedServer.RespondAsync(http, new AuthenticateResponse { Token = "token" });
+        }
+        else if (Interlocked.Decrement(ref _refusalsLeft) >= 0)
+        {
+            http.Response.ContentType = "application/grpc";
+            http.Response.Headers.GrpcStatus = ((int)refusal.Code).ToString(CultureInfo.InvariantCulture);
+            http.Response.Headers.GrpcMessage = refusal.Text;
+        }
+        else
+        {
+            bool isWatch = http.Request.Path == "/etcdserverpb.Watch/Watch";
+            await ScriptedServer.RespondAsync(http, isWatch ? new WatchResponse { Header = header, Created = true } : new RangeResponse { Header = header });
+            await http.Request.Body.CopyToAsync(Stream.Null);
+        }
+    }
+}

@@ -1,0 +1,149 @@
+using System.Text;
+using Etcd.Client;
+using Etcd.Configuration.Tests.Suites;
+using Etcd.TestKit.Processes;
+using Microsoft.Extensions.Configuration;
+
+namespace Etcd.Configuration.Tests.Mapping;
+
+/// <summary>Goal: an imported list is the whole list, over lower layers and earlier sources. Other keys still merge by index.</summary>
+public sealed class WholeListTests(ConfigurationServerFixture etcd) : ConfigurationSuite, IClassFixture<ConfigurationServerFixture>
+{
+    private const string Three = """{ "Admins": ["ann", "intern", "tester"] }""";
+
+    protected override string Url => etcd.Url;
+
+    [Theory]
+    [InlineData("""{ "Admins": ["carol"] }""", "carol")]
+    [InlineData("""{ "Admins": [] }""", "")]
+    [InlineData("Admins__0=carol", "carol")]
+    [InlineData("""{ "Admins": { "0": "carol" } }""", "carol intern tester")]
+    [InlineData("Admins__1=carol", "ann carol tester")]
+    public async Task An_import_replaces_the_list_of_a_lower_layer_or_a_file(string file, string admins)
+    {
+        await ImportAsync("low/", Three);
+        await ImportAsync("high/", file);
+
+        Assert.All([Read("{}", "low/", "high/"), Read(Three, "high/")], root =>
+        {
+            Assert.Equal(admins, string.Join(' ', root.GetSection("Admins").Get<string[]>() ?? []));
+            Assert.Equal(admins.Split(' ').ElementAtOrDefault(2), root["Admins:2"]);
+            Assert.True(string.IsNullOrEmpty(root["Admins"]));
+        });
+    }
+
+    [Fact]
+    public async Task A_put_changes_one_item_of_an_imported_list()
+    {
+        await ImportAsync("low/", """{ "Admins": ["carol", "dave"] }""");
+        await PutAsync("high/Admins/0", "erin");
+
+        Assert.Equal(["erin", "dave"], Read(Three, "low/", "high/").GetSection("Admins").Get<string[]>()!);
+    }
+
+    [Fact]
+    public async Task Removing_a_stray_key_from_a_list_leaves_it_whole()
+    {
+        await ImportAsync("low/", """{ "Admins": ["carol"], "Admins:Note": "x" }""");
+        await ImportAsync("low/", """{ "Admins": { "Note": null } }""");
+
+        Assert.Equal(["carol"], Read(Three, "low/").GetSection("Admins").Get<string[]>()!);
+    }
+
+    [Fact]
+    public async Task A_file_cannot_use_a_marker_as_text()
+    {
+        Exception refusal = await Assert.ThrowsAsync<EtcdConfigurationException>(() => ImportAsync("low/", """{ "Title": "(whole list)" }"""));
+
+        Assert.Contains("'Title'", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_empty_text_in_a_higher_layer_does_not_uncover_a_replaced_list()
+    {
+        await ImportAsync("low/", """{ "Admins": ["carol"] }""");
+        await PutAsync("high/Admins", "");
+
+        Assert.Equal(["carol"], Read(Three, "low/", "high/").GetSection("Admins").Get<string[]>()!);
+    }
+
+    [Fact]
+    public async Task A_list_with_a_gap_and_two_spellings_stays_whole_through_an_export()
+    {
+        await ImportAsync("low/", """{ "Admins": ["carol", "dave"] }""");
+        await PutAsync("low/admins/2", "erin");
+        await Client.Kv.DeleteAsync(EtcdRange.Single(Prefix + "low/Admins/1"), null, Token);
+
+        await ImportAsync("high/", EtcdSettingsFile.Format(await new EtcdSettingsStore(Client, Prefix + "low/").ExportAsync(Token), EtcdSettingsFormat.Json));
+
+        Assert.Equal(["carol", "erin"], Read(Three, "high/").GetSection("Admins").Get<string[]>()!);
+    }
+
+    [Fact]
+    public async Task Items_that_were_put_keep_their_meaning_through_an_export()
+    {
+        await PutAsync("high/Admins/0", "carol");
+        var store = new EtcdSettingsStore(Client, Prefix + "high/");
+
+        await ImportAsync("copy/", EtcdSettingsFile.Format(await store.ExportAsync(Token), EtcdSettingsFormat.Json));
+
+        Assert.All(["high/", "copy/"], layer => Assert.Equal(["carol", "intern", "tester"], Read(Three, layer).GetSection("Admins").Get<string[]>()!));
+    }
+
+    [Theory]
+    [InlineData("""{ "Servers": [{ "Host": "new" }] }""", "new  80")]
+    [InlineData("Servers__0__Host=new", "new hush 80,other  80")]
+    public async Task An_item_inherits_no_property_and_keeps_its_defaults(string file, string servers)
+    {
+        await ImportAsync("high/", file);
+
+        IConfigurationRoot root = Read("""{ "Servers": [{ "Host": "old", "Password": "hush" }, { "Host": "other" }] }""", "high/");
+
+        Assert.Equal(servers, string.Join(',', root.GetSection("Servers").Get<Server[]>()!.Select(static s => $"{s.Host} {s.Password} {s.Port}")));
+    }
+
+    [Fact]
+    public async Task A_seeded_list_stays_whole_in_the_last_known_good_file()
+    {
+        using var folder = new TempFolder();
+        await new EtcdSettingsStore(Client, Prefix).SeedAsync(Parse("""{ "Admins": ["carol"] }"""), "ann", null, Token);
+        await ProviderOf(Start(Url)).DisposeAsync();
+
+        Assert.Equal(["carol"], Start("http://127.0.0.1:1").GetSection("Admins").Get<string[]>()!);
+
+        IConfigurationRoot Start(string url) => Over(Three, source =>
+        {
+            (source.AddPrefix(Prefix).ConnectionString, source.LastKnownGoodFile) = (url, folder.File("good.json"));
+            GiveUpSoon(source);
+        });
+    }
+
+    private static IReadOnlyDictionary<string, string?> Parse(string file) =>
+        EtcdSettingsFile.Parse(Encoding.UTF8.GetBytes(file), file.StartsWith('{') ? EtcdSettingsFormat.Json : EtcdSettingsFormat.Env);
+
+    private async Task ImportAsync(string layer, string file)
+    {
+        var store = new EtcdSettingsStore(Client, Prefix + layer);
+        await store.ApplyAsync(await store.PlanImportAsync(Parse(file), cancellationToken: Token), "ann", null, Token);
+    }
+
+    private IConfigurationRoot Read(string appSettings, params string[] layers) => Over(appSettings, source =>
+        (source.ConnectionString, source.Selections) = (Url, [.. layers.Select(layer => EtcdKeySelection.Prefix(Prefix + layer))]));
+
+    private IConfigurationRoot Over(string appSettings, Action<EtcdConfigurationSource> configure)
+    {
+        IConfigurationRoot root = new ConfigurationBuilder().AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(appSettings)))
+            .AddEtcd(configure + (static source => source.LoadTimeout = Patience)).Build();
+        Keep(ProviderOf(root));
+        return root;
+    }
+
+    public sealed class Server
+    {
+        public string? Host { get; set; }
+
+        public string? Password { get; set; }
+
+        public int Port { get; set; } = 80;
+    }
+}
