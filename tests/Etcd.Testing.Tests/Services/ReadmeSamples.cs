@@ -54,11 +54,13 @@ internal static partial class ReadmeSamples
 
     public static Dictionary<string, Type> Compile(ReadmeSample[] samples)
     {
+        // Only an assembly with our key can see the surroundings.
+        byte[] publicKey = typeof(SampleSurroundings).Assembly.GetName().GetPublicKey()!;
         var compilation = CSharpCompilation.Create(
             "ReadmeSamples",
             [Parse(DocumentationTests.Usings), Parse(Usings), .. samples.Select(Wrap)],
             DocumentationTests.References,
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary));
+            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, cryptoPublicKey: [.. publicKey], publicSign: true));
         using var image = new MemoryStream();
         EmitResult result = compilation.Emit(image);
         Assert.True(result.Success, string.Join('\n', result.Diagnostics.Where(static found => found.Severity == DiagnosticSeverity.Error)));
