@@ -49,7 +49,8 @@ items:
       - { name: API reference, href: reference/api.md }
       - { name: Availability, href: reference/availability.md }
       - { name: Helm chart reference, href: reference/chart.md }
-      - { name: Client options, href: reference/client-options.md }
+      - { name: Helm chart values, href: reference/chart-values.md }
+      - { name: SDK options, href: reference/options.md }
       - { name: Findings of etcdctl diagnose, href: reference/findings.md }
       - { name: Flags that differ from etcd's, href: reference/flag-differences.md }
       - { name: Server flags, href: reference/flags.md }

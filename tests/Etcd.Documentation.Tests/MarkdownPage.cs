@@ -27,11 +27,11 @@ internal sealed partial class MarkdownPage(string name, string text)
 
     public IEnumerable<string?> Anchors => _document.Descendants<HeadingBlock>().Select(heading => heading.GetAttributes().Id);
 
-    /// <summary>Links and images that point into the repository, resolved against its root.</summary>
+    /// <summary>Links and images that point into the repository, resolved against its root. The site's build checks its own includes.</summary>
     public IEnumerable<(string Path, string Anchor)> Links =>
         from url in _document.Descendants<LinkInline>().Select(link => link.Url).Concat(HtmlUrls)
         let target = new Uri(new Uri($"https://repository.invalid/root/{name}"), url)
-        where target.Host == "repository.invalid"
+        where target.Host == "repository.invalid" && !target.LocalPath.StartsWith("/root/artifacts/site/", StringComparison.Ordinal)
         select (target.LocalPath.Replace("/root/", "", StringComparison.Ordinal).TrimEnd('/'), target.Fragment.TrimStart('#'));
 
     /// <summary>The commands in code blocks. In a block that also shows output, they are the lines with a prompt.</summary>

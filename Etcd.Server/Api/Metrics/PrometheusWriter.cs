@@ -11,15 +11,11 @@ internal sealed class PrometheusWriter
     public const string ContentType = "text/plain; version=0.0.4; charset=utf-8";
 
     private readonly SortedDictionary<string, StringBuilder> _families = new(StringComparer.Ordinal);
-    private readonly List<Metric> _figures = [];
     private StringBuilder _current = new();
     private string _head = "";
 
     /// <summary>The names of all families, including those without samples, which the page omits.</summary>
     public IEnumerable<string> Families => _families.Keys;
-
-    /// <summary>The metrics that were written, for the reference page.</summary>
-    public IReadOnlyList<Metric> Metrics => _figures;
 
     /// <summary>Writes a metric, if it has a Prometheus name.</summary>
     public void Write(Metric metric)
@@ -27,7 +23,6 @@ internal sealed class PrometheusWriter
         if (metric.Name is not { } name)
             return;
 
-        _figures.Add(metric);
         Begin(name, metric.Help, metric.Type.ToString().ToLowerInvariant());
         foreach (Sample sample in metric.Samples)
         {

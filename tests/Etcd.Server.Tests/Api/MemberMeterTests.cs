@@ -16,7 +16,7 @@ namespace Etcd.Server.Tests.Api;
 
 /// <summary>
 /// Goal: OpenTelemetry gets what /metrics says, under the names that the documentation has. Method: a whole member with a listener to its meter;
-/// each instrument in docs/reference/metrics.md and docs/monitoring.md is compared with the page.
+/// each instrument of the catalog and of docs/monitoring.md is compared with the page.
 /// </summary>
 public sealed class MemberMeterTests
 {
@@ -36,7 +36,7 @@ public sealed class MemberMeterTests
         Dictionary<string, double> values = new(heard.Values);
         var fourth = Page.Of(host.Member);
 
-        Row[] rows = [.. Rows()];
+        Row[] rows = [.. Rows(host.Member)];
         Assert.Equal(rows.Select(r => r.Instrument).Order(), heard.Units.Keys.Order());
         foreach (Row row in rows)
         {
@@ -189,11 +189,11 @@ public sealed class MemberMeterTests
         return watch;
     }
 
-    private static IEnumerable<Row> Rows() =>
+    private static IEnumerable<Row> Rows(ServerMember member) =>
     [
-        .. from cells in CellsOf("docs/reference/metrics.md")
-           where cells[4].Length > 0
-           select new Row(cells[4], cells[5], cells[1]),
+        .. from metric in new MetricCatalog(member.Api).All
+           where metric is { Name: not null, Instrument: not null }
+           select new Row(metric.Instrument!, metric.Unit, metric.Name!),
         .. from cells in CellsOf("docs/monitoring.md")
            where cells[1].Contains(".server.", StringComparison.Ordinal)
            select new Row(cells[1], cells[2], cells[1] == "rpc.server.call.duration" ? "grpc_server_handling_seconds" : ""),
