@@ -67,6 +67,9 @@ internal static class OptionTables
     private static string? Format(object? value) => value switch
     {
         bool isOn => isOn ? "true" : "false",
+        TimeSpan time when time == Timeout.InfiniteTimeSpan => nameof(Timeout.InfiniteTimeSpan),
+        // An instance's default name is that of the process that generates this page.
+        string name when name.StartsWith(Environment.MachineName + "/", StringComparison.Ordinal) => null,
         IFormattable plain => plain.ToString(null, CultureInfo.InvariantCulture),
         _ => value as string,
     };
