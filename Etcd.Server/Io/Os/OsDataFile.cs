@@ -155,36 +155,9 @@ internal sealed class OsDataFile : IDataFile
 
     public void StartWriteback() => Unix.StartWriteback(_handle);
 
-    public void DataSync()
-    {
-        _guard.Check("fdatasync", Path);
-        try
-        {
-            if (OperatingSystem.IsLinux())
-                Unix.DataSync(_handle, Path);
-            else
-                OsErrors.RunSync(Path, () => DiskSync.SyncFile(_handle));
-        }
-        catch (FileSystemException)
-        {
-            _guard.Poison();
-            throw;
-        }
-    }
+    public void DataSync() => Sync(isDataOnly: true);
 
-    public void FullSync()
-    {
-        _guard.Check("fsync", Path);
-        try
-        {
-            OsErrors.RunSync(Path, () => DiskSync.SyncFile(_handle));
-        }
-        catch (FileSystemException)
-        {
-            _guard.Poison();
-            throw;
-        }
-    }
+    public void FullSync() => Sync(isDataOnly: false);
 
     /// <summary>
     /// Unlocks before it closes. A process that this one is just starting holds copies of all open files until it runs its program, and closing
@@ -200,6 +173,27 @@ internal sealed class OsDataFile : IDataFile
 
         _stream?.Dispose();
         _handle.Dispose();
+    }
+
+    private void Sync(bool isDataOnly)
+    {
+        _guard.Check(isDataOnly ? "fdatasync" : "fsync", Path);
+        try
+        {
+            if (isDataOnly && OperatingSystem.IsLinux())
+                Unix.DataSync(_handle, Path);
+            else
+                OsErrors.RunSync(Path, () => DiskSync.SyncFile(_handle));
+        }
+        catch (FileSystemException)
+        {
+            _guard.Poison();
+            // Linux keeps the pages that it could not write, marked clean. A restart would read them, and append to the WAL after a hole.
+            // The store's files are not locked, and keep those pages for their readers: no checkpoint refers to them.
+            if (_unixLock is not null)
+                Unix.DropCache(_handle);
+            throw;
+        }
     }
 
     private static OsDataFile OpenShared(string path, FileOpenMode mode, FileShare share)

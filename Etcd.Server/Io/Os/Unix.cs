@@ -11,7 +11,7 @@ internal static partial class Unix
     private const int SetStatusFlags = 4, Append = 0x400;
     private const int FlockExclusiveNonBlocking = 2 | 4, FlockUnlock = 8;
     private const int PriorityOfProcess = 0, LowPriority = 10;
-    private const int ReadWithoutWaiting = 8;
+    private const int ReadWithoutWaiting = 8, DontNeed = 4;
     private const uint StartWrites = 2;
     private const short WriteLock = 1, NoLock = 2;
 
@@ -47,6 +47,13 @@ internal static partial class Unix
     {
         if (OperatingSystem.IsLinux())
             _ = readahead(file, offset, length);
+    }
+
+    /// <summary>Evicts the file's clean pages, so that reads return what the disk has.</summary>
+    public static void DropCache(SafeFileHandle file)
+    {
+        if (OperatingSystem.IsLinux())
+            _ = posix_fadvise(file, 0, 0, DontNeed);
     }
 
     /// <summary>SYNC_FILE_RANGE_WRITE alone does not consume write errors, so the next sync still reports them.</summary>
@@ -142,6 +149,9 @@ internal static partial class Unix
 
     [LibraryImport("libc")]
     private static partial int sync_file_range(SafeFileHandle fd, long offset, long length, uint flags);
+
+    [LibraryImport("libc")]
+    private static partial int posix_fadvise(SafeFileHandle fd, long offset, long length, int advice);
 
     [LibraryImport("libc")]
     private static partial nint readahead(SafeFileHandle fd, long offset, nint count);
