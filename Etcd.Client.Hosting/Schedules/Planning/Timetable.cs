@@ -28,6 +28,14 @@ internal sealed record Timetable(string Text, TimeZoneInfo Zone, Func<DateTimeOf
             throw new ArgumentException($"The cron expression '{cron}' never occurs.", nameof(cron));
         if (QuartzWeekdays.FindMismatch(fields) is { } mismatch)
             throw new ArgumentException(mismatch, nameof(cron));
+        if (fields is [_, _, [not ('*' or '?'), ..], _, [not ('*' or '?'), ..]])
+        {
+            throw new ArgumentException(
+                $"'{text}' is ambiguous: Unix cron runs it if the day of month or the weekday matches, and .NET's schedulers if both do. "
+                + $"Write '0 {text}' for both, or add a schedule for each.",
+                nameof(cron));
+        }
+
         bool isMacro = fields.Length == 1;
         bool isHourly = isMacro ? text.ToUpperInvariant() is "@HOURLY" or "@EVERY_MINUTE" or "@EVERY_SECOND" : fields[^4] is "*" or "?";
         bool isPeriodic = isHourly || (!isMacro && fields[..^3].Any(static field => field.AsSpan().ContainsAny("*?-/")));

@@ -36,6 +36,19 @@ public sealed class CronDialectTests
     }
 
     [Theory]
+    [InlineData("0 12 13 * FRI")]
+    [InlineData("30 4 1,15 * 5")]
+    public void Days_that_Unix_cron_would_add_up_are_refused(string cron)
+    {
+        string refusal = Assert.Throws<ArgumentException>(nameof(cron), () => Add(cron)).Message;
+
+        Assert.Contains($"Write '0 {cron}' for both", refusal, StringComparison.Ordinal);
+        Add($"0 {cron}");
+    }
+
+    [Theory]
+    [InlineData("0 12 */2 * FRI")] // With a leading star, Unix cron requires both too.
+    [InlineData("0 12 13 * ?")]
     [InlineData("0 12 * * 2")]
     [InlineData("0 12 ? * 2")]
     [InlineData("0 0 12 * * 2")]
@@ -51,7 +64,7 @@ public sealed class CronDialectTests
     [InlineData("0 0 12 * * 2", "2027-01-05")] // A Tuesday.
     [InlineData("0 12 * * 0", "2027-01-03")]
     [InlineData("0 12 * * 7", "2027-01-03")]
-    [InlineData("0 12 13 * FRI", "2027-08-13")]
+    [InlineData("0 0 12 13 * FRI", "2027-08-13")]
     public void Weekdays_count_from_zero_and_must_match_together_with_the_day_of_month(string cron, string first) =>
         Assert.Equal(first, $"{Timetable.OfCron(cron, TimeZoneInfo.Utc).After(new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero)):yyyy-MM-dd}");
 
