@@ -142,6 +142,23 @@ public sealed class FlagEditorTests(FlagEditorTests.Member member) : IClassFixtu
     }
 
     [Theory]
+    [InlineData("/* ask Zoë */", "")]
+    [InlineData("/* ask Zoë */", "\n")]
+    [InlineData("// ask Zoë, or see */ and http://wiki", "\n")]
+    [InlineData("// ask Zoë", "\r\n")]
+    public async Task A_comment_within_a_flag_survives_its_edits(string comment, string lineEnd)
+    {
+        string text = $$$"""{"Beta": {"EnabledFor": [{{{comment}}}{{{lineEnd}}}{"Name": "Percentage", "Parameters": {"Value": 0}}]}, "Other": true}""";
+        await _client.Kv.PutAsync($"{_layer}FeatureManagement.json", text, null, Cancel);
+
+        await EditAsync(static flag => flag.Filters[0].Percentage = 20);
+        await EditAsync(static flag => flag.Filters[0].Percentage = 100);
+
+        Assert.Equal(2, Assert.Single(await ExportAsync()).Value.Split(comment).Length);
+        Assert.True(await IsOnAsync());
+    }
+
+    [Theory]
     [InlineData("""{"FeatureManagement":{"Beta":"on"}}""")]
     [InlineData("""{"feature_management":{"feature_flags":[{"id":"Beta","enabled":true}]}}""")]
     public async Task Saving_to_a_higher_layer_overrides_the_flag(string json)

@@ -160,7 +160,7 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
     private int EntriesAddedBefore() => (batch?.Edits ?? []).TakeWhile(edit => !Names.Equals(edit.Draft.Subject, Subject))
         .Count(edit => edit.Draft is FlagDraft { IsListed: true, IsInPlace: false } other && other.Folder == Folder);
 
-    /// <summary>Writes the flag on one line or several, as it was, and with the indentation of its place.</summary>
+    /// <summary>Writes the flag on one line or several, as it was, and with the indentation of its place. Its comments move to its start.</summary>
     private string Format(JsonNode node)
     {
         if (JsonNode.DeepEquals(node, Nodes.Parse(_text.Value)))
@@ -169,6 +169,9 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
         var options = new JsonSerializerOptions { WriteIndented = _text.Value.Contains('\n', StringComparison.Ordinal), NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
         string lineEnd = _text.Value.Contains('\r', StringComparison.Ordinal) ? "\r\n" : "\n";
         string indentation = string.Concat(_text.Before[(_text.Before.LastIndexOf('\n') + 1)..].TakeWhile(static c => c is ' ' or '\t'));
-        return node.ToJsonString(options).Replace("\n", lineEnd + indentation, StringComparison.Ordinal);
+        string json = node.ToJsonString(options);
+        // Only an object can have comments within it, and it stays an object.
+        string comments = string.Concat(JsonText.CommentsIn(_text.Value).Select(comment => (options.WriteIndented ? "\n  " : " ") + comment));
+        return json.Insert(1, comments).Replace("\n", lineEnd + indentation, StringComparison.Ordinal);
     }
 }
