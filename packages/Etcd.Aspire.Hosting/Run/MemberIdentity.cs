@@ -16,8 +16,8 @@ internal sealed class MemberIdentity : IDisposable
     /// <summary>Whether another server has the member's client port. Null if the request fails.</summary>
     public async Task<bool?> IsPortTakenAsync(EtcdMemberResource member, CancellationToken cancellationToken)
     {
-        // With TLS, the cluster's own CA rules other servers out. A custom executable or a callback may rewrite the arguments.
-        if (member.Parent is not { HasTls: false, Executable: null, ConfigureMember: null } || member.DataDirectory.Length == 0)
+        // With TLS, the cluster's own CA rules other servers out. A custom executable may rewrite the arguments.
+        if (member.Parent is not { HasTls: false, Executable: null } || member.DataDirectory.Length == 0)
             return false;
 
         try

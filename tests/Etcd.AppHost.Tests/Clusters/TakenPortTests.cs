@@ -38,7 +38,8 @@ public sealed class TakenPortTests : IAsyncLifetime
             $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}");
         IDistributedApplicationTestingBuilder builder = RunningClusters.CreateBuilder();
         builder.Services.AddSingleton(_log.Factory.CreateLogger<MemberSupervisor>());
-        EtcdClusterResource cluster = builder.AddEtcd("etcd", _port).WithSettings(_folder.Write("seed.env", "COLOR=blue\n")).Resource;
+        EtcdClusterResource cluster = builder.AddEtcd("etcd", _port).WithMemberArgs("--max-txn-ops=1000")
+            .WithSettings(_folder.Write("seed.env", "COLOR=blue\n")).Resource;
         var takePorts = new Lazy<Task>(() => _other.StartAsync("ready to serve client requests", _limit.Token));
         builder.Eventing.Subscribe<BeforeResourceStartedEvent>(cluster.Members[0], (_, _) => takePorts.Value);
         _application = await builder.BuildAsync(_limit.Token);
