@@ -45,6 +45,8 @@ x-member: &member
   read_only: true
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
+  # The audit log goes here too, and Docker's default never rotates.
+  logging: {driver: json-file, options: {max-size: 100m, max-file: "10"}}
   healthcheck:
     test: [CMD, etcd, probe, "http://127.0.0.1:2381/readyz"]
     interval: 5s
