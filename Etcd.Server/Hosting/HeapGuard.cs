@@ -3,7 +3,7 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Hosting;
 
 /// <summary>
-/// Collects garbage shortly before the heap reaches its limit. .NET 10 would do so at the limit itself. But if several threads allocate large
+/// Collects garbage shortly before the heap reaches its limit. The runtime would do so at the limit itself. But if several threads allocate large
 /// arrays just then, one may get an <see cref="OutOfMemoryException"/> although half of the heap is free (docs/sizing.md#memory-use).
 /// </summary>
 /// <param name="heapBytes">The heap's limit.</param>

@@ -557,7 +557,7 @@ tests:
           - exp_labels: {severity: critical, job: etcd, server_id: b2}
             exp_annotations:
               summary: Member b2 of etcd is corrupt
-              description: The cluster refuses writes. Replace that member, and then disarm the alarm.
+              description: The cluster refuses writes. Run "etcdctl diagnose" to see which member to replace; it may be the leader.
 
   - name: failures and refusals that persist, and bursts that do not
     interval: 1m

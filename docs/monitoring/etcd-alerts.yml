@@ -180,7 +180,7 @@ groups:
           severity: critical
         annotations:
           summary: "Member {{ $labels.server_id }} of {{ $labels.job }} is corrupt"
-          description: The cluster refuses writes. Replace that member, and then disarm the alarm.
+          description: The cluster refuses writes. Run "etcdctl diagnose" to see which member to replace; it may be the leader.
 
       # One burst leaves the window before the alert fires. The same holds for the next rule.
       - alert: EtcdWritesFailing
