@@ -6,7 +6,6 @@ using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.FeatureManagement;
 using Yarp.ReverseProxy.Configuration;
 
 namespace Etcd.Configuration.Tests;
@@ -59,20 +58,21 @@ internal static class Examples
         });
     }
 
-    public static void Layer(WebApplicationBuilder builder)
-    {
-        builder.Configuration.AddEtcd("http://localhost:2379", "config/", builder.Environment, reloadOnChange: true);
-    }
-
-    public static void Override(WebApplicationBuilder builder, string[] args)
-    {
-        builder.Configuration.AddEnvironmentVariables().AddCommandLine(args);
-    }
-
     public static void Validate(WebApplicationBuilder builder)
     {
         builder.AddEtcdConfiguration("etcd", settings => settings.UseLayers = true);
         builder.Services.AddOptions<PaintOptions>().BindConfiguration("Paint").ValidateDataAnnotations();
+    }
+
+    public static void Register(WebApplicationBuilder builder)
+    {
+        builder.AddEtcdConfiguration("etcd", settings =>
+        {
+            settings.UseLayers = true;
+            settings.ReportStatus = true;
+        });
+        builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop"));
+        builder.Services.AddOptions<ShopOptions>().ValidateDataAnnotations();
     }
 
     public static async Task TestAsync()
@@ -84,23 +84,6 @@ internal static class Examples
         await using var factory = new WebApplicationFactory<Program>();
         using HttpClient http = factory.WithWebHostBuilder(host => host.UseSetting("ConnectionStrings:etcd", etcd.ConnectionString)).CreateClient();
         Assert.Equal("red", await http.GetStringAsync(new Uri("/color", UriKind.Relative)));
-    }
-
-    public static void Flag(WebApplicationBuilder builder)
-    {
-        builder.Configuration.AddEtcd(source =>
-        {
-            source.ConnectionString = "http://localhost:2379";
-            source.AddPrefix("orders/flags/", EtcdValueFormat.Json, section: "FeatureManagement");
-            source.ReloadOnChange = true;
-        });
-        builder.Services.AddFeatureManagement();
-    }
-
-    public static async Task<string> AskAsync(IFeatureManager features)
-    {
-        bool isNew = await features.IsEnabledAsync("NewCheckout");
-        return isNew ? "new" : "old";
     }
 
     public static void ResolveReferences(EtcdConfigurationSource source, IVault vault)
@@ -133,33 +116,6 @@ internal static class Examples
         });
     }
 
-    public static void Fail(EtcdConfigurationSource source)
-    {
-        source.LastKnownGoodFile = "/var/lib/orders/settings.json";
-        source.OnLoadException = context =>
-        {
-            Console.Error.WriteLine(context.Exception.Message);
-            context.Ignore = true; // Start without settings rather than not at all.
-        };
-        source.OnWatchException = context => TimeSpan.FromSeconds(context.ConsecutiveFailures);
-    }
-
-    public static string Read(IConfigurationRoot root)
-    {
-        (string? host, string? port) = root.ReadAtOneRevision(c => (c["Database:Host"], c["Database:Port"]));
-        return $"{host}:{port}";
-    }
-
-    public static async Task LookAsync(IConfigurationRoot root)
-    {
-        foreach (EtcdConfigurationProvider provider in root.GetEtcdProviders())
-        {
-            EtcdConfigurationStatus status = provider.Status;
-            Console.WriteLine($"{status.Origin} at revision {status.Revision}, confirmed {status.Age} ago");
-            await provider.ReloadAsync();
-        }
-    }
-
     public static void Observe(WebApplicationBuilder builder)
     {
         builder.Services.AddEtcdConfiguration();
@@ -167,19 +123,6 @@ internal static class Examples
         builder.Services.AddOpenTelemetry()
             .WithTracing(tracing => tracing.AddSource(EtcdConfigurationTelemetry.ActivitySourceName))
             .WithMetrics(metrics => metrics.AddMeter(EtcdConfigurationTelemetry.MeterName));
-    }
-
-    public static void Host(IHostApplicationBuilder builder)
-    {
-        builder.AddEtcdConfiguration("etcd", settings => settings.UseLayers = true);
-    }
-
-    public static void HostWithDelegates(IHostApplicationBuilder builder)
-    {
-        builder.AddEtcdConfiguration(
-            "etcd",
-            settings => settings.Prefixes.Add("config/Orders/"),
-            source => source.OnLoadException = context => Console.Error.WriteLine(context.Exception.Message));
     }
 
     private static Task WriteReportAsync(CancellationToken lost) => Task.Delay(Timeout.Infinite, lost);
@@ -207,6 +150,11 @@ internal static class Examples
     public sealed class PaintOptions
     {
         public string? Color { get; set; }
+    }
+
+    public sealed class ShopOptions
+    {
+        public int Limit { get; set; }
     }
 
     /// <summary>Stands in for the application's. SolutionTests runs the example against a real one.</summary>

@@ -50,9 +50,9 @@ internal sealed partial class ConsumerSolution
     [GeneratedRegex("{(reference|version|port|readme):([^}]+)}")]
     private static partial Regex Placeholder { get; }
 
-    /// <summary>The code block of a project's README that contains a text.</summary>
-    public static string ReadmeBlockWith(string text, string project = "packages/Etcd.Aspire.Hosting") =>
-        File.ReadAllText(Path.Combine(Repository.Root, project, "README.md")).Split("```")
+    /// <summary>The code block of a page that contains a text.</summary>
+    public static string ReadmeBlockWith(string text, string page = "packages/Etcd.Aspire.Hosting/README.md") =>
+        File.ReadAllText(Path.Combine(Repository.Root, page)).Split("```")
             .Where((part, i) => i % 2 == 1 && part.Contains(text, StringComparison.Ordinal)).Single().Split('\n', 2)[1];
 
     public static string VersionOf(string package)

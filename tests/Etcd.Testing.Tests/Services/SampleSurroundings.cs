@@ -107,6 +107,11 @@ internal abstract partial class SampleSurroundings
         public string? Color { get; set; }
     }
 
+    internal sealed class ShopOptions
+    {
+        public int Limit { get; set; }
+    }
+
     internal sealed class Vault
     {
         public Task<string> GetSecretAsync(string name, CancellationToken cancellation) => Task.Run(() => name, cancellation);
