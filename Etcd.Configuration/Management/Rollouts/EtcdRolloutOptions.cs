@@ -31,7 +31,7 @@ public sealed record EtcdRolloutOptions
 
     /// <summary>
     /// The effects that the change is meant to cause, which therefore do not fail the rollout: <c>errors</c>, <c>4xx</c>,
-    /// <c>3xx</c>, <c>latency</c>, <c>traffic</c>, <c>outgoing</c>, <c>work</c>, or the name of one of the application's
+    /// <c>3xx</c>, <c>latency</c>, <c>traffic</c>, <c>outgoing</c>, <c>connections</c>, <c>work</c>, or the name of one of the application's
     /// <see cref="EtcdRolloutSignals"/>.
     /// </summary>
     public IReadOnlyList<string> ExpectedEffects { get; init => field = [.. value ?? throw new ArgumentNullException(nameof(ExpectedEffects))]; } = [];
