@@ -10,8 +10,9 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# These two are part of the members' stored peer URLs. Do not change them after the installation.
+# The NAME of the chart's objects. It is part of the members' stored peer URLs, so do not change it after the installation.
 fullnameOverride: ""
+# Also part of the stored peer URLs: do not change it after the installation.
 clusterDomain: cluster.local
 
 auth:
@@ -26,18 +27,48 @@ auth:
     # The cluster's public issuer URL, if members cannot get the signing keys from the API server.
     issuer: ""
   # OpenID Connect providers, with issuer, audience, rules, and optionally nameClaim and keysUrl (docs/auth.md#external-tokens).
-  #   - {issuer: "https://login.example.com", audience: etcd, nameClaim: email, rules: [{claims: {groups: orders}, user: orders-team}]}
   issuers: []
   # A ConfigMap with the CAs of these providers in the key "ca.crt". If empty, the system's roots.
   issuerCaConfigMap: ""
 
-# Each user gets the Secret NAME-user-USER, with a connection string. docs/reference/chart.md lists the fields.
-# Once this is set, even to {}, the members delete managed users that it does not list.
-# users:
-#   orders: {service: Orders, serviceAccount: orders, namespace: shop, readWrite: [orders/]}
-#   report: {read: [orders/]}
-#   orders-team: {owns: [Orders], views: [Billing], password: false}
-#   platform: {editSettings: [config/common/], views: [Orders, Billing], password: false}
+# Users by name. Each gets the Secret NAME-user-USER, with a connection string. Once this is set, even to {}, the members delete managed
+# users that it does not list. There is no default; the values below are examples.
+#users:
+  #orders:
+    # Grants the permissions of a service with this application name or ServiceName. The service registers under the user's name.
+    #service: Orders
+    # Settings layers beyond Development, Staging and Production.
+    #environments: [Testing]
+    # The environment whose layer SERVICE@ENVIRONMENT it reads, Production by default. Required if several users have the same service.
+    #ownEnvironment: Staging
+    # Replaces config/.
+    #settingsPrefix: settings/
+    # Prefixes of the names of its locks, elections, schedules and partitions; for a service, ["[service]/"] by default. End each with a slash,
+    # because [service] alone also covers OrdersArchive. With [""], the user can revoke any other's lock.
+    #locks: [customers/]
+    # Further prefixes to read.
+    #read: [prices/]
+    # Further prefixes to read and write.
+    #readWrite: [orders/]
+    # Makes the user a team that changes these services' settings, and operates their locks and jobs.
+    #owns: [Orders]
+    # Services whose settings, locks and jobs it only reads.
+    #views: [Billing]
+    # Allows changing these settings, with their history and rollouts, and reading all status reports. config/ includes every service's secrets.
+    #editSettings: [config/common/]
+    # Holds the user's Secret and service account, and must exist. The default is the release's.
+    #namespace: shop
+    # The account whose tokens sign in as this user.
+    #serviceAccount: orders
+    # Whether the user has a generated password. The default is true, unless it has a serviceAccount.
+    #password: false
+    # The generated passwords. The first is handed out, and all work.
+    #passwordVersions: [1]
+    # Your own password instead, in the key "password" of a Secret in the release's namespace.
+    #existingSecret: orders-password
+    # false deletes the user, also with --reuse-values. If you add it again, it has its old password, unless you have deleted the Secrets
+    # NAME-password-USER-VERSION.
+    #enabled: true
 
 # Writes the audit log to the members' standard output, unless extraArgs or extraEnv gives it another place.
 audit:
@@ -50,7 +81,7 @@ browser:
   image: {repository: "", tag: ""}
   # The address that people open, such as https://etcd.example.com. Register URL/signin-oidc with the provider.
   url: ""
-  # Single sign-on (packages/Etcd.Browser/README.md). List the provider in auth.issuers too.
+  # Single sign-on (docs/browser.md#single-sign-on). List the provider in auth.issuers too.
   oidc:
     issuer: ""
     clientId: ""
@@ -62,7 +93,7 @@ browser:
     parameters: {}
     # Which token the members get: access or id. If empty, access.
     token: ""
-  # An Ingress for the url.
+  # An Ingress for the url. It must pass WebSockets, and its connection to the pod is not encrypted.
   ingress: {enabled: false, className: "", tlsSecret: "", annotations: {}}
   resources:
     requests: {cpu: 50m, memory: 256Mi}
@@ -70,7 +101,8 @@ browser:
   podLabels: {}
   extraEnv: []
 
-# Members derive mutual TLS from the join secret, unless tls.peer gives them a certificate.
+# Members derive mutual TLS from the join secret, unless tls.peer gives them a certificate. Choose when you install, because members
+# that differ cannot connect to each other.
 join:
   # A Secret with at least 16 random characters in the key "secret". If empty, the chart generates one.
   existingSecret: ""
@@ -79,22 +111,21 @@ join:
 # A certificate must cover *.NAME-headless.NAMESPACE.svc.CLUSTER_DOMAIN, for both server and client authentication.
 tls:
   client:
-    # Without a certificate of yours, the members issue and renew their own, from a CA that the chart generates.
-    # To serve only plaintext instead, including passwords and tokens:
-    # auto: false
-    # To move a running cluster to TLS, go through these in turn (docs/kubernetes.md):
-    #   preferred   members serve both protocols, and connection strings have http
-    #   allowed     connection strings have https
-    #   refused     members serve only TLS
+    # Without a certificate of yours, the members issue and renew their own, from a CA that the chart generates. That is the default; false
+    # serves only plaintext instead, including passwords and tokens.
+    #auto: false
+    # To move a running cluster to TLS, go through these in turn. preferred: members serve both protocols, and connection strings have http.
+    # allowed: connection strings have https. refused: members serve only TLS.
     plaintext: refused
-    # The generated CAs. The first issues, and clients trust all. To rotate: [1, 2], then [2, 1], then [2].
+    # The generated CAs, which last 20 years. The first issues, and clients trust all. To rotate: [1, 2], then [2, 1], then [2].
     caVersions: [1]
     # Instead of those, a Secret with a CA in tls.crt and tls.key.
     existingCaSecret: ""
     # Further CA certificates for clients to trust, in PEM. Needed where the chart cannot read the CA, as with Argo CD.
     caBundle: ""
+    # A Secret with your own certificate.
     existingSecret: ""
-    # For example: {name: my-ca, kind: ClusterIssuer}
+    # A cert-manager issuer instead, such as {name: my-ca, kind: ClusterIssuer}
     issuerRef: {}
     # Further names for the certificates of auto or cert-manager.
     extraDnsNames: []
@@ -111,6 +142,7 @@ persistence:
   # If empty, the default storage class.
   storageClass: ""
 
+# The size limit of the store.
 quotaBackendBytes: 2147483648
 
 # The last part of the quota takes only leases and small leased writes, so that locks survive a full store. 0 turns that off.
@@ -119,8 +151,8 @@ quotaReservePercent: 10
 # Disarms the NOSPACE alarm once there is room.
 quotaAutoDisarm: true
 
-# Limits by user, on each member; "*" is every caller except root (docs/sizing.md#fair-shares).
-#   orders: {writeBytes: 100MiB/1h, requests: 500/1s, watches: 1000, leases: 100, mode: report}
+# Limits by user, on each member; "*" is every caller except root (docs/sizing.md#fair-shares). For example:
+# {orders: {writeBytes: 100MiB/1h, requests: 500/1s, watches: 1000, leases: 100, mode: report}}
 userLimits: {}
 
 autoCompaction:
@@ -143,6 +175,7 @@ archive:
     existingSecret: ""
   # A ReadWriteMany claim, mounted at /var/etcd. The archive is /var/etcd/archive.
   existingClaim: ""
+  # How far back the archive reaches.
   retentionDays: 30
 
 monitoring:
@@ -157,7 +190,7 @@ upgrade:
   force: 0
   # The same for locking clients out. That number is the release's revision.
   allowLockout: 0
-  # Has the API server check all changes to the StatefulSet. Needs Kubernetes 1.30, and the right to create cluster-wide
+  # Has the API server check all changes to the StatefulSet. Needs Kubernetes 1.30, and permission to create cluster-wide
   # ValidatingAdmissionPolicies. true, false or auto: only where the chart cannot see the cluster but is told that it has them, as by Argo CD.
   admissionPolicy: auto
 
@@ -166,7 +199,7 @@ networkPolicy:
   enabled: false
   # Who reaches the client port. If empty, the pods of this namespace and of the users' namespaces.
   clients: []
-  # Who reaches the metrics port. If empty, the pods of all namespaces.
+  # Who reaches the metrics port, which needs no credentials. If empty, the pods of all namespaces.
   metrics: []
   # Who reaches the browser, such as your ingress controller. If empty, only "kubectl port-forward".
   browser: []
@@ -187,8 +220,7 @@ resources:
     memory: 512Mi
   # Recommended: a member sizes its caches and queues from this limit, and otherwise from its node's memory. Request as much.
   # There is no default, because an existing store may not fit. It needs 4 times etcd_server_memory_index_bytes plus 96 MiB.
-  # limits:
-  #   memory: 1Gi
+  #limits: {memory: 1Gi}
 
 # Where the platform assigns the ids, as OpenShift does, set them to null.
 podSecurityContext:
@@ -205,10 +237,13 @@ serviceAccount:
 
 # Also for the job that shrinks the cluster. A sidecar that they inject must be a native one, or that job never completes.
 podAnnotations: {}
+# Also for that job.
 podLabels: {}
 
-# For the members only: further server flags, such as --election-timeout=2000, variables and volumes.
+# Further server flags, such as --election-timeout=2000.
 extraArgs: []
+# Further variables of the members.
 extraEnv: []
+# Further volumes of the members.
 extraVolumes: []
 extraVolumeMounts: []

@@ -51,7 +51,7 @@ internal sealed partial class ConsumerSolution
     private static partial Regex Placeholder { get; }
 
     /// <summary>The code block of a page that contains a text.</summary>
-    public static string ReadmeBlockWith(string text, string page = "packages/Etcd.Aspire.Hosting/README.md") =>
+    public static string ReadmeBlockWith(string text, string page = "docs/apphost.md") =>
         File.ReadAllText(Path.Combine(Repository.Root, page)).Split("```")
             .Where((part, i) => i % 2 == 1 && part.Contains(text, StringComparison.Ordinal)).Single().Split('\n', 2)[1];
 

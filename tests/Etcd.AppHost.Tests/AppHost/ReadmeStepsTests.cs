@@ -9,8 +9,8 @@ using static Microsoft.Playwright.Assertions;
 namespace Etcd.AppHost.Tests.AppHost;
 
 /// <summary>
-/// Goal: somebody with an empty folder, the .NET SDK and the package gets a healthy cluster by the steps in the package's README. Method: the packages
-/// are packed, and the steps are read from the README and done. That takes a minute:
+/// Goal: somebody with an empty folder, the .NET SDK and the package gets a healthy cluster by the steps in docs/apphost.md. Method: the packages
+/// are packed, and the steps are read from that page and done. That takes a minute:
 /// <c>dotnet test tests/Etcd.AppHost.Tests -p:RunSettingsFilePath= --filter ReadmeStepsTests</c>.
 /// </summary>
 [CollectionDefinition(nameof(ReadmeStepsTests), DisableParallelization = true)] // Beside the soak test, packing can time out.
@@ -32,7 +32,7 @@ public sealed partial class ReadmeStepsTests : IDisposable
     {
         await PackAsync();
         string folder = Directory.CreateDirectory(Path.Combine(_directory, "Shop")).FullName;
-        string readme = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "packages/Etcd.Aspire.Hosting/README.md"), Cancel);
+        string readme = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs/apphost.md"), Cancel);
         foreach (Match file in Files().Matches(readme))
             await File.WriteAllTextAsync(Path.Combine(folder, file.Groups["name"].Value), file.Groups["text"].Value, Cancel);
 
