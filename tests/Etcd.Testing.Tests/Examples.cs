@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Etcd.Testing.Tests;
 
-/// <summary>The README's code, word for word, so that it compiles; <see cref="ReadmeTests"/> compares them and runs it.</summary>
+/// <summary>The samples, word for word, so that they compile; <see cref="ReadmeTests"/> compares and runs them.</summary>
 internal static class Examples
 {
     public static async Task<string?> GreetAsync()
@@ -70,6 +70,18 @@ internal static class Examples
         await orders.Kv.PutAsync("orders/1", "new");
 
         return (await orders.Kv.GetAsync("orders/1"))?.Value.ToString();
+    }
+
+    public static object[] Mock()
+    {
+        // For IEtcdLocks.AcquireAsync. Cancel the source to lose the lock.
+        using var lost = new CancellationTokenSource();
+        EtcdLock fake = EtcdModelFactory.Lock("locks/report", fencingRevision: 7, lostToken: lost.Token);
+
+        // For IEtcdKv.CommitAsync.
+        EtcdTxnResult committed = EtcdModelFactory.TxnResult(succeeded: true);
+        EtcdException timeout = EtcdModelFactory.TimeoutException(outcomeUnknown: true);
+        return [fake, committed, timeout];
     }
 
     public sealed class EtcdFixture : IAsyncLifetime

@@ -3,14 +3,17 @@ using Etcd.TestKit;
 
 namespace Etcd.Testing.Tests;
 
-/// <summary>Goal: what the README shows compiles and does what it says. Method: its code blocks stand in Examples.cs, which is run here.</summary>
+/// <summary>Goal: the samples of the README and docs/testing.md do what they say. Method: they are also in Examples.cs, which is run here.</summary>
 public sealed class ReadmeTests
 {
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
-    [Fact]
-    public void Every_code_block_is_an_example_that_compiles() =>
-        ReadmeExamples.AssertCompiled("Etcd.Testing/README.md", "tests/Etcd.Testing.Tests/Examples.cs", 6);
+    // SolutionTests builds and runs the block with WebApplicationFactory.
+    [Theory]
+    [InlineData("Etcd.Testing/README.md", 1)]
+    [InlineData("docs/testing.md", 6)]
+    public void Every_code_block_is_an_example_that_compiles(string page, int least) =>
+        ReadmeExamples.AssertCompiled(page, "tests/Etcd.Testing.Tests/Examples.cs", least, ignore: "WebApplicationFactory<Program>");
 
     [Fact]
     public async Task The_first_example_writes_to_a_real_member() => Assert.Equal("hello", await Examples.GreetAsync());

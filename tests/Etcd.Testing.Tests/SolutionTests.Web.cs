@@ -42,7 +42,7 @@ public sealed partial class SolutionTests
                 [Fact]
                 public async Task Test1()
                 {
-                    {{ConsumerSolution.ReadmeBlockWith("WebApplicationFactory<Program>", "docs/settings.md")}}
+                    {{ConsumerSolution.ReadmeBlockWith("WebApplicationFactory<Program>", "docs/testing.md")}}
                 }
             }
             """, Cancel);
