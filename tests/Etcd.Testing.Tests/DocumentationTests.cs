@@ -13,7 +13,7 @@ public sealed partial class DocumentationTests
     private const int ExamplesMin = 60;
 
     private static readonly string[] Readmes =
-        ["README.md", "docs/client.md", "docs/locks.md", "docs/work.md", "Etcd.Server/README.md", "packages/Etcd.Aspire.Hosting/README.md"];
+        ["README.md", "docs/locks.md", "docs/work.md", "Etcd.Server/README.md", "packages/Etcd.Aspire.Hosting/README.md"];
 
     internal const string Usings = """
         global using System;

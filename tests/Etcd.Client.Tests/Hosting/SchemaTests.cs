@@ -4,7 +4,7 @@ using Etcd.TestKit;
 
 namespace Etcd.Client.Tests.Hosting;
 
-/// <summary>Goal: code, schema and README name the same section and the same settings, each of which exists.</summary>
+/// <summary>Goal: code, schema and docs/client.md name the same section and the same settings, each of which exists.</summary>
 public sealed class SchemaTests
 {
     private static readonly string Folder = Path.Combine(Repository.Root, "Etcd.Client.Hosting");
@@ -27,15 +27,15 @@ public sealed class SchemaTests
     }
 
     [Fact]
-    public void The_readme_names_the_section_of_the_code()
+    public void The_guide_names_the_section_of_the_code()
     {
-        string readme = File.ReadAllText(Path.Combine(Folder, "README.md"));
-        using var example = JsonDocument.Parse(readme.Split("```json")[1].Split("```")[0]);
+        string guide = File.ReadAllText(Path.Combine(Repository.Root, "docs", "client.md"));
+        using var example = JsonDocument.Parse(guide.Split("```json")[1].Split("```")[0]);
         JsonElement section = example.RootElement;
         foreach (string name in EtcdClientSettings.SectionName.Split(':'))
             section = section.GetProperty(name);
 
-        Assert.Contains(EtcdClientSettings.SectionName, readme, StringComparison.Ordinal);
+        Assert.Contains(EtcdClientSettings.SectionName, guide, StringComparison.Ordinal);
         Assert.All(section.EnumerateObject(), property => Assert.NotNull(typeof(EtcdClientSettings).GetProperty(property.Name) ?? typeof(EtcdClientOptions).GetProperty(property.Name)));
         Assert.NotEmpty(section.EnumerateObject());
     }

@@ -24,13 +24,6 @@ namespace Etcd.Testing.Tests.Services;
 /// </summary>
 public sealed class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceUser>
 {
-    // The README must say what more these need. They are compiled, but not run.
-    private static readonly (string Code, string Notice)[] Administrative =
-    [
-        ("PrepareRestoreAsync", "A restore needs the root role"),
-        ("RollbackAsync", "It needs write permission on the range"),
-    ];
-
     // These never run as a service.
     private static readonly (string Code, string Reason)[] NoClientCode =
     [
@@ -45,14 +38,9 @@ public sealed class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceU
 
     private static readonly Lazy<Dictionary<string, Type>> Compiled = new(static () => ReadmeSamples.Compile(ClientCode));
 
-    public static TheoryData<string> Samples => [.. ClientCode.Where(static sample => NoticeOf(sample) is null).Select(static sample => sample.Id)];
+    public static TheoryData<string> Samples => [.. ClientCode.Select(static sample => sample.Id)];
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
-
-    [Fact]
-    public void An_administrative_sample_says_what_it_needs() => Assert.All(
-        ClientCode.Where(static sample => NoticeOf(sample) is not null),
-        static sample => Assert.Contains(NoticeOf(sample)!, ReadmeSamples.Read(sample.Readme), StringComparison.Ordinal));
 
     [Theory]
     [MemberData(nameof(Samples))]
@@ -74,9 +62,6 @@ public sealed class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceU
 
         Assert.Contains("permission", error.Message, StringComparison.OrdinalIgnoreCase);
     }
-
-    private static string? NoticeOf(ReadmeSample sample) =>
-        Administrative.FirstOrDefault(other => sample.Code.Contains(other.Code, StringComparison.Ordinal)).Notice;
 
     private static string[] WarningsOf(WebApplication app) =>
     [

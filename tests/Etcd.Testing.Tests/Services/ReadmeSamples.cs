@@ -46,6 +46,8 @@ internal static partial class ReadmeSamples
         .. from project in JsonNode.Parse(Read("Etcd.Packages.slnf"))!["solution"]!["projects"]!.AsArray()
            from sample in In(string.Join('/', ((string)project!).Split('\\')[..^1]) + "/README.md")
            select sample,
+        .. In("docs/client.md"),
+        .. In("docs/locks.md"),
         .. In("docs/settings.md"),
         .. In("docs/reference/settings.md"),
         // The front page's other samples are shortened ones of the packages.
