@@ -59,6 +59,13 @@ public sealed partial class DocumentationTests
             .Where(folder => File.Exists(Path.Combine(folder, "PublicAPI.Shipped.txt")))
             .SelectMany(folder => Directory.EnumerateFiles(folder, "*.cs", SearchOption.AllDirectories))
             .Concat(Readmes.Select(readme => Path.Combine(Repository.Root, readme))).SelectMany(ExamplesIn)];
+
+        Assert.True(examples.Length >= ExamplesMin, $"{examples.Length} examples");
+        AssertCompiled(examples);
+    }
+
+    internal static void AssertCompiled(IEnumerable<(string File, string Code)> examples)
+    {
         CancellationToken token = TestContext.Current.CancellationToken;
         string surroundings = File.ReadAllText(Path.Combine(Repository.Root, "tests/Etcd.Testing.Tests/ExampleSurroundings.cs"));
         var compilation = CSharpCompilation.Create(
@@ -67,7 +74,6 @@ public sealed partial class DocumentationTests
             References,
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable));
 
-        Assert.True(examples.Length >= ExamplesMin, $"{examples.Length} examples");
         IEnumerable<Diagnostic> errors = compilation.GetDiagnostics(token)
             .Where(found => found.Severity == DiagnosticSeverity.Error);
         Assert.False(errors.Any(), string.Join('\n', errors));
@@ -82,7 +88,8 @@ public sealed partial class DocumentationTests
     {
         bool declares = Parse(code).GetCompilationUnitRoot().Members.All(member => member is BaseTypeDeclarationSyntax);
         string path = Path.GetRelativePath(Repository.Root, file);
-        string surroundings = path.Contains("Aspire", StringComparison.Ordinal) ? "AppHostSurroundings" : "ExampleSurroundings";
+        bool isForAppHost = path.Contains("Aspire", StringComparison.Ordinal) || AppHostCall().IsMatch(code);
+        string surroundings = isForAppHost ? "AppHostSurroundings" : "ExampleSurroundings";
         string body = $"#line 1 \"{path}\"\n{code}\n#line default\n";
         return Parse(declares
             ? $"namespace Examples.Of{number} {{\n{body}}}"
@@ -94,6 +101,9 @@ public sealed partial class DocumentationTests
 
     [GeneratedRegex("(?:<code>|```csharp)(.*?)(?:</code>|```)", RegexOptions.Singleline)]
     private static partial Regex Code();
+
+    [GeneratedRegex(@"builder\.(AddEtcd\(|AddProject<)")]
+    private static partial Regex AppHostCall();
 
     [GeneratedRegex("^ */// ?", RegexOptions.Multiline)]
     private static partial Regex CommentStart();

@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization.Metadata;
 using Aspire.Hosting;
+using Aspire.Hosting.ApplicationModel;
 using Etcd.Client;
 using Etcd.Configuration;
 using Medallion.Threading;
@@ -38,6 +39,8 @@ internal abstract class ExampleSurroundings
     protected static EtcdCache cache => throw new NotSupportedException();
 
     protected static EtcdKeyValue seen => throw new NotSupportedException();
+
+    protected static IResourceBuilder<EtcdClusterResource> etcd => throw new NotSupportedException();
 
     protected static string spec => throw new NotSupportedException();
 

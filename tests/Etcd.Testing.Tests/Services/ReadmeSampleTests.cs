@@ -22,7 +22,7 @@ namespace Etcd.Testing.Tests.Services;
 /// README and run. Its application then starts and uses what the block has registered. Background work reports a denial only in the log, so a
 /// warning fails the sample too.
 /// </summary>
-public sealed class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceUser>
+public sealed partial class ReadmeSampleTests(ServiceUser etcd) : IClassFixture<ServiceUser>
 {
     // These never run as a service.
     private static readonly (string Code, string Reason)[] NoClientCode =

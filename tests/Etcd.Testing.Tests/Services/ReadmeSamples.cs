@@ -72,11 +72,10 @@ internal static partial class ReadmeSamples
         return samples.Index().ToDictionary(static sample => sample.Item.Id, sample => assembly.GetType($"Sample{sample.Index}")!);
     }
 
-    private static IEnumerable<ReadmeSample> In(string readme)
-    {
-        string text = Read(readme);
-        return Block().Matches(text).Select(block => new ReadmeSample(readme, text.AsSpan(0, block.Index).Count('\n') + 2, block.Groups[1].Value));
-    }
+    public static IEnumerable<ReadmeSample> In(string readme, string text) =>
+        Block().Matches(text).Select(block => new ReadmeSample(readme, text.AsSpan(0, block.Index).Count('\n') + 2, block.Groups[1].Value));
+
+    private static IEnumerable<ReadmeSample> In(string readme) => In(readme, Read(readme));
 
     private static SyntaxTree Wrap(ReadmeSample sample, int number)
     {
