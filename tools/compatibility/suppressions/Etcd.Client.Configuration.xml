@@ -1,0 +1,53 @@
+<?xml version="1.0" encoding="utf-8"?>
+<!-- https://learn.microsoft.com/dotnet/fundamentals/package-validation/diagnostic-ids -->
+<Suppressions xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xmlns:xsd="http://www.w3.org/2001/XMLSchema">
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:Etcd.Configuration.EtcdRollout.get_WithoutLayer</Target>
+    <Left>lib/net11.0/Etcd.Configuration.dll</Left>
+    <Right>lib/net11.0/Etcd.Configuration.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:Etcd.Configuration.EtcdRollout.set_WithoutLayer(System.Collections.Generic.IReadOnlyList{Etcd.Configuration.EtcdInstanceReport})</Target>
+    <Left>lib/net11.0/Etcd.Configuration.dll</Left>
+    <Right>lib/net11.0/Etcd.Configuration.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:Etcd.Configuration.EtcdRolloutOptions.get_RequiresAllKeysTried</Target>
+    <Left>lib/net11.0/Etcd.Configuration.dll</Left>
+    <Right>lib/net11.0/Etcd.Configuration.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:Etcd.Configuration.EtcdRolloutOptions.set_RequiresAllKeysTried(System.Boolean)</Target>
+    <Left>lib/net11.0/Etcd.Configuration.dll</Left>
+    <Right>lib/net11.0/Etcd.Configuration.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:Etcd.Configuration.EtcdSettingsStore.GetInstancesWithoutLayerAsync(System.Collections.Generic.IEnumerable{System.String},System.Threading.CancellationToken)</Target>
+    <Left>lib/net11.0/Etcd.Configuration.dll</Left>
+    <Right>lib/net11.0/Etcd.Configuration.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:Etcd.Configuration.EtcdSettingsStore.ReviewSealedSeedAsync(System.Collections.Generic.IReadOnlyDictionary{System.String,System.String},System.Threading.CancellationToken)</Target>
+    <Left>lib/net11.0/Etcd.Configuration.dll</Left>
+    <Right>lib/net11.0/Etcd.Configuration.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:Etcd.Configuration.EtcdSettingsStore.WaitForRolloutAsync(Etcd.Configuration.EtcdSettingsResult,System.TimeSpan,System.Threading.CancellationToken)</Target>
+    <Left>lib/net11.0/Etcd.Configuration.dll</Left>
+    <Right>lib/net11.0/Etcd.Configuration.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+</Suppressions>
