@@ -8,11 +8,12 @@ items:
       - { name: Concepts, href: concepts.md }
       - { name: Guarantees, href: guarantees.md }
       - { name: Run a local cluster, href: apphost.md }
-      - { name: SDK packages, href: client.md }
+      - { name: The .NET client, href: client.md }
       - { name: Live settings, href: settings.md }
       - { name: Roll out settings gradually, href: rollouts.md }
       - { name: Locks and leader election, href: locks.md }
       - { name: Schedules and partitions, href: work.md }
+      - { name: Test an application, href: testing.md }
   - name: Set up
     items:
       - { name: Install and deploy, href: deploy.md }
@@ -23,6 +24,7 @@ items:
       - { name: Migrate from etcd, href: migrate.md }
   - name: Operate
     items:
+      - { name: Key browser, href: browser.md }
       - { name: Backup and restore, href: backup.md }
       - { name: Recover a cluster, href: recover.md }
       - { name: Monitoring, href: monitoring.md }
@@ -46,7 +48,7 @@ items:
   - name: Reference
     items:
       - { name: Access control reference, href: reference/access.md }
-      - { name: API reference, href: reference/api.md }
+      - { name: Documentation site, href: reference/api.md }
       - { name: Availability, href: reference/availability.md }
       - { name: Helm chart reference, href: reference/chart.md }
       - { name: Helm chart values, href: reference/chart-values.md }

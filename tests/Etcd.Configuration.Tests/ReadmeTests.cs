@@ -10,7 +10,7 @@ public sealed class ReadmeTests
     [InlineData("README.md", 3)]
     [InlineData("Etcd.Configuration/README.md", 1)]
     [InlineData("Etcd.Configuration.Hosting/README.md", 1)]
-    [InlineData("docs/settings.md", 3)]
+    [InlineData("docs/settings.md", 2)]
     [InlineData("docs/reference/settings.md", 4)]
     public void Every_code_block_is_an_example_that_compiles(string readme, int least) =>
         ReadmeExamples.AssertCompiled(readme, "tests/Etcd.Configuration.Tests/Examples.cs", least, ignore: "Projects.");

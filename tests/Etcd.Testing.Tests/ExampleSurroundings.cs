@@ -96,6 +96,8 @@ internal sealed class ReportService : BackgroundService
 
 internal sealed class PageOptions;
 
+internal sealed class ShopOptions;
+
 internal sealed class Cleaner : Etcd.Client.Hosting.ILeaderService
 {
     public Task RunAsync(EtcdLeadership leadership, CancellationToken stoppingToken) => throw new NotSupportedException();
@@ -118,4 +120,9 @@ internal static class Projects
     {
         public string ProjectPath => throw new NotSupportedException();
     }
+}
+
+internal sealed class Payments
+{
+    public Task<bool> ChargeAsync() => throw new NotSupportedException();
 }
