@@ -1,5 +1,5 @@
 # etcd, etcdctl and etcdutl as native programs (docs/deploy.md). Build from the repository's root:
-#   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t etcd-dotnet:0.4.0 .
+#   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t etcd-dotnet:0.5.0 .
 ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:11.0-resolute-aot
 # Needs OpenSSL, CA certificates, and a glibc at least as new as the SDK image's.
 ARG BASE_IMAGE=mcr.microsoft.com/dotnet/runtime-deps:11.0-resolute-chiseled
@@ -18,7 +18,7 @@ FROM ${BASE_IMAGE} AS base
 FROM base
 ARG COMMIT=unknown
 LABEL org.opencontainers.image.title="etcd-dotnet" \
-      org.opencontainers.image.version="0.4.0" \
+      org.opencontainers.image.version="0.5.0" \
       org.opencontainers.image.revision="${COMMIT}" \
       org.opencontainers.image.description="An etcd v3 server written in C#" \
       org.opencontainers.image.licenses="MIT"

@@ -1,5 +1,5 @@
 # The key browser (docs/deploy.md). Build from the repository's root:
-#   docker build -f deploy/browser.Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t etcd-dotnet-browser:0.4.0 .
+#   docker build -f deploy/browser.Dockerfile --build-arg COMMIT=$(git rev-parse HEAD) -t etcd-dotnet-browser:0.5.0 .
 ARG SDK_IMAGE=mcr.microsoft.com/dotnet/sdk:11.0-resolute
 # "extra" has the time zones that schedules name.
 ARG BASE_IMAGE=mcr.microsoft.com/dotnet/aspnet:11.0-resolute-chiseled-extra
@@ -16,7 +16,7 @@ COPY --from=build /programs /
 FROM ${BASE_IMAGE}
 ARG COMMIT=unknown
 LABEL org.opencontainers.image.title="etcd-dotnet-browser" \
-      org.opencontainers.image.version="0.4.0" \
+      org.opencontainers.image.version="0.5.0" \
       org.opencontainers.image.revision="${COMMIT}" \
       org.opencontainers.image.description="A web UI for etcd" \
       org.opencontainers.image.licenses="MIT"

@@ -8,7 +8,7 @@ x-environment: &environment
   ETCD_INITIAL_ROOT_PASSWORD: ${ETCD_ROOT_PASSWORD:?set it in .env}
   ETCD_JOIN_SECRET: ${ETCD_JOIN_SECRET:?set it in .env, to at least 16 random characters}
   ETCD_ISSUING_CA: >-
-    ${ETCD_ISSUING_CA:?TLS needs a CA. Append the output of 'docker run --rm ${ETCD_IMAGE:-etcd-dotnet:0.4.0} etcdctl make-ca' to .env.
+    ${ETCD_ISSUING_CA:?TLS needs a CA. Append the output of 'docker run --rm ${ETCD_IMAGE:-etcd-dotnet:0.5.0} etcdctl make-ca' to .env.
     If the cluster already has clients, also add ETCD_KEEP_SCHEME=http, or they are cut off. Then update one member at a time, as with
     'docker compose up --wait etcd-0'. Once the clients use https and the CA, remove ETCD_KEEP_SCHEME and update each member again}
   ETCD_ARCHIVE: ${ETCD_ARCHIVE_VOLUME:+/var/etcd/archive}
@@ -39,7 +39,7 @@ x-archive: &archive ${ETCD_ARCHIVE_VOLUME:+etcd-archive:}/var/etcd
 
 # No depends_on between members: a new cluster waits for all of them.
 x-member: &member
-  image: ${ETCD_IMAGE:-etcd-dotnet:0.4.0}
+  image: ${ETCD_IMAGE:-etcd-dotnet:0.5.0}
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true
@@ -88,7 +88,7 @@ services:
   # It has no credentials of its own: people sign in.
   browser:
     profiles: [browser]
-    image: ${ETCD_BROWSER_IMAGE:-etcd-dotnet-browser:0.4.0}
+    image: ${ETCD_BROWSER_IMAGE:-etcd-dotnet-browser:0.5.0}
     restart: unless-stopped
     read_only: true
     cap_drop: [ALL]
