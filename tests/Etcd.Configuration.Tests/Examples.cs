@@ -1,8 +1,6 @@
 using Etcd.Client;
 using Etcd.Client.Hosting;
-using Etcd.Testing;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -73,17 +71,6 @@ internal static class Examples
         });
         builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop"));
         builder.Services.AddOptions<ShopOptions>().ValidateDataAnnotations();
-    }
-
-    public static async Task TestAsync()
-    {
-        await using EtcdTestServer etcd = await EtcdTestServer.StartAsync();
-        await using EtcdClient client = etcd.CreateClient();
-        await client.Kv.PutAsync("config/Paint/Color", "red");
-
-        await using var factory = new WebApplicationFactory<Program>();
-        using HttpClient http = factory.WithWebHostBuilder(host => host.UseSetting("ConnectionStrings:etcd", etcd.ConnectionString)).CreateClient();
-        Assert.Equal("red", await http.GetStringAsync(new Uri("/color", UriKind.Relative)));
     }
 
     public static void ResolveReferences(EtcdConfigurationSource source, IVault vault)
