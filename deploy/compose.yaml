@@ -18,7 +18,7 @@ x-environment: &environment
   ETCD_LISTEN_PEER_URLS: https://0.0.0.0:2380
   ETCD_LISTEN_METRICS_URLS: http://0.0.0.0:2381
   ETCD_AUTO_COMPACTION_RETENTION: 1h
-  # Locks and leases survive a full store (docs/sizing.md#fair-shares).
+  # Locks and leases survive a full store (docs/sizing.md#keep-locks-working-in-a-full-store).
   ETCD_QUOTA_RESERVE_PERCENT: ${ETCD_QUOTA_RESERVE_PERCENT:-10}
   ETCD_QUOTA_AUTO_DISARM: "true"
   ETCD_USER_LIMITS: ${ETCD_USER_LIMITS:-}

@@ -11,7 +11,7 @@ internal sealed partial class PartitionGroup : WorkService, IEtcdPartitions
     // etcd takes 128 operations in a transaction by default.
     private const int BatchMax = 64;
 
-    // A full store's reserve admits transactions of this size, and counts an overhead for each put (docs/sizing.md#fair-shares).
+    // A full store's reserve admits transactions of this size, and counts an overhead for each put (docs/sizing.md#keep-locks-working-in-a-full-store).
     private const int ReserveWriteBytes = 4096;
     private const int PutOverheadBytes = 256;
 

@@ -151,7 +151,7 @@ quotaReservePercent: 10
 # Disarms the NOSPACE alarm once there is room.
 quotaAutoDisarm: true
 
-# Limits by user, on each member; "*" is every caller except root (docs/sizing.md#fair-shares). For example:
+# Limits by user, on each member; "*" is every caller except root (docs/sizing.md#limits-per-user). For example:
 # {orders: {writeBytes: 100MiB/1h, requests: 500/1s, watches: 1000, leases: 100, mode: report}}
 userLimits: {}
 

@@ -13,7 +13,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace Etcd.Server.Api.Audit;
 
-/// <summary>Records the writes, administration and denied calls that this member serves, in the format of docs/auth.md#audit-log. Thread-safe.</summary>
+/// <summary>Records the writes, administration and denied calls that this member serves, as in docs/reference/access.md#audit-records. Thread-safe.</summary>
 internal sealed class AuditLogger(IAuditOutput output, CallerAuth auth, IMemberStatus member, TimeProvider clock)
 {
     public void CallSucceeded(ServerCallContext call, object? request, object? response)

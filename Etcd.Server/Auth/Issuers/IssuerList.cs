@@ -7,7 +7,7 @@ using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Auth.Issuers;
 
-/// <summary>The contents of --auth-issuers, as in docs/auth.md#external-tokens. It is read strictly: a misspelled field could widen a rule.</summary>
+/// <summary>The contents of --auth-issuers (docs/reference/access.md#issuer-fields). It is read strictly: a misspelled field could widen a rule.</summary>
 internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 {
     private const string Base64 = "base64:";
