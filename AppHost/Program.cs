@@ -29,6 +29,10 @@ if (builder.Configuration["Etcd:Executable"] is { Length: > 0 } executable)
 if (builder.Configuration["Etcd:Archive"] is { Length: > 0 } archive)
     _ = archive == "none" ? etcd.PublishWithoutArchive() : etcd.WithArchive(archive);
 
+// Here the archive is named for each run, so a local run's bucket is its own.
+if (builder.ExecutionContext.IsRunMode)
+    etcd.PublishWithoutArchive();
+
 foreach (string name in (string[])["Etcd:PersistentVolumes", "Etcd:Tls"])
 {
     if (builder.Configuration[name] is { Length: > 0 } value && !bool.TryParse(value, out _))

@@ -4,7 +4,7 @@ namespace Etcd.Server.Hosting;
 
 /// <summary>
 /// Collects garbage shortly before the heap reaches its limit. The runtime would do so at the limit itself. But if several threads allocate large
-/// arrays just then, one may get an <see cref="OutOfMemoryException"/> although half of the heap is free (docs/sizing.md#memory-use).
+/// arrays just then, one may get an <see cref="OutOfMemoryException"/> although half of the heap is free.
 /// </summary>
 /// <param name="heapBytes">The heap's limit.</param>
 internal sealed class HeapGuard(long heapBytes) : LargeArrayAllocator

@@ -57,6 +57,13 @@ internal static partial class ClusterStart
             if (cluster.DeclaredMembers < folder.ReadDeclared())
                 folder.RecordChange(members, members.Length);
 
+            // A second history in its archive would keep the deployment from starting.
+            if (cluster is { Archive.IsS3: true, HasDeployment: true, IsPublishedWithoutArchive: false })
+            {
+                LogBucketOfDeployment(log, cluster.Archive.Location);
+                cluster.Archive = null;
+            }
+
             if (cluster is { Archive: not null, Executable: not null })
                 LogNoArchive(log);
             else if (cluster.Archive is { IsS3: false } archive)
@@ -79,6 +86,9 @@ internal static partial class ClusterStart
 
     [LoggerMessage(LogLevel.Warning, "WithArchive has no effect with WithExecutable. If that program has --archive, use WithMemberArgs.")]
     private static partial void LogNoArchive(ILogger logger);
+
+    [LoggerMessage(LogLevel.Information, "This local run is not archived, because {Bucket} belongs to the deployment.")]
+    private static partial void LogBucketOfDeployment(ILogger logger, string bucket);
 
     private static void SetPorts(EtcdMemberResource member, int port)
     {

@@ -35,6 +35,29 @@ public sealed class ClusterStartTests : IDisposable
         Assert.Equal(["etcd-0", "etcd-1", "etcd-2"], cluster.Members.Select(m => Path.GetRelativePath(Data, m.DataDirectory)));
     }
 
+    [Theory]
+    [InlineData("chart", false)]
+    [InlineData("server", false)]
+    [InlineData("server without archive", true)]
+    [InlineData("none", true)]
+    public void A_local_run_stays_out_of_the_bucket_of_a_deployment(string deployment, bool isArchived)
+    {
+        var options = new DistributedApplicationOptions { AssemblyName = "AppHost", DisableDashboard = true };
+        IResourceBuilder<EtcdClusterResource> etcd = DistributedApplication.CreateBuilder(options)
+            .AddEtcd("etcd").WithDataDirectory(Data).WithArchive("s3://backups/etcd");
+        _ = deployment switch
+        {
+            "chart" => etcd.PublishAsEtcdChart("etcd-dotnet"),
+            "server" => etcd.PublishAsEtcdServer(),
+            "server without archive" => etcd.PublishAsEtcdServer().PublishWithoutArchive(),
+            _ => etcd,
+        };
+
+        ClusterStart.Prepare([etcd.Resource], FoldersOf(etcd.Resource), static _ => NullLogger.Instance);
+
+        Assert.Equal(isArchived, etcd.Resource.Archive is not null);
+    }
+
     [Fact]
     public void Clusters_without_a_port_run_beside_each_other()
     {
