@@ -556,7 +556,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: etcd, server_id: b2}
             exp_annotations:
-              summary: Member b2 of etcd is corrupt
+              summary: A corruption alarm names member b2 of etcd
               description: The cluster refuses writes. Run "etcdctl diagnose" to see which member to replace; it may be the leader.
 
   - name: failures and refusals that persist, and bursts that do not

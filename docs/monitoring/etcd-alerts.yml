@@ -179,7 +179,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: "Member {{ $labels.server_id }} of {{ $labels.job }} is corrupt"
+          summary: "A corruption alarm names member {{ $labels.server_id }} of {{ $labels.job }}"
           description: The cluster refuses writes. Run "etcdctl diagnose" to see which member to replace; it may be the leader.
 
       # One burst leaves the window before the alert fires. The same holds for the next rule.
