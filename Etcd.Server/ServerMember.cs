@@ -30,7 +30,7 @@ namespace Etcd.Server;
 /// <see cref="Start"/> starts it, <see cref="Started"/> completes when the cluster knows it, and <see cref="DisposeAsync"/> stops it.
 /// Acknowledged writes are always durable, so stopping it at any point loses nothing.
 /// </remarks>
-internal sealed partial class ServerMember : IMemberStatus, IReads, IWatchesAndLeases, IAsyncDisposable
+internal sealed partial class ServerMember : IMemberStatus, IReads, IAsyncDisposable
 {
     /// <summary>The error text of a member that was removed from its cluster.</summary>
     public const string RemovedText = "the member has been permanently removed from the cluster";
@@ -72,7 +72,7 @@ internal sealed partial class ServerMember : IMemberStatus, IReads, IWatchesAndL
     /// <summary>Connections to the other members, for the peer port.</summary>
     public IPeerConnections Peers => _replication.Peers;
 
-    /// <inheritdoc/>
+    /// <summary>Completes when this member has published itself to the cluster; faults if the member fails first.</summary>
     public Task Started => _startup.Started;
 
     /// <summary>
@@ -146,10 +146,8 @@ internal sealed partial class ServerMember : IMemberStatus, IReads, IWatchesAndL
     /// <inheritdoc/>
     public MvccStore Store => _state.Store;
 
-    /// <inheritdoc/>
     public WatchHub Watches => _state.Watches;
 
-    /// <inheritdoc/>
     public LeaseManager Leases => _state.Leases;
 
     public StateMachine State => _state.Machine;
@@ -168,7 +166,7 @@ internal sealed partial class ServerMember : IMemberStatus, IReads, IWatchesAndL
     public TimeSpan TickInterval => Settings.Tick;
 
     /// <summary>The dependencies of the API services.</summary>
-    public ApiContext Api => new(this, Node, this, this, _services.Changes, _services.Alarms, _services.LeaseRouter, Ids, new ApiOptions
+    public ApiContext Api => new(this, Node, this, Watches, Leases, _services.Changes, _services.Alarms, _services.LeaseRouter, Ids, new ApiOptions
     {
         MaxTxnOps = Options.MaxTxnOps,
         MaxRequestBytes = Options.MaxRequestBytes,

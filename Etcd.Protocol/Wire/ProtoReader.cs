@@ -79,17 +79,8 @@ internal ref struct ProtoReader
     /// <summary>Reads an int32 or an enum: the low half of the varint, since negative numbers take ten bytes.</summary>
     public int ReadInt32() => unchecked((int)ReadVarint());
 
-    /// <summary>Reads a uint32: the low half of the varint.</summary>
-    public uint ReadUInt32() => unchecked((uint)ReadVarint());
-
     /// <summary>Reads a bool: any number except zero is true.</summary>
     public bool ReadBool() => ReadVarint() != 0;
-
-    /// <summary>Reads four bytes, little endian.</summary>
-    public uint ReadFixed32() => BinaryPrimitives.ReadUInt32LittleEndian(Take(sizeof(uint)));
-
-    /// <summary>Reads eight bytes, little endian.</summary>
-    public ulong ReadFixed64() => BinaryPrimitives.ReadUInt64LittleEndian(Take(sizeof(ulong)));
 
     /// <summary>Reads a length-delimited value: bytes, the UTF-8 of a string, or an encoded message.</summary>
     public ReadOnlySpan<byte> ReadBytes() => Take(ReadLength());

@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 
@@ -61,22 +60,6 @@ internal static class ProtoWriter
     /// <summary>Writes a bool field.</summary>
     public static int WriteBoolField(Span<byte> destination, int field, bool value) =>
         WriteVarintField(destination, field, value ? 1UL : 0UL);
-
-    /// <summary>Writes a fixed32 field.</summary>
-    public static int WriteFixed32Field(Span<byte> destination, int field, uint value)
-    {
-        int at = WriteTag(destination, field, ProtoWireType.Fixed32);
-        BinaryPrimitives.WriteUInt32LittleEndian(destination[at..], value);
-        return at + sizeof(uint);
-    }
-
-    /// <summary>Writes a fixed64 field.</summary>
-    public static int WriteFixed64Field(Span<byte> destination, int field, ulong value)
-    {
-        int at = WriteTag(destination, field, ProtoWireType.Fixed64);
-        BinaryPrimitives.WriteUInt64LittleEndian(destination[at..], value);
-        return at + sizeof(ulong);
-    }
 
     /// <summary>Writes the tag and length of a length-delimited field. The caller must then write that many bytes.</summary>
     public static int WriteLengthPrefix(Span<byte> destination, int field, int length)

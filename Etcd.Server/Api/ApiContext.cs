@@ -4,9 +4,11 @@ using Etcd.Server.Api.Audit;
 using Etcd.Server.Api.Authentication;
 using Etcd.Server.Api.Metrics;
 using Etcd.Server.Api.Provisioning;
+using Etcd.Server.Lease;
 using Etcd.Server.Node;
 using Etcd.Server.Primitives;
 using Etcd.Server.Quota;
+using Etcd.Server.Watch;
 using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Api;
@@ -15,7 +17,8 @@ namespace Etcd.Server.Api;
 /// <param name="Status">The member's status.</param>
 /// <param name="Proposals">Proposes writes.</param>
 /// <param name="Reads">Serves reads.</param>
-/// <param name="Local">This member's watches and leases.</param>
+/// <param name="Watches">This member's watches.</param>
+/// <param name="Leases">For reads and renewals only; grants and revokes must be proposed.</param>
 /// <param name="Changes">Membership changes.</param>
 /// <param name="Alarms">Alarms and the quota.</param>
 /// <param name="LeaseRenewals">Lease TTLs, on whichever member tracks them.</param>
@@ -26,7 +29,8 @@ internal sealed record ApiContext(
     IMemberStatus Status,
     IProposals Proposals,
     IReads Reads,
-    IWatchesAndLeases Local,
+    WatchHub Watches,
+    LeaseManager Leases,
     IMemberChanges Changes,
     IAlarms Alarms,
     ILeaseRenewals LeaseRenewals,

@@ -42,7 +42,6 @@ internal static class EtcdApiExtensions
         services.ServeWithoutScope<KvService>();
         services.ServeWithoutScope<RetryableWrites>();
         services.ServeWithoutScope<WatchService>();
-        services.AddSingleton<ServingState>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceMethodProvider<KvService>, KvMethods>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceMethodProvider<RetryableWrites>, RetryableWriteMethods>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IServiceMethodProvider<WatchService>, WatchMethods>());
@@ -100,7 +99,8 @@ internal static class EtcdApiExtensions
     /// <summary>Maps metrics and health, which metrics ports and client ports both serve.</summary>
     public static void MapEtcdMetrics(this IEndpointRouteBuilder app, ApiContext api)
     {
-        app.MapExact("/metrics", http => MetricsEndpoint.Handle(http, api));
+        // This path accepts any HTTP method, as in etcd.
+        app.MapExact("/metrics", http => HttpResponses.TextAsync(http, new MetricsPage(api).Write(), PrometheusWriter.ContentType));
         app.MapExact("/health", http => HealthEndpoint.Handle(http, api));
         HealthChecks.Live(api).Map(app);
         HealthChecks.Ready(api).Map(app);

@@ -114,6 +114,15 @@ internal sealed partial class StateMachine : IStateMachine
         return outcome;
     }
 
+    /// <summary>Applies the next entry of a stored log. No client waits for its outcome, and no Raft node for its membership change.</summary>
+    public void Replay(in Entry entry)
+    {
+        if (entry.Type == EntryType.ConfChange)
+            ApplyConfChange(entry, out _, out _);
+        else
+            Apply(entry, out _);
+    }
+
     /// <inheritdoc/>
     public ApplyOutcome ApplyConfChange(in Entry entry, out ulong requestId, out ConfChange change)
     {

@@ -1,22 +1,17 @@
 using System.Buffers;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Archive;
 
 /// <summary>A write-only stream over a growing pooled buffer. Disposing the stream returns the buffer to the pool.</summary>
 /// <param name="bytes">The expected size.</param>
-internal sealed class PooledMemoryStream(int bytes) : Stream
+internal sealed class PooledMemoryStream(int bytes) : SpanStream
 {
     private byte[] _buffer = ArrayPool<byte>.Shared.Rent(bytes);
     private int _length;
 
     /// <summary>Everything written so far; valid until the next write.</summary>
     public ReadOnlyMemory<byte> Written => _buffer.AsMemory(0, _length);
-
-    /// <inheritdoc/>
-    public override bool CanRead => false;
-
-    /// <inheritdoc/>
-    public override bool CanSeek => false;
 
     /// <inheritdoc/>
     public override bool CanWrite => true;
@@ -39,23 +34,6 @@ internal sealed class PooledMemoryStream(int bytes) : Stream
 
         buffer.CopyTo(_buffer.AsSpan(_length));
         _length += buffer.Length;
-    }
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
-    /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
     }
 
     /// <inheritdoc/>

@@ -12,34 +12,24 @@ internal enum BoltElementKind
 }
 
 /// <summary>Reads a tree for a <see cref="BoltReader"/>. Keeps one node per level.</summary>
-internal sealed class BoltTreeCursor : BoltCursor
+internal sealed class BoltTreeCursor(BoltReader reader, string bucket, ulong root, BoltElementKind elements) : BoltCursor
 {
     // With at least two children per branch, a deeper tree would need more pages than any disk has.
     private const int DepthMax = 64;
 
-    private readonly BoltReader _reader;
-    private readonly string _bucket;
-    private readonly BoltLeaf _leaf;
+    private readonly BoltLeaf _leaf = new("", elements);
     private readonly List<Level> _path = [];
     private readonly byte[] _header = new byte[BoltFormat.PageHeaderBytes];
     private byte[] _leafBytes = [];
     private byte[] _lastKey = [];
     private int _lastKeyLength = -1;
-    private ulong? _next;
-
-    public BoltTreeCursor(BoltReader reader, string bucket, ulong root, BoltElementKind elements)
-    {
-        _reader = reader;
-        _bucket = bucket;
-        _leaf = new BoltLeaf("", elements);
-        _next = root;
-    }
+    private ulong? _next = root;
 
     public override ReadOnlySpan<byte> Key => _leaf.Key;
 
     public override ReadOnlySpan<byte> Value => _leaf.Value;
 
-    private string Tree => _bucket.Length == 0 ? "the list of buckets" : $"bucket \"{_bucket}\"";
+    private string Tree => bucket.Length == 0 ? "the list of buckets" : $"bucket \"{bucket}\"";
 
     public override bool MoveNext()
     {
@@ -87,7 +77,7 @@ internal sealed class BoltTreeCursor : BoltCursor
         while (true)
         {
             BoltPageHeader header = ReadHeader(page, by);
-            string place = $"{Tree}, page {page} at offset {(long)page * _reader.PageBytes}";
+            string place = $"{Tree}, page {page} at offset {(long)page * reader.PageBytes}";
             if (header.Kind == BoltFormat.Leaf)
             {
                 LoadLeaf(page, header, place);
@@ -110,21 +100,21 @@ internal sealed class BoltTreeCursor : BoltCursor
     private BoltPageHeader ReadHeader(ulong page, string by)
     {
         // Claim only this page. Its additional pages follow once its head has been checked.
-        _reader.Claim(_bucket, page, 1, by);
-        _reader.Read(page, 0, _header);
+        reader.Claim(bucket, page, 1, by);
+        reader.Read(page, 0, _header);
         BoltPageHeader header = BoltFormat.ReadPageHeader(_header);
         if (header.Id != page)
             throw new InvalidDataException($"{by} refers to page {page}, which says that it is page {header.Id}");
 
         if (header.Overflow > 0)
-            _reader.Claim(_bucket, page + 1, header.Overflow, $"page {page}");
+            reader.Claim(bucket, page + 1, header.Overflow, $"page {page}");
 
         return header;
     }
 
     private Span<byte> ReadNode(ulong page, BoltPageHeader header, string place, ref byte[] buffer)
     {
-        long length = (1L + header.Overflow) * _reader.PageBytes;
+        long length = (1L + header.Overflow) * reader.PageBytes;
         if (length > Array.MaxLength)
             throw new InvalidDataException($"{place}: it is {length} bytes long");
 
@@ -132,7 +122,7 @@ internal sealed class BoltTreeCursor : BoltCursor
             buffer = new byte[length];
 
         Span<byte> bytes = buffer.AsSpan(0, (int)length);
-        _reader.Read(page, 0, bytes);
+        reader.Read(page, 0, bytes);
         return bytes;
     }
 

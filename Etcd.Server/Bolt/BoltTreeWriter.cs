@@ -5,33 +5,21 @@ using Etcd.Server.Primitives;
 namespace Etcd.Server.Bolt;
 
 /// <summary>Writes the nodes of one bucket's tree one by one, in the order of its plan.</summary>
-internal sealed class BoltTreeWriter
+internal sealed class BoltTreeWriter(BoltTreeLayout plan, BoltCursor content, uint elementFlags)
 {
-    private readonly BoltTreeLayout _plan;
-    private readonly BoltCursor _content;
-    private readonly uint _elementFlags;
-    private ulong _page;
+    private ulong _page = plan.FirstPage;
     private int _level;
     private int _node;
     private int _child;
     private FirstKeys _below = new(0);
-    private FirstKeys _keys;
-
-    public BoltTreeWriter(BoltTreeLayout plan, BoltCursor content, uint elementFlags)
-    {
-        _plan = plan;
-        _content = content;
-        _elementFlags = elementFlags;
-        _page = plan.FirstPage;
-        _keys = new FirstKeys(plan.Leaves.Count);
-    }
+    private FirstKeys _keys = new(plan.Leaves.Count);
 
     /// <summary>Size of the next node; 0 after the last one.</summary>
-    public int NextBytes => _level > _plan.Branches.Count ? 0 : checked((int)(Next.Pages * BoltFormat.PageBytes));
+    public int NextBytes => _level > plan.Branches.Count ? 0 : checked((int)(Next.Pages * BoltFormat.PageBytes));
 
     private BoltTreeLayout.Node Next => Level[_node];
 
-    private IReadOnlyList<BoltTreeLayout.Node> Level => _level == 0 ? _plan.Leaves : _plan.Branches[_level - 1];
+    private IReadOnlyList<BoltTreeLayout.Node> Level => _level == 0 ? plan.Leaves : plan.Branches[_level - 1];
 
     /// <summary>Writes the next node.</summary>
     /// <param name="bytes">The node's buffer, filled with zeros.</param>
@@ -51,12 +39,12 @@ internal sealed class BoltTreeWriter
 
     private void EndLevel()
     {
-        Invariant.Check(_level > 0 || !_content.MoveNext(), "the content of a bucket is the same each time it is gone through");
+        Invariant.Check(_level > 0 || !content.MoveNext(), "the content of a bucket is the same each time it is gone through");
         _level++;
         _node = 0;
         _child = 0;
         _below = _keys;
-        _keys = new FirstKeys(_level > _plan.Branches.Count ? 0 : Level.Count);
+        _keys = new FirstKeys(_level > plan.Branches.Count ? 0 : Level.Count);
     }
 
     private void WriteLeaf(BoltTreeLayout.Node leaf, Span<byte> bytes)
@@ -66,15 +54,15 @@ internal sealed class BoltTreeWriter
         int data = element + (leaf.Count * BoltFormat.LeafElementBytes);
         for (int i = 0; i < leaf.Count; i++)
         {
-            Invariant.Check(_content.MoveNext(), "the content of a bucket is the same each time it is gone through");
-            ReadOnlySpan<byte> key = _content.Key;
-            ReadOnlySpan<byte> value = _content.Value;
+            Invariant.Check(content.MoveNext(), "the content of a bucket is the same each time it is gone through");
+            ReadOnlySpan<byte> key = content.Key;
+            ReadOnlySpan<byte> value = content.Value;
             Invariant.Check(data + key.Length + (long)value.Length <= leaf.Bytes, "a leaf holds what its plan says");
             if (i == 0)
                 _keys.Append(key);
 
             Span<byte> head = bytes[element..];
-            BinaryPrimitives.WriteUInt32LittleEndian(head, _elementFlags);
+            BinaryPrimitives.WriteUInt32LittleEndian(head, elementFlags);
             BinaryPrimitives.WriteUInt32LittleEndian(head[4..], (uint)(data - element));
             BinaryPrimitives.WriteUInt32LittleEndian(head[8..], (uint)key.Length);
             BinaryPrimitives.WriteUInt32LittleEndian(head[12..], (uint)value.Length);

@@ -37,18 +37,7 @@ internal sealed class ClusterServices
         (MemberNode node, IPeerConnections peers) = (replication.Node, replication.Peers);
         (MemberId self, ClusterState cluster) = (storage.MemberId, state.Cluster);
         var leader = new LeaderForwarder(node, cluster, peers, clock, settings.Node);
-        Changes = new MemberChanges(new MemberChangeDependencies
-        {
-            Self = self,
-            Node = node,
-            Cluster = cluster,
-            Peers = peers,
-            Calls = peers.Calls,
-            Leader = leader,
-            IsStrict = options.StrictReconfigCheck,
-            Clock = clock,
-            Log = log,
-        });
+        Changes = new MemberChanges(node, self, cluster, peers, leader, clock, log) { IsStrict = options.StrictReconfigCheck };
         LeaseRouter = new LeaseRouter(node, state.Leases, peers.Calls, leader);
         Leadership = new LeadershipMonitor(node, self, cluster, settings.Tick, settings.ElectionTicks, clock, log);
         Downgrades = new Downgrades(node, cluster, log);
@@ -75,23 +64,9 @@ internal sealed class ClusterServices
             Clock = clock,
             Log = log,
         });
-        RestoreCoordinator = new RestoreCoordinator(new RestoreDependencies
-        {
-            Self = self,
-            Node = node,
-            Machine = state.Machine,
-            Store = state.Store,
-            Leases = state.Leases,
-            RefusalRecorder = admission.RefusalRecorder,
-            States = state.Prepared,
-            Cluster = cluster,
-            Peers = peers,
-            Calls = peers.Calls,
-            Quota = state.Quota,
-            Clock = clock,
-            Log = log,
-            Stopping = context.Stopping,
-        });
+        RestoreCoordinator = new RestoreCoordinator(
+            node, self, cluster, peers, state.Machine, state.Store, state.Leases, state.Prepared, state.Quota, admission.RefusalRecorder,
+            clock, log, context.Stopping);
     }
 
     public MemberChanges Changes { get; }

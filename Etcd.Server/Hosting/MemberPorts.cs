@@ -154,7 +154,7 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
         await stop(limit.Token);
     }
 
-    private static IEnumerable<EtcdEndpoint> EndpointsOf(IServiceProvider server) => server.GetRequiredService<IBoundEndpoints>().Endpoints;
+    private static IEnumerable<EtcdEndpoint> EndpointsOf(IServiceProvider server) => server.GetRequiredService<EtcdListenerFactory>().Endpoints;
 
     private PeerPort PeerPort() => Peers ??= new PeerPort(
         _options, logging, http => AccessRules.TryRefusePage(http, _options.HostWhitelist) ?? StatusEndpoints.TryServe(http, Status!, _options.AutoBootstrap));

@@ -38,14 +38,6 @@ internal sealed class WorkerThread : IDisposable
     /// <summary>Whether the thread yields to other threads when the CPUs are busy.</summary>
     public bool IsBackgroundWork { get; init; }
 
-    /// <summary>Creates a thread for a step that only reports whether it did something.</summary>
-    /// <param name="name">Shown by tools that list threads.</param>
-    /// <param name="step">Does the next piece of work; false if there was none.</param>
-    public WorkerThread(string name, Func<bool> step)
-        : this(name, () => step() ? TimeSpan.Zero : Timeout.InfiniteTimeSpan)
-    {
-    }
-
     public void Start() => _thread.Start();
 
     /// <summary>Signals that there is work. Any thread.</summary>

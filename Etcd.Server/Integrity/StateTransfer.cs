@@ -79,7 +79,7 @@ internal sealed class StateTransfer(RepairDependencies dependencies)
             if (!await InstallAsync(state, stop))
                 throw new TimeoutException($"this member did not reach entry {state.Index} or did not stop there");
 
-            dependencies.Metrics.CountRepairFromMember();
+            dependencies.Metrics.RepairsFromMembers.Add();
             RepairLogMessages.Repaired(dependencies.Log, _self, source.Id.ToString(), state.Index.Value, state.Term.Value, state.Bytes);
             return TransferResult.Taken;
         }

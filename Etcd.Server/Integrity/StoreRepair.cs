@@ -52,7 +52,7 @@ internal sealed class StoreRepair(RepairDependencies dependencies)
     /// <summary>Reports corruption, once per location. Any thread; returns immediately.</summary>
     public void OnCorruption(StoreCorruption damage)
     {
-        dependencies.Metrics.CountCorruption();
+        dependencies.Metrics.Corruptions.Add();
         RepairLogMessages.Found(dependencies.Log, _self, damage.File, damage.Offset ?? -1, damage.IsLost, damage.Reason);
         _found.Enqueue(damage);
         _wake.Set();
@@ -139,13 +139,13 @@ internal sealed class StoreRepair(RepairDependencies dependencies)
                 Task again = dependencies.Machine.RewriteFileAsync(file);
                 dependencies.Node.ExpectMaintenance();
                 await again.WaitAsync(stop);
-                dependencies.Metrics.CountRepairFromMemory();
+                dependencies.Metrics.RepairsFromMemory.Add();
                 RepairLogMessages.RepairedFromMemory(dependencies.Log, _self, file);
                 return;
             }
             catch (IOException e)
             {
-                dependencies.Metrics.CountRepairFailure();
+                dependencies.Metrics.RepairFailures.Add();
                 RepairLogMessages.MemoryRepairFailed(dependencies.Log, _self, file, e.Message);
             }
 
@@ -160,7 +160,7 @@ internal sealed class StoreRepair(RepairDependencies dependencies)
         _failures = 0;
         while (!await TryAsync(stop))
         {
-            dependencies.Metrics.CountRepairFailure();
+            dependencies.Metrics.RepairFailures.Add();
             if (_refusals >= RefusalsBeforeAlarm || _failures >= FailuresBeforeAlarm || !Others().Any())
                 _alarm.Raise();
 

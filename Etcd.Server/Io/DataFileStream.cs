@@ -1,3 +1,5 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Io;
 
 /// <summary>
@@ -5,7 +7,7 @@ namespace Etcd.Server.Io;
 /// Disposes the file.
 /// </summary>
 /// <param name="file">The file.</param>
-internal sealed class DataFileStream(IDataFile file) : Stream
+internal sealed class DataFileStream(IDataFile file) : SpanStream
 {
     // The system's own read-ahead is too short while an import's writes keep the disk busy.
     private const int PrefetchBytes = 1 << 20;
@@ -44,17 +46,11 @@ internal sealed class DataFileStream(IDataFile file) : Stream
     }
 
     /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
-    /// <inheritdoc/>
     public override void Write(ReadOnlySpan<byte> buffer)
     {
         file.WriteAt(buffer, _position);
         _position += buffer.Length;
     }
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
     /// <inheritdoc/>
     public override long Seek(long offset, SeekOrigin origin)
@@ -71,11 +67,6 @@ internal sealed class DataFileStream(IDataFile file) : Stream
 
     /// <inheritdoc/>
     public override void SetLength(long value) => file.SetLength(value);
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
-    }
 
     /// <inheritdoc/>
     protected override void Dispose(bool disposing)

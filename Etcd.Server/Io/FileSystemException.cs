@@ -28,22 +28,16 @@ internal enum FileSystemError
 }
 
 /// <summary>An operation on an <see cref="IFileSystem"/> failed.</summary>
-internal sealed class FileSystemException : IOException
+/// <param name="error">The kind of failure.</param>
+/// <param name="operation">The failed operation as a verb: "open", "write".</param>
+/// <param name="path">The path of the file.</param>
+/// <param name="detail">The system's error message.</param>
+/// <param name="inner">The underlying exception, if any.</param>
+internal sealed class FileSystemException(FileSystemError error, string operation, string path, string detail, Exception? inner = null)
+    : IOException($"{operation} {path}: {detail}", inner)
 {
-    /// <param name="error">The kind of failure.</param>
-    /// <param name="operation">The failed operation as a verb: "open", "write".</param>
-    /// <param name="path">The path of the file.</param>
-    /// <param name="detail">The system's error message.</param>
-    /// <param name="inner">The underlying exception, if any.</param>
-    public FileSystemException(FileSystemError error, string operation, string path, string detail, Exception? inner = null)
-        : base($"{operation} {path}: {detail}", inner)
-    {
-        Error = error;
-        Path = path;
-    }
-
-    public FileSystemError Error { get; }
+    public FileSystemError Error { get; } = error;
 
     /// <summary>The path of the file.</summary>
-    public string Path { get; }
+    public string Path { get; } = path;
 }

@@ -1,18 +1,18 @@
+using Etcd.Server.Primitives;
+
 namespace Etcd.Server.Io;
 
 /// <summary>A stream over the first bytes of a file.</summary>
 /// <param name="file">The file.</param>
 /// <param name="length">How many bytes.</param>
 /// <param name="ownsFile">Whether to dispose the file with the stream.</param>
-internal sealed class PrefixStream(IDataFile file, long length, bool ownsFile = false) : Stream
+internal sealed class PrefixStream(IDataFile file, long length, bool ownsFile = false) : SpanStream
 {
     private long _position;
 
     public override bool CanRead => true;
 
     public override bool CanSeek => true;
-
-    public override bool CanWrite => false;
 
     public override long Length => length;
 
@@ -30,22 +30,12 @@ internal sealed class PrefixStream(IDataFile file, long length, bool ownsFile = 
         return read;
     }
 
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
-
     public override long Seek(long offset, SeekOrigin origin) => _position = offset + origin switch
     {
         SeekOrigin.Current => _position,
         SeekOrigin.End => length,
         _ => 0,
     };
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    public override void Flush()
-    {
-    }
 
     protected override void Dispose(bool disposing)
     {

@@ -130,7 +130,7 @@ internal sealed partial class LeaseManager
                 return new LeaseRenewal(LeaseStatus.ExpiredPending, 0);
 
             StartTime(lease, lease.TtlSeconds);
-            Metrics.CountRenewal();
+            Metrics.Renewed.Add();
             // A checkpoint still on its way enters the log after this renewal, but has the remaining time from before it.
             return new LeaseRenewal(LeaseStatus.Ok, lease.TtlSeconds, lease.CheckpointSeconds > 0 || lease.PendingCheckpoint != 0, lease.PendingCheckpoint);
         }

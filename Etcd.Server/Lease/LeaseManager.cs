@@ -100,7 +100,7 @@ internal sealed partial class LeaseManager : ILeaseAttachments
         }
 
         _leaseBytes -= LeaseBytes;
-        Metrics.CountRevoke();
+        Metrics.Revoked.Add();
         waiters?.ForEach(w => w.End(LeaseEnd.Revoked));
         return LeaseStatus.Ok;
     }

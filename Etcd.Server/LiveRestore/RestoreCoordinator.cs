@@ -2,13 +2,19 @@ using System.Buffers.Binary;
 using Etcd.Protocol.Errors;
 using Etcd.Server.Admission;
 using Etcd.Server.Admission.Estimates;
+using Etcd.Server.Apply;
 using Etcd.Server.Commands;
 using Etcd.Server.Io;
+using Etcd.Server.Lease;
 using Etcd.Server.Membership;
 using Etcd.Server.Node;
+using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
+using Etcd.Server.Quota;
 using Etcd.Server.Snapshots.Prepared;
 using Etcd.Server.Snapshots.State;
+using Etcd.Server.Storage;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.LiveRestore;
 
@@ -16,7 +22,20 @@ namespace Etcd.Server.LiveRestore;
 /// Coordinates restores into the running cluster. The member that a client calls receives the snapshot, and passes it on to the
 /// others. The later commands go through the log, so the client may send them to any member. Any thread.
 /// </summary>
-internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILiveRestores
+internal sealed class RestoreCoordinator(
+    MemberNode node,
+    MemberId self,
+    ClusterState cluster,
+    IPeerConnections peers,
+    StateMachine machine,
+    MvccStore store,
+    LeaseManager leases,
+    PreparedStates states,
+    SpaceQuota quota,
+    RefusalRecorder refusalRecorder,
+    TimeProvider clock,
+    ILogger log,
+    CancellationToken stopping) : ILiveRestores
 {
     /// <summary>How long a prepared snapshot waits to be used. It takes disk space and memory on all members.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(30);
@@ -36,14 +55,14 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
 
     private int _isPreparing;
 
-    private StateSize Present => StateSize.Of(dependencies.Store, dependencies.Leases);
+    private StateSize Present => StateSize.Of(store, leases);
 
     /// <summary>Loads the state that was prepared before the member last stopped.</summary>
     public void Start()
     {
-        foreach (PreparedStateName name in dependencies.States.Names)
+        foreach (PreparedStateName name in states.Names)
         {
-            dependencies.States.LoadAsync(name.Id).MayFailLate();
+            states.LoadAsync(name.Id).MayFailLate();
             _ = EndInTimeAsync(name.Id, Lifetime);
         }
     }
@@ -78,8 +97,8 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     /// <inheritdoc/>
     public async Task DiscardAsync(ulong id, CancellationToken cancellation)
     {
-        await dependencies.Node.LinearizeAsync(cancellation);
-        if (id == 0 || dependencies.Machine.PreparedState.Value != id || (await WithdrawAsync(new LogIndex(id)).WaitAsync(cancellation)).Body.IsEmpty)
+        await node.LinearizeAsync(cancellation);
+        if (id == 0 || machine.PreparedState.Value != id || (await WithdrawAsync(new LogIndex(id)).WaitAsync(cancellation)).Body.IsEmpty)
             throw NotFound(id);
     }
 
@@ -96,14 +115,14 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
             throw new RestoreException(RestoreRefusal.Damaged, "the received snapshot is not the announced one");
 
         // Only after applying that entry does this member know whether the state is still wanted.
-        await dependencies.Node.WhenApplied(name.Id).WaitAsync(cancellation);
+        await node.WhenApplied(name.Id).WaitAsync(cancellation);
         // Its sender may already know that this member has it.
-        if (!dependencies.States.IsFirst(name.Id))
+        if (!states.IsFirst(name.Id))
             await SyncAsync(incoming);
 
         try
         {
-            dependencies.States.Add(incoming, name.Id);
+            states.Add(incoming, name.Id);
         }
         catch (Exception e)
         {
@@ -124,8 +143,8 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
 
     private async Task<SwitchedState> SwitchAsync(RaftCommandKind kind, ulong id, CancellationToken cancellation)
     {
-        await dependencies.Node.LinearizeAsync(cancellation);
-        if (id == 0 || dependencies.Machine.PreparedState.Value != id || dependencies.States.Find(new LogIndex(id)) is not { } name)
+        await node.LinearizeAsync(cancellation);
+        if (id == 0 || machine.PreparedState.Value != id || states.Find(new LogIndex(id)) is not { } name)
             throw NotFound(id);
 
         RequireSupportByAll();
@@ -139,7 +158,7 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     /// <summary>Refuses unless all members support the restore commands. A member that does not would stop when it applies one.</summary>
     private void RequireSupportByAll()
     {
-        if (dependencies.Cluster.Current.Members.FirstOrDefault(static m => !m.HasExtensions) is not { } member)
+        if (cluster.Current.Members.FirstOrDefault(static m => !m.HasExtensions) is not { } member)
             return;
 
         throw member.ClientUrls.Count > 0
@@ -152,7 +171,7 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     /// </summary>
     private async Task RequireMembersSoonAsync(CancellationToken cancellation)
     {
-        long began = dependencies.Clock.GetTimestamp();
+        long began = clock.GetTimestamp();
         while (true)
         {
             try
@@ -160,9 +179,9 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
                 RequireMembers();
                 return;
             }
-            catch (RestoreException) when (dependencies.Clock.GetElapsedTime(began) < MembersTimeout)
+            catch (RestoreException) when (clock.GetElapsedTime(began) < MembersTimeout)
             {
-                await Task.Delay(MembersPoll, dependencies.Clock, cancellation);
+                await Task.Delay(MembersPoll, clock, cancellation);
             }
         }
     }
@@ -170,26 +189,26 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     private void RequireMembers()
     {
         RequireSupportByAll();
-        if (dependencies.Node.IsCorrupt || dependencies.Store.IsCorrupt)
+        if (node.IsCorrupt || store.IsCorrupt)
             throw new RestoreException(RestoreRefusal.NotNow, "this member's store is corrupt and must be repaired first");
 
-        if (Others().FirstOrDefault(m => dependencies.Peers.ActiveFor(m.Id) is null) is { } away)
+        if (Others().FirstOrDefault(m => peers.ActiveFor(m.Id) is null) is { } away)
             throw new RestoreException(RestoreRefusal.NotNow, $"member {NameOf(away)} cannot be reached, and all members must have the snapshot");
     }
 
-    private IEnumerable<Member> Others() => dependencies.Cluster.Current.Members.Where(m => m.Id != dependencies.Self);
+    private IEnumerable<Member> Others() => cluster.Current.Members.Where(m => m.Id != self);
 
     private async Task<IncomingState> ReceiveAsync(IAsyncEnumerable<ReadOnlyMemory<byte>> content, long bytes, CancellationToken cancellation)
     {
         IncomingState? incoming = null;
         try
         {
-            incoming = dependencies.States.Files.Begin(bytes);
+            incoming = states.Files.Begin(bytes);
             await foreach (ReadOnlyMemory<byte> piece in content.WithCancellation(cancellation))
                 incoming.Write(piece.Span);
 
             IncomingState received = incoming;
-            await dependencies.States.RunAsync(() =>
+            await states.RunAsync(() =>
             {
                 received.Complete();
                 return true;
@@ -208,7 +227,7 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     {
         try
         {
-            await dependencies.States.RunAsync(() =>
+            await states.RunAsync(() =>
             {
                 incoming.Sync();
                 return true;
@@ -229,25 +248,25 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
         using var failed = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         try
         {
-            PreparedStateName name = dependencies.States.Add(incoming, id);
+            PreparedStateName name = states.Add(incoming, id);
             Task<PreparedState> own = LoadAsync(id, failed.Token);
             await AllAsync([SyncAsync(incoming), own, .. Others().Select(member => SendAsync(member, name, incoming.Length, failed.Token))], failed);
             PreparedState state = await own;
             cancellation.ThrowIfCancellationRequested();
-            if (dependencies.Machine.PreparedState != id)
+            if (machine.PreparedState != id)
                 throw Superseded();
 
-            LiveRestoreLogMessages.Prepared(dependencies.Log, id.Value, name.Sha256, state.Revision, state.Keys, incoming.Length);
+            LiveRestoreLogMessages.Prepared(log, id.Value, name.Sha256, state.Revision, state.Keys, incoming.Length);
             return new PreparedSnapshot(id.Value, state.Revision, state.Keys);
         }
         catch (Exception e)
         {
             // The client may be gone, but all members must delete what they have.
             await ((Task)WithdrawAsync(id)).ConfigureAwait(Quietly);
-            if (dependencies.Machine.PreparedState == id)
+            if (machine.PreparedState == id)
                 _ = EndInTimeAsync(id, RetryPause);
 
-            LiveRestoreLogMessages.Failed(dependencies.Log, id.Value, e.Message);
+            LiveRestoreLogMessages.Failed(log, id.Value, e.Message);
             throw Refusal(e) ?? e;
         }
     }
@@ -262,14 +281,11 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
             if (!ended.IsFaulted)
                 continue;
 
-            Cancel(failed);
+            failed.CancelInline();
             await Task.WhenAll(tasks).ConfigureAwait(Quietly);
             await ended;
         }
     }
-
-    // Cancels synchronously: the callbacks are short, and a simulated member has no other thread.
-    private static void Cancel(CancellationTokenSource source) => source.Cancel();
 
     private static RestoreException Superseded() =>
         new(RestoreRefusal.NotNow, "another snapshot is now being prepared, or the members have changed");
@@ -278,21 +294,21 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     {
         // The apply thread changes the prepared id before it deletes a state, and this state is stored by now. So it cannot outlive its
         // withdrawal.
-        if (dependencies.Machine.PreparedState != id)
+        if (machine.PreparedState != id)
         {
-            dependencies.States.Withdraw(id);
+            states.Withdraw(id);
             throw Superseded();
         }
 
         _ = EndInTimeAsync(id, Lifetime);
         try
         {
-            PreparedState state = await dependencies.States.LoadAsync(id).WaitAsync(cancellation);
-            if (dependencies.Quota.IsLimited && state.Bytes >= dependencies.Quota.Bytes)
+            PreparedState state = await states.LoadAsync(id).WaitAsync(cancellation);
+            if (quota.IsLimited && state.Bytes >= quota.Bytes)
             {
-                dependencies.RefusalRecorder.Refuse(Admission.Refusal.Quota, Method);
+                refusalRecorder.Refuse(Admission.Refusal.Quota, Method);
                 throw new RestoreException(
-                    RestoreRefusal.NoSpace, $"the snapshot's keys take {state.Bytes} bytes, and the quota is {dependencies.Quota.Bytes} (--quota-backend-bytes)");
+                    RestoreRefusal.NoSpace, $"the snapshot's keys take {state.Bytes} bytes, and the quota is {quota.Bytes} (--quota-backend-bytes)");
             }
 
             var size = StateSize.Of(state);
@@ -317,7 +333,7 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     /// <param name="peakBytes">The memory of both states during the switch.</param>
     private void RequireMemory(StateSize result, long peakBytes)
     {
-        MemoryBudget budget = dependencies.Store.Budget;
+        MemoryBudget budget = store.Budget;
         if (result.CountedBytes(budget) >= budget.StateBytes || peakBytes > budget.StatePeakBytes)
             throw budget.StateTooLarge(result.UsedBytes);
     }
@@ -325,11 +341,11 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     /// <summary>The present leased keys are copied into the snapshot's index. Each takes about as much there as in its lease.</summary>
     private void RequireMemoryForKeptLeases()
     {
-        if (dependencies.States.Loaded is not { } state)
+        if (states.Loaded is not { } state)
             return;
 
         var size = StateSize.Of(state);
-        long attached = dependencies.Leases.AttachedBytes;
+        long attached = leases.AttachedBytes;
         try
         {
             RequireMemory(
@@ -347,16 +363,16 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
         bool isAway = false;
         try
         {
-            Task sending = dependencies.Calls.HoldStateAsync(member.PeerUrls, name, bytes, () => dependencies.States.Files.Open(name), limit.Token);
+            Task sending = peers.Calls.HoldStateAsync(member.PeerUrls, name, bytes, () => states.Files.Open(name), limit.Token);
             // The member loads the snapshot before it responds. That may take long, so wait as long as it stays connected.
             while (!sending.IsCompleted && !limit.IsCancellationRequested)
             {
-                await sending.WaitAtMostAsync(ConnectionPoll, dependencies.Clock, limit.Token);
-                if (sending.IsCompleted || dependencies.Peers.ActiveFor(member.Id) is not null)
+                await sending.WaitAtMostAsync(ConnectionPoll, clock, limit.Token);
+                if (sending.IsCompleted || peers.ActiveFor(member.Id) is not null)
                     continue;
 
                 isAway = true;
-                Cancel(limit);
+                limit.CancelInline();
             }
 
             await sending;
@@ -377,12 +393,12 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
     {
         try
         {
-            await Task.Delay(after, dependencies.Clock, dependencies.Stopping);
-            while (dependencies.Machine.PreparedState == id)
+            await Task.Delay(after, clock, stopping);
+            while (machine.PreparedState == id)
             {
                 await ((Task)WithdrawAsync(id)).ConfigureAwait(Quietly);
-                if (dependencies.Machine.PreparedState == id)
-                    await Task.Delay(RetryPause, dependencies.Clock, dependencies.Stopping);
+                if (machine.PreparedState == id)
+                    await Task.Delay(RetryPause, clock, stopping);
             }
         }
         catch (OperationCanceledException)
@@ -391,12 +407,12 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
         }
     }
 
-    private Task<ApplyOutcome> WithdrawAsync(LogIndex id) => dependencies.Machine.PreparedState == id
+    private Task<ApplyOutcome> WithdrawAsync(LogIndex id) => machine.PreparedState == id
         ? ProposeAsync(RaftCommandKind.WithdrawState, RestoreCommands.Withdraw(id))
-        : Task.FromResult(new ApplyOutcome(dependencies.Store.CurrentRevision));
+        : Task.FromResult(new ApplyOutcome(store.CurrentRevision));
 
     private Task<ApplyOutcome> ProposeAsync(RaftCommandKind kind, byte[] payload) =>
-        dependencies.Node.ProposeAsync(RaftCommand.Create(kind, payload));
+        node.ProposeAsync(RaftCommand.Create(kind, payload));
 
     /// <summary>Converts a failure to a refusal; null if it already is a refusal, an etcd error or the call's cancellation.</summary>
     private RestoreException? Refusal(Exception failure)
@@ -406,13 +422,13 @@ internal sealed class RestoreCoordinator(RestoreDependencies dependencies) : ILi
             case RestoreException or EtcdErrorException or OperationCanceledException:
                 return null;
             case InsufficientMemoryException e:
-                dependencies.RefusalRecorder.Refuse(Admission.Refusal.State, Method);
+                refusalRecorder.Refuse(Admission.Refusal.State, Method);
                 return new RestoreException(RestoreRefusal.NoSpace, $"no memory for the snapshot beside the current keys: {e.Message}", e);
             case FileSystemException { Error: FileSystemError.NoSpace } e:
                 return new RestoreException(RestoreRefusal.NoSpace, e.Message, e);
             case FileSystemException { Error: FileSystemError.Device } e:
                 // The state of the disk is unknown now.
-                dependencies.Node.Fail(e);
+                node.Fail(e);
                 return new RestoreException(RestoreRefusal.NotNow, e.Message, e);
             case IOException e:
                 return new RestoreException(RestoreRefusal.NotNow, e.Message, e);

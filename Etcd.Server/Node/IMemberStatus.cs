@@ -42,9 +42,6 @@ internal interface IMemberStatus
     /// <summary>Whether this member is a learner: it serves few requests until it is promoted.</summary>
     bool IsLearner { get; }
 
-    /// <summary>Completes when this member has published itself to the cluster; faults if the member fails first.</summary>
-    Task Started { get; }
-
     /// <summary>Whether clients still wait for the member to compare its data with the archive.</summary>
     bool AwaitsArchive => false;
 

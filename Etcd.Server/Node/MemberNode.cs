@@ -69,8 +69,6 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     /// <summary>Requests waiting to be applied (etcd_server_proposals_pending). Scans all of them: for metrics only.</summary>
     public int PendingProposals => _shared.Pending.Count;
 
-    public RequestIds Ids => _shared.Dependencies.Ids;
-
     public Term Term => _shared.Status.Term;
 
     public MemberId Leader => _shared.Status.Leader;

@@ -12,13 +12,12 @@ internal sealed class PeerMetrics
     private readonly ConcurrentDictionary<MemberId, PeerTraffic> _peers = new();
     private readonly PeerTraffic _surplus = new();
     private readonly ConcurrentDictionary<string, long> _unknownReceiveFailures = new(StringComparer.Ordinal);
-    private long _snapshotReceiveFailuresOfUnknown;
 
     /// <summary>The metrics of each member that has any.</summary>
     public IEnumerable<KeyValuePair<MemberId, PeerTraffic>> Peers => _peers;
 
     /// <summary>etcd_network_snapshot_receive_failures with From="UNKNOWN_SNAPSHOT_SENDER".</summary>
-    public long SnapshotReceiveFailuresOfUnknown => Volatile.Read(ref _snapshotReceiveFailuresOfUnknown);
+    public AtomicCounter SnapshotReceiveFailuresOfUnknown { get; } = new();
 
     /// <summary>etcd_network_peer_received_failures_total of requests whose sender is not known, by the sender's host.</summary>
     public IEnumerable<KeyValuePair<string, long>> ReceiveFailuresByAddress => _unknownReceiveFailures;
@@ -44,9 +43,6 @@ internal sealed class PeerMetrics
         return traffic;
     }
 
-    /// <summary>Counts a snapshot from an unknown sender.</summary>
-    public void CountSnapshotOfUnknown() => Interlocked.Increment(ref _snapshotReceiveFailuresOfUnknown);
-
     /// <summary>Counts a request that could not be read.</summary>
     /// <param name="address">The sender's host, without the port, which changes with each connection.</param>
     public void CountReceiveFailure(string address)
@@ -59,54 +55,43 @@ internal sealed class PeerMetrics
 /// <summary>The metrics of one other member. Any thread.</summary>
 internal sealed class PeerTraffic
 {
-    private long _sentBytes;
-    private long _receivedBytes;
-    private long _sentFailures;
-    private long _receivedFailures;
-    private long _disconnects;
     private int _active;
-    private long _snapshotsSent;
-    private long _snapshotSendFailures;
-    private int _snapshotsBeingSent;
-    private long _snapshotsReceived;
-    private long _snapshotReceiveFailures;
-    private int _snapshotsBeingReceived;
 
     /// <summary>etcd_network_peer_sent_bytes_total.</summary>
-    public long SentBytes => Volatile.Read(ref _sentBytes);
+    public AtomicCounter SentBytes { get; } = new();
 
     /// <summary>etcd_network_peer_received_bytes_total.</summary>
-    public long ReceivedBytes => Volatile.Read(ref _receivedBytes);
+    public AtomicCounter ReceivedBytes { get; } = new();
 
     /// <summary>etcd_network_peer_sent_failures_total.</summary>
-    public long SentFailures => Volatile.Read(ref _sentFailures);
+    public AtomicCounter SentFailures { get; } = new();
 
     /// <summary>etcd_network_peer_received_failures_total.</summary>
-    public long ReceivedFailures => Volatile.Read(ref _receivedFailures);
+    public AtomicCounter ReceivedFailures { get; } = new();
 
     /// <summary>etcd_network_active_peers.</summary>
     public int Active => Volatile.Read(ref _active);
 
     /// <summary>etcd_network_disconnected_peers_total.</summary>
-    public long Disconnects => Volatile.Read(ref _disconnects);
+    public AtomicCounter Disconnects { get; } = new();
 
     /// <summary>etcd_network_snapshot_send_success.</summary>
-    public long SnapshotsSent => Volatile.Read(ref _snapshotsSent);
+    public AtomicCounter SnapshotsSent { get; } = new();
 
     /// <summary>etcd_network_snapshot_send_failures.</summary>
-    public long SnapshotSendFailures => Volatile.Read(ref _snapshotSendFailures);
+    public AtomicCounter SnapshotSendFailures { get; } = new();
 
     /// <summary>etcd_network_snapshot_send_inflights_total.</summary>
-    public int SnapshotsBeingSent => Volatile.Read(ref _snapshotsBeingSent);
+    public AtomicCounter SnapshotsBeingSent { get; } = new();
 
     /// <summary>etcd_network_snapshot_receive_success.</summary>
-    public long SnapshotsReceived => Volatile.Read(ref _snapshotsReceived);
+    public AtomicCounter SnapshotsReceived { get; } = new();
 
     /// <summary>etcd_network_snapshot_receive_failures.</summary>
-    public long SnapshotReceiveFailures => Volatile.Read(ref _snapshotReceiveFailures);
+    public AtomicCounter SnapshotReceiveFailures { get; } = new();
 
     /// <summary>etcd_network_snapshot_receive_inflights_total.</summary>
-    public int SnapshotsBeingReceived => Volatile.Read(ref _snapshotsBeingReceived);
+    public AtomicCounter SnapshotsBeingReceived { get; } = new();
 
     /// <summary>etcd_network_peer_round_trip_time_seconds: 0.1 ms, doubled 15 times.</summary>
     public DurationHistogram RoundTrip { get; } = new(0.0001, 16);
@@ -117,38 +102,30 @@ internal sealed class PeerTraffic
     /// <summary>etcd_network_snapshot_receive_total_duration_seconds: 0.1 s, doubled 9 times.</summary>
     public DurationHistogram SnapshotReceive { get; } = new(0.1, 10);
 
-    internal void CountSent(long bytes) => Interlocked.Add(ref _sentBytes, bytes);
-
-    internal void CountReceived(long bytes) => Interlocked.Add(ref _receivedBytes, bytes);
-
-    internal void CountSendFailure() => Interlocked.Increment(ref _sentFailures);
-
-    internal void CountReceiveFailure() => Interlocked.Increment(ref _receivedFailures);
-
     internal void BecameActive() => Volatile.Write(ref _active, 1);
 
     internal void BecameInactive()
     {
         Volatile.Write(ref _active, 0);
-        Interlocked.Increment(ref _disconnects);
+        Disconnects.Add();
     }
 
-    internal void BeginSendSnapshot() => Interlocked.Increment(ref _snapshotsBeingSent);
+    internal void BeginSendSnapshot() => SnapshotsBeingSent.Add();
 
     internal void EndSendSnapshot(bool sent, TimeSpan duration)
     {
-        Interlocked.Decrement(ref _snapshotsBeingSent);
-        Interlocked.Increment(ref sent ? ref _snapshotsSent : ref _snapshotSendFailures);
+        SnapshotsBeingSent.Add(-1);
+        (sent ? SnapshotsSent : SnapshotSendFailures).Add();
         if (sent)
             SnapshotSend.Observe(duration);
     }
 
-    internal void BeginReceiveSnapshot() => Interlocked.Increment(ref _snapshotsBeingReceived);
+    internal void BeginReceiveSnapshot() => SnapshotsBeingReceived.Add();
 
     internal void EndReceiveSnapshot(bool received, TimeSpan duration)
     {
-        Interlocked.Decrement(ref _snapshotsBeingReceived);
-        Interlocked.Increment(ref received ? ref _snapshotsReceived : ref _snapshotReceiveFailures);
+        SnapshotsBeingReceived.Add(-1);
+        (received ? SnapshotsReceived : SnapshotReceiveFailures).Add();
         if (received)
             SnapshotReceive.Observe(duration);
     }

@@ -16,20 +16,10 @@ internal ref struct BufferedProtoWriter
     private Span<byte> _span;
     private int _written;
 
-    public BufferedProtoWriter(IBufferWriter<byte> output)
-    {
-        _output = output;
-        _span = default;
-        _written = 0;
-    }
+    public BufferedProtoWriter(IBufferWriter<byte> output) => _output = output;
 
     /// <summary>Writes into a fixed buffer that is large enough for everything.</summary>
-    public BufferedProtoWriter(Span<byte> target)
-    {
-        _output = null;
-        _span = target;
-        _written = 0;
-    }
+    public BufferedProtoWriter(Span<byte> target) => _span = target;
 
     public readonly int Written => _written;
 

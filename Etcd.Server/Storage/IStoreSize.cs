@@ -5,7 +5,4 @@ internal interface IStoreSize
 {
     /// <summary>Bytes that the store takes up, including free space that it holds. The quota applies to this.</summary>
     long SizeBytes { get; }
-
-    /// <summary>Bytes of <see cref="SizeBytes"/> that hold live data.</summary>
-    long SizeInUseBytes { get; }
 }

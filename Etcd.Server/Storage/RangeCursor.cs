@@ -5,32 +5,20 @@ namespace Etcd.Server.Storage;
 /// chunks it blocks neither compaction nor writers, so a compaction beyond its revision ends it with <see cref="ReadStatus.Compacted"/>, as
 /// in etcd. One thread at a time.
 /// </summary>
-internal sealed class RangeCursor
+/// <param name="store">The store.</param>
+/// <param name="query">
+/// Only key, range end, revision, keys-only and sort target are used; the caller handles order, filters and limit. Each chunk is sorted
+/// separately.
+/// </param>
+internal sealed class RangeCursor(MvccStore store, in RangeQuery query)
 {
-    private readonly MvccStore _store;
-    private readonly byte[] _rangeEnd;
-    private readonly bool _keysOnly;
-    private readonly RangeSortTarget _sortTarget;
-    private byte[] _nextKey;
-
-    /// <summary>Creates a cursor before the first key.</summary>
-    /// <param name="store">The store.</param>
-    /// <param name="query">
-    /// Only key, range end, revision, keys-only and sort target are used; the caller handles order, filters and limit. Each chunk is sorted
-    /// separately.
-    /// </param>
-    public RangeCursor(MvccStore store, in RangeQuery query)
-    {
-        _store = store;
-        _nextKey = query.Key.ToArray();
-        _rangeEnd = query.RangeEnd.ToArray();
-        _keysOnly = query.KeysOnly;
-        _sortTarget = query.SortTarget;
-        Revision = query.Revision;
-    }
+    private readonly byte[] _rangeEnd = query.RangeEnd.ToArray();
+    private readonly bool _keysOnly = query.KeysOnly;
+    private readonly RangeSortTarget _sortTarget = query.SortTarget;
+    private byte[] _nextKey = query.Key.ToArray();
 
     /// <summary>The revision being read. If it was not given, it is known after the first chunk.</summary>
-    public long Revision { get; private set; }
+    public long Revision { get; private set; } = query.Revision;
 
     /// <summary>The store's revision at the first chunk, for the response header.</summary>
     public long HeaderRevision { get; private set; }
@@ -51,7 +39,7 @@ internal sealed class RangeCursor
             SortTarget = _sortTarget,
             IsChunk = true,
         };
-        ReadStatus status = _store.RangeWithoutCount(query, result);
+        ReadStatus status = store.RangeWithoutCount(query, result);
         if (status != ReadStatus.Ok)
             return status;
 
@@ -73,7 +61,7 @@ internal sealed class RangeCursor
     public ReadStatus CountRest(out long count)
     {
         var result = new RangeResult();
-        ReadStatus status = _store.Range(
+        ReadStatus status = store.Range(
             new RangeQuery { Key = _nextKey, RangeEnd = _rangeEnd, Revision = Revision, CountOnly = true }, result);
         count = result.Count;
         return status;

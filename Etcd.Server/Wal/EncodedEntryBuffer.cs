@@ -16,8 +16,6 @@ internal sealed class EncodedEntryBuffer
     /// <summary>The index of the last entry, or the one before <see cref="First"/> if there is none.</summary>
     public LogIndex Last => new(First.Value + (ulong)_ends.Count - 1);
 
-    public bool IsEmpty => _ends.Count == 0;
-
     /// <summary>Size of all entries.</summary>
     public int Bytes => _ends.Count == 0 ? 0 : _ends[^1];
 

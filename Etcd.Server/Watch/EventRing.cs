@@ -19,8 +19,6 @@ internal sealed class EventRing(int eventsMax, long bytesMax, long firstRevision
     /// <summary>The ring holds all events from this revision on.</summary>
     public long FirstRevision { get; private set; } = firstRevision;
 
-    public int Count => _count;
-
     public void Add(in StoreEvent e)
     {
         while (_count > 0 && (_count == eventsMax || _bytes + BytesOf(e) > bytesMax))

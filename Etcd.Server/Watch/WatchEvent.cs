@@ -28,8 +28,6 @@ internal sealed class WatchEvent
 
     public long Revision => _event.Revision.Main;
 
-    public ReadOnlyMemory<byte> Key => _event.Key;
-
     public bool IsFilteredBy(WatchFilters filters) =>
         (filters & (_event.Type == StoreEventType.Put ? WatchFilters.NoPut : WatchFilters.NoDelete)) != 0;
 

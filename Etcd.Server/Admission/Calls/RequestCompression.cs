@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using Etcd.Server.Primitives;
 using Grpc.Core;
 using Grpc.Net.Compression;
 
@@ -21,7 +22,7 @@ internal sealed class RequestCompression(int bytesMax) : ICompressionProvider
     /// <inheritdoc/>
     public Stream CreateDecompressionStream(Stream stream) => new Limited(_gzip.CreateDecompressionStream(stream), bytesMax);
 
-    private sealed class Limited(Stream content, int bytesMax) : Stream
+    private sealed class Limited(Stream content, int bytesMax) : SpanStream
     {
         // gRPC collects the bytes in an array that grows by doubling, and the command is another copy.
         private const int Copies = 4;
@@ -31,19 +32,11 @@ internal sealed class RequestCompression(int bytesMax) : ICompressionProvider
 
         public override bool CanRead => true;
 
-        public override bool CanSeek => false;
-
-        public override bool CanWrite => false;
-
-        public override long Length => throw new NotSupportedException();
-
         public override long Position
         {
             get => _read;
             set => throw new NotSupportedException();
         }
-
-        public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
         public override int Read(Span<byte> buffer)
         {
@@ -65,16 +58,6 @@ internal sealed class RequestCompression(int bytesMax) : ICompressionProvider
             _memory?.CountTooLong();
             throw new RpcException(new Status(StatusCode.ResourceExhausted, $"grpc: message after decompression larger than max {bytesMax}"));
         }
-
-        public override void Flush()
-        {
-        }
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
         protected override void Dispose(bool disposing)
         {

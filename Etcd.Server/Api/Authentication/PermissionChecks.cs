@@ -29,7 +29,7 @@ internal static class PermissionChecks
             // Apply would let an anonymous command pass if it names no keys.
             EtcdError? refusal = who is null
                 ? permissions.IsEnabled ? EtcdErrors.UserEmpty : null
-                : new RequestPermissions(permissions, who.Value, api.Local.Leases) { IsQuick = Trampoline.IsRunning }
+                : new RequestPermissions(permissions, who.Value, api.Leases) { IsQuick = Trampoline.IsRunning }
                     .Command((int)command.Kind, command.Payload);
             if (permissions != api.Auth.Current)
                 continue;

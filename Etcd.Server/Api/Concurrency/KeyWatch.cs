@@ -22,7 +22,7 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
     public KeyWatch(ApiContext api, byte[] key, byte[] rangeEnd, FoundKey seen, ServerCallContext call)
     {
         User = api.Auth.StreamUser(seen.Reader, call);
-        _stream = api.Local.Watches.OpenStream(_output, call.Memory(), isInternal: true, access: this);
+        _stream = api.Watches.OpenStream(_output, call.Memory(), isInternal: true, access: this);
         _stream.Create(new WatchCreate(
             WatchId: 0, key, rangeEnd, seen.Header.Revision + 1, WatchFilters.None, WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
         _stream.Submit();

@@ -17,7 +17,7 @@ namespace Etcd.Server.Api.Gateway;
 /// is one value, or a line <c>{"result":...}</c> for each message of a stream. All paths work alike: JSON to message, an
 /// <see cref="InnerCall"/>, message to JSON.
 /// </summary>
-internal sealed class GatewayRequestHandler
+internal sealed class GatewayRequestHandler(ApiContext api, CallPipeline calls, CallRoutes routes)
 {
     // Base64 makes gRPC's largest message longer, and JSON adds names and punctuation.
     private const int JsonOverhead = 2;
@@ -25,18 +25,8 @@ internal sealed class GatewayRequestHandler
     private static readonly Status NotFound = new(StatusCode.NotFound, "Not Found");
     private static readonly Status OtherMethod = new(StatusCode.Unimplemented, "Method Not Allowed");
 
-    private readonly ApiContext _api;
-    private readonly int _requestBytesMax;
-    private readonly Func<HttpContext, CallRoute, Task> _serve;
-    private readonly CallRoutes _routes;
-
-    public GatewayRequestHandler(ApiContext api, CallPipeline calls, CallRoutes routes)
-    {
-        _routes = routes;
-        _api = api;
-        _requestBytesMax = api.Options.MessageBytesMax;
-        _serve = calls.ServeInnerAsync;
-    }
+    private readonly int _requestBytesMax = api.Options.MessageBytesMax;
+    private readonly Func<HttpContext, CallRoute, Task> _serve = calls.ServeInnerAsync;
 
     /// <summary>Whether a request is routed to a gRPC method. It is then admitted as a call of that method.</summary>
     public static bool IsCall(HttpContext http) =>
@@ -78,7 +68,7 @@ internal sealed class GatewayRequestHandler
         }
 
         string path = $"/{method.Service.FullName}/{method.Name}";
-        if (!_routes.Calls.TryGetValue(path, out CallRoute? served))
+        if (!routes.Calls.TryGetValue(path, out CallRoute? served))
         {
             await reply.WriteErrorAsync(new Status(StatusCode.Unimplemented, "unknown service " + method.Service.FullName));
             return;
@@ -90,7 +80,7 @@ internal sealed class GatewayRequestHandler
             return;
         }
 
-        using var scope = CallScope.Open(http, _api.Admission, served.Policy, _api.CallerOf(http, GatewayMetadata.Of(http)), out EtcdError? refusal);
+        using var scope = CallScope.Open(http, api.Admission, served.Policy, api.CallerOf(http, GatewayMetadata.Of(http)), out EtcdError? refusal);
         if (scope is null)
         {
             await FailAsync(reply, method, refusal!.ToStatus());

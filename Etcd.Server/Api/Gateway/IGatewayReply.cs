@@ -8,8 +8,6 @@ namespace Etcd.Server.Api.Gateway;
 /// <summary>The destination of the gateway's responses: an HTTP response, or WebSocket messages. Used by one task at a time.</summary>
 internal interface IGatewayReply
 {
-    bool HasStarted { get; }
-
     /// <summary>The call's reservation, which is told when the client stalls; null before the call is admitted.</summary>
     Reservation? Memory { set; }
 
@@ -32,8 +30,7 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
 {
     private const int WriteBytes = 64 * 1024;
 
-    /// <inheritdoc/>
-    public bool HasStarted { get; private set; }
+    private bool _hasStarted;
 
     /// <inheritdoc/>
     public Reservation? Memory { private get; set; }
@@ -89,10 +86,10 @@ internal sealed class HttpReply(HttpContext http) : IGatewayReply
 
     private void Start(int status)
     {
-        if (HasStarted)
+        if (_hasStarted)
             return;
 
-        HasStarted = true;
+        _hasStarted = true;
         http.Response.StatusCode = status;
         http.Response.ContentType = "application/json";
         // The content type of the inner gRPC call, under the name that etcd's gateway uses.

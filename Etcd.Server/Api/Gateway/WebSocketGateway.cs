@@ -98,8 +98,6 @@ internal static class WebSocketGateway
 
     private sealed class SocketReply(WebSocket socket, CancellationToken closed) : IGatewayReply
     {
-        public bool HasStarted { get; private set; }
-
         public Reservation? Memory { private get; set; }
 
         public Task WriteWholeAsync(int status, ReadOnlyMemory<byte> json) => WriteLineAsync(status, json);
@@ -108,7 +106,6 @@ internal static class WebSocketGateway
 
         public async Task WriteLineAsync(int status, ReadOnlyMemory<byte> json)
         {
-            HasStarted = true;
             Memory?.Sent(json.Length);
             Memory?.AwaitRead(json.Length);
             await socket.SendAsync(json, WebSocketMessageType.Text, endOfMessage: true, closed);

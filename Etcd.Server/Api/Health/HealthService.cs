@@ -5,19 +5,24 @@ using ServingStatus = Etcd.Protocol.Health.HealthCheckResponse.Types.ServingStat
 
 namespace Etcd.Server.Api.Health;
 
-/// <summary>grpc.health.v1, with grpc-go's responses for unknown service names.</summary>
-internal sealed class HealthService(ServingState state, ApiContext api) : Protocol.Health.Health.HealthBase
+/// <summary>
+/// grpc.health.v1, with grpc-go's responses for unknown service names. As in etcd, there is one service, the whole server. It is always
+/// SERVING, because calls wait until the member has started.
+/// </summary>
+internal sealed class HealthService(ApiContext api) : Protocol.Health.Health.HealthBase
 {
+    private const string WholeServer = "";
+
     /// <inheritdoc/>
     public override Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context) =>
-        request.Service == ServingState.Everything
-            ? Task.FromResult(new HealthCheckResponse { Status = state.Current.Status })
+        request.Service == WholeServer
+            ? Task.FromResult(new HealthCheckResponse { Status = ServingStatus.Serving })
             : throw new RpcException(new Status(StatusCode.NotFound, "unknown service"));
 
     /// <inheritdoc/>
     public override Task<HealthListResponse> List(HealthListRequest request, ServerCallContext context) => Task.FromResult(new HealthListResponse
     {
-        Statuses = { [ServingState.Everything] = new HealthCheckResponse { Status = state.Current.Status } },
+        Statuses = { [WholeServer] = new HealthCheckResponse { Status = ServingStatus.Serving } },
     });
 
     /// <inheritdoc/>
@@ -27,15 +32,11 @@ internal sealed class HealthService(ServingState state, ApiContext api) : Protoc
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping);
         try
         {
-            while (true)
-            {
-                (ServingStatus status, Task changed) = state.Current;
-                bool isKnown = request.Service == ServingState.Everything;
-                await responseStream.SendAsync(
-                    new HealthCheckResponse { Status = isKnown ? status : ServingStatus.ServiceUnknown }, ended.Token);
-                // No services are added later: a watch on an unknown one waits forever.
-                await (isKnown ? changed : Task.Delay(Timeout.Infinite, ended.Token)).WaitAsync(ended.Token);
-            }
+            ServingStatus status = request.Service == WholeServer ? ServingStatus.Serving : ServingStatus.ServiceUnknown;
+            await responseStream.SendAsync(new HealthCheckResponse { Status = status }, ended.Token);
+
+            // The status never changes, and no services are added later.
+            await Task.Delay(Timeout.Infinite, ended.Token);
         }
         catch (OperationCanceledException)
         {

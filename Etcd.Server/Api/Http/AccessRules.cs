@@ -12,7 +12,10 @@ namespace Etcd.Server.Api.Http;
 /// at it (DNS rebinding, CVE-2018-5702): without TLS, the Host header must be on the whitelist, if there is one. CORS headers control
 /// what pages of other origins may do. Immutable.
 /// </summary>
-internal sealed class AccessRules
+/// <param name="hosts">Allowed Host names (--host-whitelist); empty or with "*": all.</param>
+/// <param name="origins">Origins whose pages may send requests (--cors); empty or with "*": all.</param>
+/// <param name="users">Checks certificates of gateway clients; null without a gateway.</param>
+internal sealed class AccessRules(IReadOnlySet<string> hosts, IReadOnlySet<string> origins, CallerAuth? users = null)
 {
     /// <summary>Allows all hosts or all origins.</summary>
     public static readonly IReadOnlySet<string> Everything = new HashSet<string>(StringComparer.Ordinal) { Any };
@@ -22,36 +25,21 @@ internal sealed class AccessRules
 
     private const string Any = "*";
 
-    private readonly IReadOnlySet<string> _hosts;
-    private readonly IReadOnlySet<string> _origins;
-    private readonly CallerAuth? _users;
-
-    /// <summary>Creates the rules.</summary>
-    /// <param name="hosts">Allowed Host names (--host-whitelist); empty or with "*": all.</param>
-    /// <param name="origins">Origins whose pages may send requests (--cors); empty or with "*": all.</param>
-    /// <param name="users">Checks certificates of gateway clients; null without a gateway.</param>
-    public AccessRules(IReadOnlySet<string> hosts, IReadOnlySet<string> origins, CallerAuth? users = null)
-    {
-        _users = users;
-        _hosts = hosts;
-        _origins = origins;
-    }
-
     /// <summary>Serves a request if the rules allow it.</summary>
     public Task InvokeAsync(RequestDelegate next, HttpContext http)
     {
-        if (!AcceptsHost(_hosts, http.Request))
+        if (!AcceptsHost(hosts, http.Request))
         {
             return HttpResponses.ErrorAsync(http, StatusCodes.Status421MisdirectedRequest, UnknownHost(HostName(http.Request.Host.Value ?? "")));
         }
 
-        if (http.Request.IsHttps && _users is not null && GatewayCertificates.Refuses(http, _users))
+        if (http.Request.IsHttps && users is not null && GatewayCertificates.Refuses(http, users))
         {
             return HttpResponses.ErrorAsync(http, StatusCodes.Status400BadRequest, GatewayCertificates.Refusal);
         }
 
         // Missing CORS headers keep a page from reading a response, but not from posting a write or opening a WebSocket.
-        if (_origins.Contains(Local) && http.Request.Headers.Origin is { Count: > 0 } origin && !IsLocalPage(origin.ToString()))
+        if (origins.Contains(Local) && http.Request.Headers.Origin is { Count: > 0 } origin && !IsLocalPage(origin.ToString()))
         {
             return HttpResponses.ErrorAsync(http, StatusCodes.Status403Forbidden, "Only pages on localhost may call this server; see --cors.");
         }
@@ -118,8 +106,8 @@ internal sealed class AccessRules
     private void AddCors(HttpContext http)
     {
         StringValues origin = http.Request.Headers.Origin;
-        string? allowed = _origins.Count == 0 || _origins.Contains(Any) ? Any
-            : (_origins.Contains(Local) ? origin.Count > 0 : _origins.Contains(origin.ToString())) ? origin.ToString()
+        string? allowed = origins.Count == 0 || origins.Contains(Any) ? Any
+            : (origins.Contains(Local) ? origin.Count > 0 : origins.Contains(origin.ToString())) ? origin.ToString()
             : null;
         if (allowed is not null)
         {

@@ -48,16 +48,8 @@ internal sealed class HealthChecks
     private static string? Delay(ApiContext api) =>
         api.Status.AwaitsArchive ? "comparing the data with the archive" : api.Status.IsStarting ? "not serving clients yet" : null;
 
-    private static string? Corruption(ApiContext api)
-    {
-        foreach (RaisedAlarm alarm in api.Alarms.Raised)
-        {
-            if (alarm.Kind == AlarmKind.Corrupt)
-                return "alarm activated: CORRUPT";
-        }
-
-        return null;
-    }
+    private static string? Corruption(ApiContext api) =>
+        api.Alarms.Raised.Any(static alarm => alarm.Kind == AlarmKind.Corrupt) ? "alarm activated: CORRUPT" : null;
 
     private IReadOnlyList<(string Name, Func<CancellationToken, Task<string?>> Run)> Wanted(HttpContext http)
     {

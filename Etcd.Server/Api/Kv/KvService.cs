@@ -306,7 +306,7 @@ internal sealed class KvService(ApiContext api)
     {
         outcome = null;
         AuthSnapshot rights = api.Auth.Current;
-        if (new RequestPermissions(rights, who, api.Local.Leases).Txn(txn) is { } refusal)
+        if (new RequestPermissions(rights, who, api.Leases).Txn(txn) is { } refusal)
             return refusal;
 
         outcome = ReadStore(txn, context);

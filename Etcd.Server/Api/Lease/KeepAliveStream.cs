@@ -131,7 +131,7 @@ internal sealed class KeepAliveStream(
         if (!rights.IsEnabled)
             return null;
 
-        return user is { } who ? new RequestPermissions(rights, who, api.Local.Leases).LeaseKeys(lease, KeyAccess.Write) : EtcdErrors.UserEmpty;
+        return user is { } who ? new RequestPermissions(rights, who, api.Leases).LeaseKeys(lease, KeyAccess.Write) : EtcdErrors.UserEmpty;
     }
 
     /// <summary>Counts a stream that failed while its client was connected. An exception filter that never matches.</summary>

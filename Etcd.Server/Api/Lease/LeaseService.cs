@@ -63,7 +63,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
             await CheckReadAsync(request.Keys ? [new LeaseId(request.ID)] : [], context);
 
         if (request.Keys)
-            context.Memory().Hold(MemoryUse.Work, api.Local.Leases.BytesToListKeys(new LeaseId(request.ID)));
+            context.Memory().Hold(MemoryUse.Work, api.Leases.BytesToListKeys(new LeaseId(request.ID)));
 
         LeaseTimeToLive found = await api.LeaseRenewals.TimeToLiveAsync(
             new LeaseId(request.ID), request.Keys, context.CancellationToken);
@@ -90,9 +90,9 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
         await api.Reads.LinearizeAsync(context.CancellationToken);
-        context.Memory().RecordReadSize((long)api.Local.Leases.Count * ListedLeaseBytes);
-        context.Memory().Hold(MemoryUse.Work, (long)api.Local.Leases.Count * ListedLeaseBytes);
-        IReadOnlyList<LeaseId> leases = api.Local.Leases.List();
+        context.Memory().RecordReadSize((long)api.Leases.Count * ListedLeaseBytes);
+        context.Memory().Hold(MemoryUse.Work, (long)api.Leases.Count * ListedLeaseBytes);
+        IReadOnlyList<LeaseId> leases = api.Leases.List();
         AuthSnapshot rights = api.Auth.Current;
         if (rights.IsEnabled)
         {
@@ -117,7 +117,7 @@ internal sealed class LeaseService(ApiContext api) : Protocol.Etcdserverpb.Lease
 
         Throw(who is null ? EtcdErrors.UserEmpty : null);
         foreach (LeaseId lease in leases)
-            Throw(new RequestPermissions(rights, who!.Value, api.Local.Leases).LeaseKeys(lease, KeyAccess.Read));
+            Throw(new RequestPermissions(rights, who!.Value, api.Leases).LeaseKeys(lease, KeyAccess.Read));
     }
 
     private void Recheck(AuthSnapshot rights) => Throw(api.Auth.Recheck(rights, AuthInfo.Anonymous));

@@ -183,5 +183,5 @@ internal sealed class MaintenanceService(ApiContext api) : Protocol.Etcdserverpb
     private void ReserveExport(ServerCallContext context) => context.Memory().Hold(
         MemoryUse.Work,
         LogSegment.BlockBytes + Math.Min(api.Options.MaxRequestBytes, api.Admission.Budget.CallBytesMin / 2)
-            + (api.Reads.Store.Records * 2) + (api.Local.Leases.Count * 64L) + api.Metadata.UserBytes);
+            + (api.Reads.Store.Records * 2) + (api.Leases.Count * 64L) + api.Metadata.UserBytes);
 }

@@ -24,11 +24,11 @@ internal static class GoNumber
         string shortest = value.ToString("E16", CultureInfo.InvariantCulture);
         string roundTrip = value.ToString("R", CultureInfo.InvariantCulture);
         int exponent = int.Parse(shortest.AsSpan(shortest.IndexOf('E', StringComparison.Ordinal) + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
-        string digits = Digits(roundTrip);
+        if (exponent is >= ExponentBelow and < ExponentFrom)
+            return roundTrip;
+
         string sign = value < 0 ? "-" : "";
-        return exponent is < ExponentBelow or >= ExponentFrom
-            ? sign + Scientific(digits, exponent)
-            : sign + Plain(digits, exponent);
+        return sign + Scientific(Digits(roundTrip), exponent);
     }
 
     private static string Digits(string number)
@@ -44,15 +44,5 @@ internal static class GoNumber
         string mantissa = digits.Length == 1 ? digits : digits[..1] + "." + digits[1..];
         string sign = exponent < 0 ? "-" : "+";
         return mantissa + "e" + sign + Math.Abs(exponent).ToString("00", CultureInfo.InvariantCulture);
-    }
-
-    private static string Plain(string digits, int exponent)
-    {
-        if (exponent < 0)
-            return "0." + new string('0', -exponent - 1) + digits;
-
-        return digits.Length <= exponent + 1
-            ? digits.PadRight(exponent + 1, '0')
-            : digits[..(exponent + 1)] + "." + digits[(exponent + 1)..];
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Api.Metrics;
 
@@ -7,14 +8,12 @@ internal sealed class HealthMetrics
 {
     private readonly ConcurrentDictionary<(string Type, string Name), bool> _last = new();
     private readonly ConcurrentDictionary<(string Type, string Name, bool Succeeded), long> _checks = new();
-    private long _successes;
-    private long _failures;
 
     /// <summary>etcd_server_health_success.</summary>
-    public long Successes => Volatile.Read(ref _successes);
+    public AtomicCounter Successes { get; } = new();
 
     /// <summary>etcd_server_health_failures.</summary>
-    public long Failures => Volatile.Read(ref _failures);
+    public AtomicCounter Failures { get; } = new();
 
     /// <summary>etcd_server_healthcheck.</summary>
     internal IEnumerable<KeyValuePair<(string Type, string Name), bool>> Last => _last;
@@ -23,7 +22,7 @@ internal sealed class HealthMetrics
     internal IEnumerable<KeyValuePair<(string Type, string Name, bool Succeeded), long>> Checks => _checks;
 
     /// <summary>Counts a response to GET /health.</summary>
-    internal void CountHealth(bool isHealthy) => Interlocked.Increment(ref isHealthy ? ref _successes : ref _failures);
+    internal void CountHealth(bool isHealthy) => (isHealthy ? Successes : Failures).Add();
 
     /// <summary>Counts one check of /livez or /readyz.</summary>
     internal void CountCheck(string type, string name, bool succeeded)

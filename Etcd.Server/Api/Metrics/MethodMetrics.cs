@@ -8,7 +8,9 @@ namespace Etcd.Server.Api.Metrics;
 /// Metrics of one gRPC method, under the names of go-grpc-middleware. Thread-safe. A unary call always has one message in each
 /// direction, so these are derived from the calls instead of counted.
 /// </summary>
-internal sealed class MethodMetrics
+/// <param name="method">The method.</param>
+/// <param name="isTimed">Whether to record call durations (--metrics extensive).</param>
+internal sealed class MethodMetrics(IMethod method, bool isTimed)
 {
     // prometheus.DefBuckets.
     private static readonly double[] Bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
@@ -19,39 +21,27 @@ internal sealed class MethodMetrics
     private readonly StripedCounter _received = new();
     private readonly StripedCounter _sent = new();
 
-    /// <summary>Creates empty metrics.</summary>
-    /// <param name="method">The method.</param>
-    /// <param name="isTimed">Whether to record call durations (--metrics extensive).</param>
-    public MethodMetrics(IMethod method, bool isTimed)
-    {
-        Service = method.ServiceName;
-        Method = method.Name;
-        IsUnary = method.Type == MethodType.Unary;
-        Type = method.Type switch
-        {
-            MethodType.Unary => "unary",
-            MethodType.ClientStreaming => "client_stream",
-            MethodType.ServerStreaming => "server_stream",
-            _ => "bidi_stream",
-        };
-        Durations = isTimed ? new DurationHistogram(Bounds) : null;
-    }
+    public string Service { get; } = method.ServiceName;
 
-    public string Service { get; }
-
-    public string Method { get; }
+    public string Method { get; } = method.Name;
 
     /// <summary>The type of call, as in the label grpc_type.</summary>
-    public string Type { get; }
+    public string Type { get; } = method.Type switch
+    {
+        MethodType.Unary => "unary",
+        MethodType.ClientStreaming => "client_stream",
+        MethodType.ServerStreaming => "server_stream",
+        _ => "bidi_stream",
+    };
 
     /// <summary>Whether a call has one request and one response.</summary>
-    public bool IsUnary { get; }
+    public bool IsUnary { get; } = method.Type == MethodType.Unary;
 
     /// <summary>grpc_server_started_total.</summary>
     public StripedCounter Started { get; } = new();
 
     /// <summary>grpc_server_handling_seconds; null if disabled.</summary>
-    public DurationHistogram? Durations { get; }
+    public DurationHistogram? Durations { get; } = isTimed ? new DurationHistogram(Bounds) : null;
 
     /// <summary>grpc_server_msg_received_total.</summary>
     public long Received => IsUnary ? Started.Value : _received.Value;

@@ -72,7 +72,7 @@ internal sealed partial class MetricCatalog
             Counter(
                 "etcd_network_disconnected_peers_total",
                 "The total number of disconnected peers.",
-                () => Others.Select(p => new Sample(p.Traffic.Disconnects, ("Local", self), ("Remote", p.Id)))),
+                () => Others.Select(p => new Sample(p.Traffic.Disconnects.Value, ("Local", self), ("Remote", p.Id)))),
             Gauge(
                 "etcd_network_known_peers",
                 "The current number of known peers.",
@@ -93,21 +93,21 @@ internal sealed partial class MetricCatalog
     private IEnumerable<Metric> SnapshotsToPeers()
     {
         IEnumerable<(string Id, PeerTraffic Traffic)> Receivers() =>
-            Others.Where(static p => p.Traffic.SnapshotsSent + p.Traffic.SnapshotSendFailures + p.Traffic.SnapshotsBeingSent > 0);
+            Others.Where(static p => p.Traffic.SnapshotsSent.Value + p.Traffic.SnapshotSendFailures.Value + p.Traffic.SnapshotsBeingSent.Value > 0);
         return
         [
             Counter(
                 "etcd_network_snapshot_send_success",
                 "Total number of successful snapshot sends",
-                () => Receivers().Select(static p => new Sample(p.Traffic.SnapshotsSent, ("To", p.Id)))),
+                () => Receivers().Select(static p => new Sample(p.Traffic.SnapshotsSent.Value, ("To", p.Id)))),
             Counter(
                 "etcd_network_snapshot_send_failures",
                 "Total number of snapshot send failures",
-                () => Receivers().Select(static p => new Sample(p.Traffic.SnapshotSendFailures, ("To", p.Id)))),
+                () => Receivers().Select(static p => new Sample(p.Traffic.SnapshotSendFailures.Value, ("To", p.Id)))),
             Gauge(
                 "etcd_network_snapshot_send_inflights_total",
                 "Total number of inflight snapshot sends",
-                () => Receivers().Select(static p => new Sample(p.Traffic.SnapshotsBeingSent, ("To", p.Id)))),
+                () => Receivers().Select(static p => new Sample(p.Traffic.SnapshotsBeingSent.Value, ("To", p.Id)))),
             Histogram(
                 "etcd_network_snapshot_send_total_duration_seconds",
                 "Total latency distributions of v3 snapshot sends",
@@ -118,22 +118,22 @@ internal sealed partial class MetricCatalog
     private IEnumerable<Metric> SnapshotsFromPeers()
     {
         IEnumerable<(string Id, PeerTraffic Traffic)> Senders() =>
-            Others.Where(static p => p.Traffic.SnapshotsReceived + p.Traffic.SnapshotReceiveFailures + p.Traffic.SnapshotsBeingReceived > 0);
+            Others.Where(static p => p.Traffic.SnapshotsReceived.Value + p.Traffic.SnapshotReceiveFailures.Value + p.Traffic.SnapshotsBeingReceived.Value > 0);
         return
         [
             Counter(
                 "etcd_network_snapshot_receive_failures",
                 "Total number of snapshot receive failures",
-                () => Senders().Select(static p => new Sample(p.Traffic.SnapshotReceiveFailures, ("From", p.Id)))
-                    .Concat(_metrics.Peers.SnapshotReceiveFailuresOfUnknown is > 0 and var ofUnknown ? [new(ofUnknown, ("From", UnknownSender))] : [])),
+                () => Senders().Select(static p => new Sample(p.Traffic.SnapshotReceiveFailures.Value, ("From", p.Id)))
+                    .Concat(_metrics.Peers.SnapshotReceiveFailuresOfUnknown.Value is > 0 and var ofUnknown ? [new(ofUnknown, ("From", UnknownSender))] : [])),
             Counter(
                 "etcd_network_snapshot_receive_success",
                 "Total number of successful snapshot receives",
-                () => Senders().Select(static p => new Sample(p.Traffic.SnapshotsReceived, ("From", p.Id)))),
+                () => Senders().Select(static p => new Sample(p.Traffic.SnapshotsReceived.Value, ("From", p.Id)))),
             Gauge(
                 "etcd_network_snapshot_receive_inflights_total",
                 "Total number of inflight snapshot receives",
-                () => Senders().Select(static p => new Sample(p.Traffic.SnapshotsBeingReceived, ("From", p.Id)))),
+                () => Senders().Select(static p => new Sample(p.Traffic.SnapshotsBeingReceived.Value, ("From", p.Id)))),
             Histogram(
                 "etcd_network_snapshot_receive_total_duration_seconds",
                 "Total latency distributions of v3 snapshot receives",
@@ -141,8 +141,8 @@ internal sealed partial class MetricCatalog
         ];
     }
 
-    private IEnumerable<Sample> PerPeer(string label, Func<PeerTraffic, long> count) =>
-        Others.Select(p => new Sample(count(p.Traffic), (label, p.Id)));
+    private IEnumerable<Sample> PerPeer(string label, Func<PeerTraffic, AtomicCounter> count) =>
+        Others.Select(p => new Sample(count(p.Traffic).Value, (label, p.Id)));
 
     private IEnumerable<Metric> Calls()
     {

@@ -60,14 +60,14 @@ internal sealed partial class MetricCatalog
         MvccStore store = api.Reads.Store;
         return
         [
-            Counter("etcd_store_damages_total", "The total number of corruptions found in the store.", () => integrity.Corruptions)
+            Counter("etcd_store_damages_total", "The total number of corruptions found in the store.", () => integrity.Corruptions.Value)
                 .As("etcd.server.store.damages", "{place}"),
             Counter(
                 "etcd_store_repairs_total",
                 "The total number of store repairs, by the source of the data.",
-                () => [new(integrity.RepairsFromMemory, ("source", "memory")), new(integrity.RepairsFromMembers, ("source", "member"))])
+                () => [new(integrity.RepairsFromMemory.Value, ("source", "memory")), new(integrity.RepairsFromMembers.Value, ("source", "member"))])
                 .As("etcd.server.store.repairs", "{repair}"),
-            Counter("etcd_store_repair_failures_total", "The total number of failed store repairs.", () => integrity.RepairFailures)
+            Counter("etcd_store_repair_failures_total", "The total number of failed store repairs.", () => integrity.RepairFailures.Value)
                 .As("etcd.server.store.repair_failures", "{try}"),
             Counter("etcd_store_scrubbed_bytes_total", "The total number of store bytes read for verification.", () => store.ScrubbedBytes)
                 .As("etcd.server.store.scrubbed", "By"),
@@ -181,7 +181,7 @@ internal sealed partial class MetricCatalog
 
     private IEnumerable<Metric> Watches()
     {
-        WatchMetrics watches = api.Local.Watches.Metrics;
+        WatchMetrics watches = api.Watches.Metrics;
         return
         [
             Gauge("etcd_debugging_mvcc_watch_stream_total", "Total number of watch streams.", () => watches.Streams),
@@ -221,17 +221,17 @@ internal sealed partial class MetricCatalog
 
     private IEnumerable<Metric> Leases()
     {
-        LeaseManager manager = api.Local.Leases;
+        LeaseManager manager = api.Leases;
         LeaseMetrics leases = manager.Metrics;
         return
         [
             new Metric(MetricKind.Gauge, null, "Leases that exist.", () => [new(manager.Count)]).As("etcd.server.lease.active", "{lease}"),
-            Counter("etcd_debugging_lease_granted_total", "The total number of granted leases.", () => leases.Granted),
-            Counter("etcd_debugging_lease_revoked_total", "The total number of revoked leases.", () => leases.Revoked),
-            Counter("etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader.", () => leases.Renewed),
+            Counter("etcd_debugging_lease_granted_total", "The total number of granted leases.", () => leases.Granted.Value),
+            Counter("etcd_debugging_lease_revoked_total", "The total number of revoked leases.", () => leases.Revoked.Value),
+            Counter("etcd_debugging_lease_renewed_total", "The number of renewed leases seen by the leader.", () => leases.Renewed.Value),
             Histogram("etcd_debugging_lease_ttl_total", "Bucketed histogram of lease TTLs.", leases.Ttls),
             Counter(
-                "etcd_debugging_server_lease_expired_total", "The total number of expired leases.", () => _metrics.Node.LeasesExpired)
+                "etcd_debugging_server_lease_expired_total", "The total number of expired leases.", () => _metrics.Node.LeasesExpired.Value)
                 .As("etcd.server.lease.expired", "{lease}"),
         ];
     }

@@ -48,7 +48,7 @@ internal sealed partial class MetricCatalog(ApiContext api)
                 "Whether or not this member is a leader. 1 if is, 0 otherwise.",
                 () => status.Leader == status.MemberId && !status.Leader.IsNone ? 1 : 0).As("etcd.server.is_leader", "1"),
             Gauge("etcd_server_is_learner", "Whether or not this member is a learner. 1 if is, 0 otherwise.", () => status.IsLearner ? 1 : 0),
-            Counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.", () => node.LeaderChanges)
+            Counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.", () => node.LeaderChanges.Value)
                 .As("etcd.server.leader_changes", "{change}"),
             Gauge(
                 MemberStateMetrics.Unavailable,
@@ -58,19 +58,19 @@ internal sealed partial class MetricCatalog(ApiContext api)
             Counter(
                 "etcd_server_leader_handovers_total",
                 "The total number of leadership transfers that this member began because it was stalled or its disk was slow.",
-                () => node.Handovers).As("etcd.server.leader_handovers", "{transfer}"),
+                () => node.Handovers.Value).As("etcd.server.leader_handovers", "{transfer}"),
             Counter(
                 "etcd_server_proposals_repeated_total",
                 "The total number of proposals that were lost with a leader and proposed again.",
-                () => node.ProposalsRepeated).As("etcd.server.proposals.repeated", "{proposal}"),
+                () => node.ProposalsRepeated.Value).As("etcd.server.proposals.repeated", "{proposal}"),
             Counter(
                 "etcd_server_fast_elections_total",
                 "The total number of elections that this member began early because the leader refused connections.",
-                () => node.FastElections).As("etcd.server.fast_elections", "{election}"),
+                () => node.FastElections.Value).As("etcd.server.fast_elections", "{election}"),
             Counter(
                 "etcd_server_heartbeat_send_failures_total",
                 "The total number of leader heartbeat send failures (likely overloaded from slow disk).",
-                () => node.HeartbeatsLate),
+                () => node.HeartbeatsLate.Value),
             Gauge(
                 "etcd_server_version",
                 "Which version is running. 1 for 'server_version' label with current version.",
@@ -86,7 +86,7 @@ internal sealed partial class MetricCatalog(ApiContext api)
             Counter(
                 "etcd_server_learner_promote_successes",
                 "The total number of successful learner promotions while this member is leader.",
-                () => node.Promoted),
+                () => node.Promoted.Value),
             Counter(
                 "etcd_server_learner_promote_failures",
                 "The total number of failed learner promotions (likely learner not ready) while this member is leader.",
@@ -115,21 +115,21 @@ internal sealed partial class MetricCatalog(ApiContext api)
                 .As("etcd.server.proposals.applied", "{proposal}"),
             Gauge("etcd_server_proposals_pending", "The current number of pending proposals to commit.", () => _metrics.PendingProposals())
                 .As("etcd.server.proposals.pending", "{proposal}"),
-            Counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.", () => node.ProposalsFailed)
+            Counter("etcd_server_proposals_failed_total", "The total number of failed proposals seen.", () => node.ProposalsFailed.Value)
                 .As("etcd.server.proposals.failed", "{proposal}"),
             Counter(
                 "etcd_server_slow_apply_total",
                 "The total number of slow apply requests (likely overloaded from slow disk).",
-                () => node.SlowApplies),
+                () => node.SlowApplies.Value),
             Counter(
                 "etcd_server_slow_read_indexes_total",
                 "The total number of pending read indexes not in sync with leader's or timed out read index requests.",
-                () => node.SlowReadIndexes),
-            Counter("etcd_server_read_indexes_failed_total", "The total number of failed read indexes seen.", () => node.ReadIndexesFailed),
+                () => node.SlowReadIndexes.Value),
+            Counter("etcd_server_read_indexes_failed_total", "The total number of failed read indexes seen.", () => node.ReadIndexesFailed.Value),
             Gauge(
                 "etcd_server_snapshot_apply_in_progress_total",
                 "1 if the server is applying the incoming snapshot. 0 if none.",
-                () => node.SnapshotsBeingApplied),
+                () => node.SnapshotsBeingApplied.Value),
             Histogram(
                 "etcd_server_apply_duration_seconds",
                 "The latency distributions of v2 apply called by backend.",
@@ -155,8 +155,8 @@ internal sealed partial class MetricCatalog(ApiContext api)
         HealthMetrics health = _metrics.Health;
         return
         [
-            Counter("etcd_server_health_success", "The total number of successful health checks", () => health.Successes),
-            Counter("etcd_server_health_failures", "The total number of failed health checks", () => health.Failures),
+            Counter("etcd_server_health_success", "The total number of successful health checks", () => health.Successes.Value),
+            Counter("etcd_server_health_failures", "The total number of failed health checks", () => health.Failures.Value),
             Gauge(
                 "etcd_server_healthcheck",
                 "The result of each kind of healthcheck.",

@@ -1,6 +1,7 @@
 using Etcd.Protocol.Errors;
 using Etcd.Protocol.Wire;
 using Etcd.Server.Commands.Requests;
+using Etcd.Server.Lease;
 
 namespace Etcd.Server.Api.Validation;
 
@@ -18,7 +19,7 @@ internal static class TxnOverlaps
 
     private static bool TryCollect(TxnOps ops, out HashSet<ReadOnlyMemory<byte>> puts, out KeySpans deletes)
     {
-        puts = new HashSet<ReadOnlyMemory<byte>>(ByContent.Instance);
+        puts = new HashSet<ReadOnlyMemory<byte>>(KeyContentComparer.Instance);
         deletes = new KeySpans();
         foreach (TxnOp op in ops)
         {
@@ -82,19 +83,5 @@ internal static class TxnOverlaps
         }
 
         return found;
-    }
-
-    private sealed class ByContent : IEqualityComparer<ReadOnlyMemory<byte>>
-    {
-        public static readonly ByContent Instance = new();
-
-        public bool Equals(ReadOnlyMemory<byte> x, ReadOnlyMemory<byte> y) => x.Span.SequenceEqual(y.Span);
-
-        public int GetHashCode(ReadOnlyMemory<byte> obj)
-        {
-            var hash = new HashCode();
-            hash.AddBytes(obj.Span);
-            return hash.ToHashCode();
-        }
     }
 }

@@ -26,7 +26,7 @@ internal sealed class WatchSender(ApiContext api, WatchCallMetrics metrics, Pipe
 
     // Continuations must not run on the thread that completes this: it may hold the hub's lock.
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly WatchBacklog _backlog = api.Local.Watches.Backlog;
+    private readonly WatchBacklog _backlog = api.Watches.Backlog;
     private WatchStream _stream = null!;
     private CancellationToken _cancellation;
     private SingleWorker _turn;

@@ -27,7 +27,7 @@ internal sealed class WatchService(ApiContext api)
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, api.Stopping, leaderLost);
         var output = new WatchSender(api, _metrics, body);
         var permission = new WatchPermission(api, context);
-        WatchStream stream = api.Local.Watches.OpenStream(output, context.Memory(), access: permission);
+        WatchStream stream = api.Watches.OpenStream(output, context.Memory(), access: permission);
         Task sender = output.RunAsync(stream, ended.Token);
         Task reader = ReadAsync(stream, permission, requests, context, ended.Token);
         try

@@ -75,7 +75,7 @@ internal sealed class TimelineReplay : IDisposable
             return false;
 
         _next = null;
-        _scratch.Apply(entry);
+        _scratch.State.Replay(entry);
         _mark = new CheckpointMark(entry.Index, entry.Term);
         if (entry.Index.Value % EntriesAtOnce == 0)
             _scratch.Publish(entry.Index);

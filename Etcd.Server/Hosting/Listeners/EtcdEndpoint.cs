@@ -34,14 +34,6 @@ internal sealed record EtcdEndpoint
 
     public bool IsLocalhost => !IsUnixSocket && Host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Parses a listen URL.</summary>
-    /// <exception cref="FormatException">The URL is invalid; the message is etcd's.</exception>
-    public static EtcdEndpoint Parse(string url)
-    {
-        ArgumentNullException.ThrowIfNull(url);
-        return From(EtcdUrl.Parse(url));
-    }
-
     /// <summary>Converts a URL to a listen URL.</summary>
     /// <exception cref="FormatException">Its host is a name to which a socket cannot be bound.</exception>
     public static EtcdEndpoint From(EtcdUrl url)

@@ -8,10 +8,10 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Server.Hosting.Listeners;
 
 /// <summary>
-/// Binds the endpoints that <see cref="ListenerExtensions.ListenEtcd"/> passed to Kestrel. Kestrel binds the protocols of a socket one after another:
+/// Binds the endpoints that <see cref="ListenerExtensions.ListenAdmitting"/> passed to Kestrel. Kestrel binds the protocols of a socket one after another:
 /// the first opens the socket, the others join it. Other endpoints are left to other transports.
 /// </summary>
-internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnectionListenerFactorySelector, IBoundEndpoints, IDisposable
+internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnectionListenerFactorySelector, IDisposable
 {
     private readonly SocketTransportOptions _sockets;
     private readonly EtcdListenerOptions _options;
@@ -40,6 +40,7 @@ internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnect
             : null;
     }
 
+    /// <summary>The listen URLs in the order of binding, with the actual port in place of 0. Complete once the host has started.</summary>
     public IReadOnlyList<EtcdEndpoint> Endpoints
     {
         get

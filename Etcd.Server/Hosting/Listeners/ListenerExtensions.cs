@@ -10,16 +10,12 @@ namespace Etcd.Server.Hosting.Listeners;
 /// <summary>Lets Kestrel serve gRPC and HTTP/1.1 on one port, with and without TLS.</summary>
 internal static class ListenerExtensions
 {
-    /// <summary>Registers the transport that <see cref="ListenEtcd"/> needs, and <see cref="IBoundEndpoints"/>.</summary>
-    public static IServiceCollection AddEtcdListeners(this IServiceCollection services, Action<EtcdListenerOptions>? configure = null)
+    /// <summary>Registers the transport that <see cref="ListenAdmitting"/> needs.</summary>
+    public static IServiceCollection AddEtcdListeners(this IServiceCollection services)
     {
         ArgumentNullException.ThrowIfNull(services);
         services.AddOptions<EtcdListenerOptions>();
-        if (configure is not null)
-            services.Configure(configure);
-
         services.TryAddSingleton<EtcdListenerFactory>();
-        services.TryAddSingleton<IBoundEndpoints>(static provider => provider.GetRequiredService<EtcdListenerFactory>());
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IConnectionListenerFactory, EtcdListenerFactory>(
             static provider => provider.GetRequiredService<EtcdListenerFactory>()));
         return services;
@@ -30,24 +26,6 @@ internal static class ListenerExtensions
     /// ALPN does. If http and https URLs share a port, the first bytes also identify TLS.
     /// </summary>
     /// <param name="kestrel">The server's options; see <see cref="KestrelDefaults"/> for its limits.</param>
-    /// <param name="endpoints">The listen URLs.</param>
-    /// <param name="configureTls">Certificates and client verification; required if a URL is https or unixs.</param>
-    /// <exception cref="ArgumentException">A URL asks for TLS and <paramref name="configureTls"/> is null.</exception>
-    public static void ListenEtcd(
-        this KestrelServerOptions kestrel,
-        IReadOnlyList<EtcdEndpoint> endpoints,
-        Action<HttpsConnectionAdapterOptions>? configureTls = null)
-    {
-        ArgumentNullException.ThrowIfNull(kestrel);
-        ArgumentNullException.ThrowIfNull(endpoints);
-        if (configureTls is null && endpoints.FirstOrDefault(e => e.IsTls) is { } secure)
-            throw new ArgumentException($"{secure} needs a certificate", nameof(configureTls));
-
-        ListenAdmitting(kestrel, endpoints, configureTls is null ? null : new TlsPort(configureTls));
-    }
-
-    /// <summary>Like <see cref="ListenEtcd"/>, but also checks which clients to admit.</summary>
-    /// <param name="kestrel">The server's options.</param>
     /// <param name="endpoints">The listen URLs.</param>
     /// <param name="tls">TLS settings; required if a URL is https or unixs.</param>
     /// <param name="also">Adds middleware to the connections, inside TLS; null for none.</param>

@@ -144,7 +144,7 @@ internal sealed class LeaseExpirer(
     private bool IsRevoked(LeaseId lease, Task revoke)
     {
         if (revoke.IsCompletedSuccessfully)
-            node.Metrics.CountExpiredLease();
+            node.Metrics.LeasesExpired.Add();
 
         // A client may have revoked it first.
         if (revoke.Exception?.GetBaseException() is not EtcdErrorException e || e.Error == EtcdErrors.LeaseNotFound)

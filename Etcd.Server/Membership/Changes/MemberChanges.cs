@@ -2,19 +2,26 @@ using Etcd.Protocol.Errors;
 using Etcd.Server.Commands;
 using Etcd.Server.Leadership;
 using Etcd.Server.Node;
+using Etcd.Server.Peers;
 using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
+using Microsoft.Extensions.Logging;
 
 namespace Etcd.Server.Membership.Changes;
 
 /// <summary>Changes the membership, with etcd's checks in etcd's order. Any thread.</summary>
-internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMemberChanges
+internal sealed class MemberChanges(
+    MemberNode node, MemberId self, ClusterState cluster, IPeerConnections peers, LeaderForwarder leader, TimeProvider clock, ILogger log)
+    : IMemberChanges
 {
     // How much of the leader's log a learner must have to be promoted (etcd: readyPercentThreshold).
     private const double ReadyShare = 0.9;
 
     // etcd's time limit for the apply loop to catch up (applyTimeout).
     private static readonly TimeSpan ApplyTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether to refuse changes that could cost the quorum (--strict-reconfig-check).</summary>
+    public required bool IsStrict { get; init; }
 
     /// <inheritdoc/>
     public void CheckUrls(IReadOnlyList<string> peerUrls) => Parse(peerUrls);
@@ -25,9 +32,9 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
     {
         string[] urls = Parse(peerUrls);
         Member member = NewMember(urls, isLearner);
-        if (dependencies.IsStrict && Strict().CheckAdd(isLearner) is { } refusal)
+        if (IsStrict && Strict().CheckAdd(isLearner) is { } refusal)
         {
-            MembershipLogMessages.AddRefused(dependencies.Log, dependencies.Self.ToString(), urls, refusal.Text);
+            MembershipLogMessages.AddRefused(log, self.ToString(), urls, refusal.Text);
             throw refusal.ToException();
         }
 
@@ -39,7 +46,7 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
     /// </summary>
     public Task ReplaceAsync(MemberId lost, CancellationToken cancellation)
     {
-        MembershipLogMessages.Replacing(dependencies.Log, dependencies.Self.ToString(), lost.ToString());
+        MembershipLogMessages.Replacing(log, self.ToString(), lost.ToString());
         return ChangeAsync(ConfChangeCommand.Remove(lost), cancellation);
     }
 
@@ -56,15 +63,15 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
     /// <inheritdoc/>
     public Task<IReadOnlyList<Member>> RemoveAsync(MemberId id, CancellationToken cancellation)
     {
-        EtcdError? refusal = dependencies.IsStrict ? Strict().CheckRemove(id, dependencies.Peers.ActiveFor(id) is not null) : null;
+        EtcdError? refusal = IsStrict ? Strict().CheckRemove(id, peers.ActiveFor(id) is not null) : null;
         if (refusal is not null)
         {
-            MembershipLogMessages.RemoveRefused(dependencies.Log, dependencies.Self.ToString(), id.ToString(), refusal.Text);
+            MembershipLogMessages.RemoveRefused(log, self.ToString(), id.ToString(), refusal.Text);
             return Task.FromException<IReadOnlyList<Member>>(refusal.ToException());
         }
 
         Task<IReadOnlyList<Member>> removal = ChangeAsync(ConfChangeCommand.Remove(id), cancellation);
-        if (id == dependencies.Self)
+        if (id == self)
             OwnRemoval = removal;
 
         return removal;
@@ -83,7 +90,7 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
         {
             urls = Parse(peerUrls);
         }
-        catch (EtcdErrorException) when (dependencies.Cluster.Current.Find(id) is null)
+        catch (EtcdErrorException) when (cluster.Current.Find(id) is null)
         {
             // As in etcd, check first whether the member exists.
             throw EtcdErrors.MemberNotFound.ToException();
@@ -94,7 +101,7 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
     }
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<Member>> PromoteAsync(MemberId id, string? token, CancellationToken cancellation) => dependencies.Leader.AskAsync(
+    public Task<IReadOnlyList<Member>> PromoteAsync(MemberId id, string? token, CancellationToken cancellation) => leader.AskAsync(
         LeaderCallKind.Change,
         async stop =>
         {
@@ -107,8 +114,8 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
                 return (false, []);
             }
         },
-        (urls, stop) => dependencies.Calls.PromoteAsync(urls, id, token, stop),
-        dependencies.Leader.Now,
+        (urls, stop) => peers.Calls.PromoteAsync(urls, id, token, stop),
+        leader.Now,
         cancellation);
 
     /// <summary>Promotes a learner to a voter if this member leads; otherwise throws NotLeader.</summary>
@@ -117,12 +124,12 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
         try
         {
             IReadOnlyList<Member> members = await PromoteOwnAsync(id, cancellation);
-            dependencies.Node.Metrics.CountPromotion(refusal: null);
+            node.Metrics.CountPromotion(refusal: null);
             return members;
         }
         catch (EtcdErrorException e) when (e.Error != EtcdErrors.NotLeader)
         {
-            dependencies.Node.Metrics.CountPromotion(e.Error.Text);
+            node.Metrics.CountPromotion(e.Error.Text);
             throw;
         }
     }
@@ -131,50 +138,50 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
     {
         try
         {
-            await dependencies.Node.WhenApplied(dependencies.Node.Committed).WaitAsync(ApplyTimeout, dependencies.Clock, cancellation);
+            await node.WhenApplied(node.Committed).WaitAsync(ApplyTimeout, clock, cancellation);
         }
         catch (TimeoutException)
         {
             throw EtcdErrors.TimeoutWaitAppliedIndex.ToException();
         }
 
-        CheckReady(await dependencies.Node.ProgressAsync(), id);
-        if (dependencies.IsStrict && Strict().CheckPromote() is { } refusal)
+        CheckReady(await node.ProgressAsync(), id);
+        if (IsStrict && Strict().CheckPromote() is { } refusal)
         {
-            MembershipLogMessages.PromoteRefused(dependencies.Log, dependencies.Self.ToString(), id.ToString(), refusal.Text);
+            MembershipLogMessages.PromoteRefused(log, self.ToString(), id.ToString(), refusal.Text);
             throw refusal.ToException();
         }
 
         // Promotion needs the learner's data. If it is no longer a member, the change is rejected when it is applied.
-        Member member = dependencies.Cluster.Current.Find(id) ?? new Member(id, [], IsLearner: true, Name: "", ClientUrls: []);
+        Member member = cluster.Current.Find(id) ?? new Member(id, [], IsLearner: true, Name: "", ClientUrls: []);
         return await ChangeAsync(ConfChangeCommand.Promote(member), cancellation);
     }
 
     /// <inheritdoc/>
     public async Task MoveLeaderAsync(MemberId target, TimeSpan timeout, CancellationToken cancellation)
     {
-        if (dependencies.Node.Leader != dependencies.Self)
+        if (node.Leader != self)
             throw EtcdErrors.NotLeader.ToException();
 
-        if (dependencies.Cluster.Current.Find(target) is not { IsLearner: false })
+        if (cluster.Current.Find(target) is not { IsLearner: false })
             throw EtcdErrors.BadLeaderTransferee.ToException();
 
-        LeadershipLogMessages.TransferStarting(dependencies.Log, dependencies.Self.ToString(), dependencies.Self.ToString(), target.ToString());
+        LeadershipLogMessages.TransferStarting(log, self.ToString(), self.ToString(), target.ToString());
         try
         {
-            await dependencies.Node.TransferLeadershipAsync(target, timeout).WaitAsync(timeout, dependencies.Clock, cancellation);
+            await node.TransferLeadershipAsync(target, timeout).WaitAsync(timeout, clock, cancellation);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
             throw EtcdErrors.TimeoutLeaderTransfer.ToException();
         }
 
-        LeadershipLogMessages.TransferFinished(dependencies.Log, dependencies.Self.ToString(), dependencies.Self.ToString(), target.ToString());
+        LeadershipLogMessages.TransferFinished(log, self.ToString(), self.ToString(), target.ToString());
     }
 
     /// <summary>Creates a member with a new id. The id includes the time, so that another member can reuse a URL later.</summary>
     private Member NewMember(string[] urls, bool isLearner) =>
-        new(ClusterIds.ForMember(urls, clusterToken: "", dependencies.Clock.GetUtcNow()), urls, isLearner, Name: "", ClientUrls: []);
+        new(ClusterIds.ForMember(urls, clusterToken: "", clock.GetUtcNow()), urls, isLearner, Name: "", ClientUrls: []);
 
     private static string[] Parse(IReadOnlyList<string> urls)
     {
@@ -199,11 +206,11 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
         if (learner is null)
             throw EtcdErrors.MemberNotFound.ToException();
 
-        ulong own = progress.Where(p => p.Member == dependencies.Self).Select(p => p.Match.Value).FirstOrDefault();
+        ulong own = progress.Where(p => p.Member == self).Select(p => p.Match.Value).FirstOrDefault();
         double share = (double)learner.Value.Match.Value / own;
         if (share < ReadyShare)
         {
-            MembershipLogMessages.LearnerNotReady(dependencies.Log, share, ReadyShare);
+            MembershipLogMessages.LearnerNotReady(log, share, ReadyShare);
             throw EtcdErrors.LearnerNotReady.ToException();
         }
     }
@@ -212,7 +219,7 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
     {
         try
         {
-            await dependencies.Node.ProposeConfChangeAsync(change).WaitAsync(cancellation);
+            await node.ProposeConfChangeAsync(change).WaitAsync(cancellation);
         }
         catch (EtcdErrorException e) when (e.Error == EtcdErrors.MemberIdRemoved)
         {
@@ -220,10 +227,10 @@ internal sealed class MemberChanges(MemberChangeDependencies dependencies) : IMe
             throw EtcdErrors.MemberNotFound.ToException();
         }
 
-        MembershipLogMessages.Changed(dependencies.Log, dependencies.Self.ToString(), change.Kind.ToString(), change.Id.ToString());
-        return dependencies.Cluster.Current.Members;
+        MembershipLogMessages.Changed(log, self.ToString(), change.Kind.ToString(), change.Id.ToString());
+        return cluster.Current.Members;
     }
 
     private StrictReconfiguration Strict() =>
-        new(dependencies.Self, dependencies.Cluster.Current.Members, id => dependencies.Peers.ActiveFor(id) > StrictReconfiguration.HealthInterval);
+        new(self, cluster.Current.Members, id => peers.ActiveFor(id) > StrictReconfiguration.HealthInterval);
 }

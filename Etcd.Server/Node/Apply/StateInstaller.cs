@@ -25,7 +25,7 @@ internal sealed class StateInstaller(NodeSharedState shared)
             return false;
 
         Invariant.Check(snapshot.Index > _progress.Applied, "a snapshot brings what is not applied yet");
-        shared.Metrics.BeginSnapshot();
+        shared.Metrics.SnapshotsBeingApplied.Add();
         _dependencies.Events.OnSnapshotInstalling(snapshot, _progress.Applied);
         try
         {
@@ -40,7 +40,7 @@ internal sealed class StateInstaller(NodeSharedState shared)
         }
         finally
         {
-            shared.Metrics.EndSnapshot();
+            shared.Metrics.SnapshotsBeingApplied.Add(-1);
         }
 
         _committed.Take();

@@ -36,7 +36,7 @@ internal sealed class FastElections(NodeSharedState shared)
 
         (_suspect, _graceTicksLeft) = (refusal.From, shared.Dependencies.Options.StallTicks);
         shared.Status.ReportsLastLeader = true;
-        shared.Metrics.CountFastElection();
+        shared.Metrics.FastElections.Add();
         shared.Dependencies.Events.OnFastElection(_suspect);
     }
 

@@ -40,7 +40,7 @@ internal sealed class LeaderHandover(NodeSharedState shared, SlowDiskDetector pa
         {
             _pause = _raft.Term == _lastTerm ? Math.Min(2 * _pause, PauseMax) : RetryPause;
             (_lastAttempt, _lastTerm, _lastTarget) = (_now, _raft.Term, target);
-            shared.Metrics.CountHandover();
+            shared.Metrics.Handovers.Add();
             shared.Dependencies.Events.OnHandover(target, cause);
             _raft.Step(new Message { Type = MessageType.TransferLeader, From = target });
         }

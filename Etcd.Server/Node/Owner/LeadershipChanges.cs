@@ -31,7 +31,7 @@ internal sealed class LeadershipChanges(NodeSharedState shared, ReadIndexBatcher
             _leaderSeen = leader;
             if (!leader.IsNone)
             {
-                shared.Metrics.CountLeaderChange();
+                shared.Metrics.LeaderChanges.Add();
                 LeaderSince = _dependencies.Clock.GetTimestamp();
                 reads.LeaderChanged();
             }

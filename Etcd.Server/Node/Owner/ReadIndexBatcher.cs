@@ -66,7 +66,7 @@ internal sealed class ReadIndexBatcher(NodeSharedState shared)
         if (state.Context.Length != sizeof(ulong) || !_contexts.Contains(BinaryPrimitives.ReadUInt64BigEndian(state.Context.Span)))
         {
             // The response belongs to an earlier batch.
-            _metrics.CountSlowReadIndex();
+            _metrics.SlowReadIndexes.Add();
             return;
         }
 
@@ -97,7 +97,7 @@ internal sealed class ReadIndexBatcher(NodeSharedState shared)
     {
         if (_contexts.Count > 0)
         {
-            _metrics.CountFailedReadIndex();
+            _metrics.ReadIndexesFailed.Add();
             EndRound();
         }
     }
@@ -112,7 +112,7 @@ internal sealed class ReadIndexBatcher(NodeSharedState shared)
 
         _inbox.Expire(before, error, expired);
         if (expired.Count > 0)
-            _metrics.CountSlowReadIndex();
+            _metrics.SlowReadIndexes.Add();
 
         CompletionBatch.Post(_dependencies.CompletionScheduler, expired);
     }

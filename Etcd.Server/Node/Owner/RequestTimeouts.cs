@@ -34,7 +34,7 @@ internal sealed class RequestTimeouts(NodeSharedState shared, ReadIndexBatcher r
     /// <summary>Counts requests that have timed out, or were refused after waiting.</summary>
     public void CountFailed(List<Proposal> proposals)
     {
-        shared.Metrics.CountFailedProposals(proposals.Count);
+        shared.Metrics.ProposalsFailed.Add(proposals.Count);
         foreach (Proposal proposal in proposals)
         {
             if (proposal.Type == EntryType.Normal)

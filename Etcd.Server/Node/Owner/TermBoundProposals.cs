@@ -117,12 +117,12 @@ internal sealed class TermBoundProposals(NodeSharedState shared, RestoreCommandG
             proposal.BoundTo = default;
             if (missed <= proposal.After && proposal.MayRepeat && now < proposal.Deadline)
             {
-                shared.Metrics.CountRepeatedProposal();
+                shared.Metrics.ProposalsRepeated.Add();
                 shared.Proposals.Add(proposal);
             }
             else if (End(proposal.Id, new ApplyOutcome(EtcdErrors.TimeoutDueToLeaderFail, 0)))
             {
-                shared.Metrics.CountFailedProposals(1);
+                shared.Metrics.ProposalsFailed.Add(1);
             }
         }
     }

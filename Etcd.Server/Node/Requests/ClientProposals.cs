@@ -85,7 +85,7 @@ internal sealed class ClientProposals(NodeSharedState shared, RaftOwner owner)
 
     private Task<ApplyOutcome> Refuse(Outage outage)
     {
-        shared.Metrics.CountFailedProposals(1);
+        shared.Metrics.ProposalsFailed.Add(1);
         return Task.FromException<ApplyOutcome>(outage.Refusal.ToException());
     }
 

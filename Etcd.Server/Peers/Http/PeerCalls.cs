@@ -160,7 +160,7 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
                 if ((int)answer.StatusCode != 200)
                 {
                     byte[] body = await PeerResponseReader.ReadAsync(answer, Limits.PeerResponseBytesMax, cancellation);
-                    throw new PeerCallException($"unexpected http status {(int)answer.StatusCode} from {url}{PeerPaths.State}: {Encoding.UTF8.GetString(body).TrimEnd('\n')}");
+                    throw Unexpected((int)answer.StatusCode, url, PeerPaths.State, body);
                 }
 
                 return new PeerState(

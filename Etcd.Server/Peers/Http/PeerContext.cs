@@ -47,7 +47,7 @@ internal sealed record PeerContext(
         if (!PeerAdmission.IsForTheNetwork(message.Type))
         {
             PeerLogMessages.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), "received a local message from the network");
-            Metrics[message.From].CountReceiveFailure();
+            Metrics[message.From].ReceivedFailures.Add();
             return false;
         }
 

@@ -22,8 +22,8 @@ internal static class PeerEndpoints
     /// <param name="services">Handles the other requests.</param>
     public static void MapPeers(this IEndpointRouteBuilder app, PeerTransport transport, IPeerServices services)
     {
-        app.Map(PeerPaths.Pipeline, http => Pipeline(http, transport));
-        app.Map(PeerPaths.Streams + "{**rest}", http => Stream(http, transport));
+        app.Map(PeerPaths.Pipeline, PeerResponseWriter.Only(HttpMethods.Post, http => Pipeline(http, transport)));
+        app.Map(PeerPaths.Streams + "{**rest}", PeerResponseWriter.Only(HttpMethods.Get, http => Stream(http, transport)));
         app.Map(PeerPaths.Snapshot, http => Snapshot(http, transport));
         app.Map(PeerPaths.Probing, http => Probing(http, transport));
         app.MapPeerServices(transport, services);
@@ -41,12 +41,6 @@ internal static class PeerEndpoints
 
     private static async Task Stream(HttpContext http, PeerTransport transport)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         PeerIdentity self = transport.Identity;
         http.Response.Headers[PeerHeaders.ServerVersion] = self.Version.Server;
         if (await AdmitAsync(http, transport) is not { } admitted)
@@ -101,12 +95,6 @@ internal static class PeerEndpoints
 
     private static async Task Pipeline(HttpContext http, PeerTransport transport)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         if (await AdmitAsync(http, transport) is not { } admitted)
         {
             return;
@@ -129,7 +117,7 @@ internal static class PeerEndpoints
             return;
         }
 
-        context.Metrics[message.From].CountReceived(buffer.Received.Length);
+        context.Metrics[message.From].ReceivedBytes.Add(buffer.Received.Length);
         if (context.Receive(message) is { } refusal)
         {
             await PeerResponseWriter.JsonErrorAsync(http, refusal.Status, refusal.Text);
@@ -143,14 +131,14 @@ internal static class PeerEndpoints
     {
         if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
         {
-            transport.Metrics.CountSnapshotOfUnknown();
+            transport.Metrics.SnapshotReceiveFailuresOfUnknown.Add();
             await PeerResponseWriter.MethodNotAllowedAsync(http);
             return;
         }
 
         if (await AdmitAsync(http, transport) is not { } admitted)
         {
-            transport.Metrics.CountSnapshotOfUnknown();
+            transport.Metrics.SnapshotReceiveFailuresOfUnknown.Add();
             return;
         }
 
@@ -165,12 +153,12 @@ internal static class PeerEndpoints
         }
         catch (Exception e) when (e is IOException or PeerFormatException or OperationCanceledException)
         {
-            transport.Metrics.CountSnapshotOfUnknown();
+            transport.Metrics.SnapshotReceiveFailuresOfUnknown.Add();
             await RefuseUnreadableAsync(http, context, $"failed to decode raft message ({ConnectionErrorText.Of(e)})", e);
             return;
         }
 
-        context.Metrics[message.From].CountReceived(taken);
+        context.Metrics[message.From].ReceivedBytes.Add(taken);
         buffer.Take(taken);
         if (context.Identity.History?.AdmitsSnapshot(ref message) == false)
         {

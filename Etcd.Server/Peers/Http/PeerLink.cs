@@ -185,7 +185,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Reports that messages to it were lost.</summary>
     public void ReportLost()
     {
-        Traffic.CountSendFailure();
+        Traffic.SentFailures.Add();
         _context.Inbox.ReportUnreachable(Member);
     }
 

@@ -9,11 +9,23 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
     private const string RoundTripperName = "ROUND_TRIPPER_RAFT_MESSAGE";
     private const int AnswerBytesMax = 4096;
 
+    // The weight of the newest round trip, as in TCP (RFC 6298).
+    private const double Weight = 0.125;
+
     private static readonly TimeSpan HealthyReportInterval = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan UnhealthyReportInterval = TimeSpan.FromSeconds(5);
 
-    /// <summary>The results of the probes.</summary>
-    public ProbeMetrics Metrics { get; } = new();
+    // A larger clock difference is logged: leases and certificates depend on clocks.
+    private static readonly TimeSpan ClockDifferenceMax = TimeSpan.FromSeconds(1);
+
+    // Only RunAsync uses the fields below. The round trip is smoothed, and null before the first successful probe.
+    private TimeSpan? _roundTrip;
+
+    // How far this member's clock is ahead of the other one's, according to the last probe.
+    private TimeSpan _clockDifference;
+
+    // The error of the last probe; null if it succeeded.
+    private string? _error;
 
     /// <summary>Runs until stopped.</summary>
     public async Task RunAsync(CancellationToken stopping)
@@ -72,28 +84,29 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
             if (!answer.IsSuccessStatusCode || !health.RootElement.GetProperty("OK").GetBoolean())
                 throw new HttpRequestException("unhealthy");
 
-            Metrics.Record(roundTrip, context.Clock.GetUtcNow(), health.RootElement.GetProperty("Now").GetDateTimeOffset());
+            _clockDifference = context.Clock.GetUtcNow() - health.RootElement.GetProperty("Now").GetDateTimeOffset() - (roundTrip / 2);
+            _roundTrip = _roundTrip is { } smoothed ? (smoothed * (1 - Weight)) + (roundTrip * Weight) : roundTrip;
+            _error = null;
             link.ResetStuckStreams();
         }
         catch (Exception e) when (e is HttpRequestException or IOException or JsonException or OperationCanceledException
             or KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            Metrics.RecordFailure(ConnectionErrorText.OfRequest(e, url));
+            _error = ConnectionErrorText.OfRequest(e, url);
         }
     }
 
     /// <summary>Logs problems. Returns whether the member is healthy.</summary>
     private bool Report()
     {
-        string? error = Metrics.Error;
-        TimeSpan roundTrip = Metrics.RoundTrip;
-        if (error is not null)
-            PeerLogMessages.Unhealthy(context.Log, RoundTripperName, link.Member.ToString(), roundTrip.ToString(), error);
+        TimeSpan roundTrip = _roundTrip ?? TimeSpan.Zero;
+        if (_error is not null)
+            PeerLogMessages.Unhealthy(context.Log, RoundTripperName, link.Member.ToString(), roundTrip.ToString(), _error);
 
-        if (Metrics.ClockDifference.Duration() > ProbeMetrics.ClockDifferenceMax)
-            PeerLogMessages.ClockDrift(context.Log, RoundTripperName, link.Member.ToString(), Metrics.ClockDifference.ToString(), roundTrip.ToString());
+        if (_clockDifference.Duration() > ClockDifferenceMax)
+            PeerLogMessages.ClockDrift(context.Log, RoundTripperName, link.Member.ToString(), _clockDifference.ToString(), roundTrip.ToString());
 
         link.Traffic.RoundTrip.Observe(roundTrip);
-        return error is null;
+        return _error is null;
     }
 }

@@ -60,6 +60,10 @@ internal static class PeerResponseWriter
         return new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.SecondProcess);
     }
 
+    /// <summary>Wraps an endpoint, so that it refuses other methods as <see cref="IsOtherMethod"/> does.</summary>
+    public static RequestDelegate Only(string method, RequestDelegate endpoint, bool naming = true) =>
+        http => IsOtherMethod(http, method, naming) ? MethodNotAllowedAsync(http) : endpoint(http);
+
     /// <summary>Rejects a request with another method. Returns whether it was rejected.</summary>
     /// <param name="http">The request.</param>
     /// <param name="method">The allowed method.</param>

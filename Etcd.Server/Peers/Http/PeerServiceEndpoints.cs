@@ -27,35 +27,32 @@ internal static class PeerServiceEndpoints
     /// <summary>Maps the endpoints.</summary>
     public static void MapPeerServices(this IEndpointRouteBuilder app, PeerTransport transport, IPeerServices services)
     {
-        app.Map(PeerPaths.Members, http => Members(http, transport, services));
-        app.Map(PeerPaths.Promote + "{**id}", http => Promote(http, transport, services));
-        app.Map(PeerPaths.ReplacementPromote + "{**id}", http => Promote(http, transport, services));
+        app.Map(PeerPaths.Members, PeerResponseWriter.Only(HttpMethods.Get, http => Members(http, transport, services)));
+        app.Map(PeerPaths.Promote + "{**id}", PeerResponseWriter.Only(HttpMethods.Post, http => Promote(http, transport, services)));
+        app.Map(PeerPaths.ReplacementPromote + "{**id}", PeerResponseWriter.Only(HttpMethods.Post, http => Promote(http, transport, services)));
         app.Map(PeerPaths.FirstStart, http => FirstStartEndpoints.AnswerAsync(http, services.AnswerFirstStart));
         app.Map(PeerPaths.Replacement, http => FirstStartEndpoints.ReplaceAsync(http, transport.Identity, services));
-        app.Map(PeerPaths.HashKv, http => HashKv(http, transport, services));
-        app.Map(PeerPaths.Leases, http => Lease(http, services, isInternal: false));
-        app.Map(PeerPaths.LeaseBatch, http => Lease(http, services, isInternal: false, isBatch: true));
-        app.Map(PeerPaths.LeasesInternal, http => Lease(http, services, isInternal: true));
-        app.Map(PeerPaths.Version, http => Version(http, transport, services));
-        app.Map(PeerPaths.State, new StateEndpoint(transport, services).ServeAsync);
-        app.Map(PeerPaths.PreparedState, new PreparedStateEndpoint(transport, services).ServeAsync);
-        app.Map(PeerPaths.DowngradeEnabled, http => DowngradeEnabled(http, transport, services));
+        app.Map(PeerPaths.HashKv, PeerResponseWriter.Only(HttpMethods.Get, http => HashKv(http, transport, services)));
+        app.Map(PeerPaths.Leases, LeaseEndpoint(isInternal: false));
+        app.Map(PeerPaths.LeaseBatch, LeaseEndpoint(isInternal: false, isBatch: true));
+        app.Map(PeerPaths.LeasesInternal, LeaseEndpoint(isInternal: true));
+        app.Map(PeerPaths.Version, PeerResponseWriter.Only(HttpMethods.Get, http => Version(http, transport, services)));
+        app.Map(PeerPaths.State, PeerResponseWriter.Only(HttpMethods.Get, new StateEndpoint(transport, services).ServeAsync));
+        app.Map(PeerPaths.PreparedState, PeerResponseWriter.Only(HttpMethods.Post, new PreparedStateEndpoint(transport, services).ServeAsync));
+        app.Map(PeerPaths.DowngradeEnabled, PeerResponseWriter.Only(HttpMethods.Get, http => DowngradeEnabled(http, transport, services)));
+
+        RequestDelegate LeaseEndpoint(bool isInternal, bool isBatch = false) =>
+            PeerResponseWriter.Only(HttpMethods.Post, http => Lease(http, services, isInternal, isBatch), naming: false);
     }
 
     private static Task Members(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
-            return PeerResponseWriter.MethodNotAllowedAsync(http);
-
         http.Response.Headers[PeerHeaders.ClusterId] = transport.Identity.ClusterText;
         return PeerResponseWriter.BytesAsync(http, "application/json", PeerJson.Members(services.Members));
     }
 
     private static Task Version(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
-            return PeerResponseWriter.MethodNotAllowedAsync(http);
-
         ClaimedVersion version = transport.Identity.Version;
         // etcd 3.5 omits the storage version; later versions derive it from the agreed cluster version.
         string? storage = version.Storage is null ? null : EtcdVersion.StorageOf(services.ClusterVersion) ?? "unknown";
@@ -65,12 +62,6 @@ internal static class PeerServiceEndpoints
 
     private static async Task Promote(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         http.Response.Headers[PeerHeaders.ClusterId] = transport.Identity.ClusterText;
         string path = http.Request.Path.Value ?? "";
         bool isReplacement = path.StartsWith(PeerPaths.ReplacementPromote, StringComparison.Ordinal);
@@ -116,12 +107,6 @@ internal static class PeerServiceEndpoints
 
     private static async Task HashKv(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         string? theirs = PeerResponseWriter.Head(http.Request).ClusterId;
         if (!string.IsNullOrEmpty(theirs) && theirs != transport.Identity.ClusterText)
         {
@@ -160,14 +145,8 @@ internal static class PeerServiceEndpoints
         }
     }
 
-    private static async Task Lease(HttpContext http, IPeerServices services, bool isInternal, bool isBatch = false)
+    private static async Task Lease(HttpContext http, IPeerServices services, bool isInternal, bool isBatch)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post, naming: false))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         byte[] body;
         try
         {
@@ -244,12 +223,6 @@ internal static class PeerServiceEndpoints
 
     private static async Task DowngradeEnabled(HttpContext http, PeerTransport transport, IPeerServices services)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         http.Response.Headers[PeerHeaders.ClusterId] = transport.Identity.ClusterText;
         bool enabled;
         try

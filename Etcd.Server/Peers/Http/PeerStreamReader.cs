@@ -206,7 +206,7 @@ internal sealed class PeerStreamReader(PeerContext context, PeerLink link, Strea
             return false;
 
         buffer.Advance(read);
-        link.Traffic.CountReceived(read);
+        link.Traffic.ReceivedBytes.Add(read);
         while (decoder.Decode(buffer.Received, out int taken, out Message message) is var item and not StreamItem.Incomplete)
         {
             buffer.Take(taken);

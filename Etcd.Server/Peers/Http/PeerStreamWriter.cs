@@ -153,7 +153,7 @@ internal sealed class PeerStreamWriter : IDisposable
                         Volatile.Write(ref _writeStarted, _context.Clock.GetTimestamp());
                         FlushResult result = await _body.WriteAsync(piece, _cut.Token);
                         Volatile.Write(ref _writeStarted, 0);
-                        _link.Traffic.CountSent(piece.Length);
+                        _link.Traffic.SentBytes.Add(piece.Length);
                         if (result.IsCompleted)
                             Close("the connection was closed by the remote peer");
                     }
@@ -173,7 +173,7 @@ internal sealed class PeerStreamWriter : IDisposable
         {
             if (_closedBy is null)
             {
-                _link.Traffic.CountSendFailure();
+                _link.Traffic.SentFailures.Add();
                 _link.Deactivate($"failed to write {_link.Member} on {Name(Kind)} ({ConnectionErrorText.Of(e)})");
                 _context.Inbox.ReportUnreachable(_link.Member);
             }

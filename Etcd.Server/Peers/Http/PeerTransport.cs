@@ -80,7 +80,7 @@ internal sealed class PeerTransport : IPeerConnections, IPeerDirectory
 
     /// <inheritdoc/>
     public bool IsReceivingSnapshotFrom(MemberId member) =>
-        Volatile.Read(ref _peers).GetValueOrDefault(member)?.Traffic.SnapshotsBeingReceived > 0;
+        Volatile.Read(ref _peers).GetValueOrDefault(member)?.Traffic.SnapshotsBeingReceived.Value > 0;
 
     /// <summary>Starts to accept messages. Call it once, before any other method of <see cref="IPeerTransport"/>.</summary>
     /// <param name="inbox">Receives the messages.</param>

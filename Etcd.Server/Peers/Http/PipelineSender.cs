@@ -50,7 +50,7 @@ internal sealed class PipelineSender(PeerContext context, PeerLink link, Cancell
             using HttpResponseMessage answer = await context.Http.Requests.SendAsync(request, limit.Token);
             await PeerResponseReader.CheckPostAsync(context, link.Member, item.From, answer, limit.Token);
             link.Activate();
-            link.Traffic.CountSent(item.Bytes.Length);
+            link.Traffic.SentBytes.Add(item.Bytes.Length);
         }
         catch (Exception) when (stopping.IsCancellationRequested)
         {

@@ -29,12 +29,6 @@ internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServic
     /// <summary>Serves one request.</summary>
     public async Task ServeAsync(HttpContext http)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Post))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         if (StateEndpoint.RefuseNonMember(transport, http) is { } refusal)
         {
             await PeerResponseWriter.ErrorAsync(http, refusal.Status, refusal.Text);

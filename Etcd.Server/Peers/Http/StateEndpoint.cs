@@ -24,12 +24,6 @@ internal sealed class StateEndpoint(PeerTransport transport, IPeerServices servi
     /// <summary>Serves one request.</summary>
     public async Task ServeAsync(HttpContext http)
     {
-        if (PeerResponseWriter.IsOtherMethod(http, HttpMethods.Get))
-        {
-            await PeerResponseWriter.MethodNotAllowedAsync(http);
-            return;
-        }
-
         if (RefuseNonMember(transport, http) is { } refusal)
         {
             await PeerResponseWriter.ErrorAsync(http, refusal.Status, refusal.Text);

@@ -39,13 +39,16 @@ internal static class RestoreCommand
         {
             if (arguments[1] == "export")
             {
-                (string file, ExportOptions export) = ParseExport([.. arguments.Skip(2)]);
+                (string file, ExportOptions export) = Parse(arguments, ExportOptions.Flags, new());
                 ExportCommand.Run(file, export, files, Console.WriteLine);
                 return 0;
             }
 
-            RestoreOptions options = Parse([.. arguments.Skip(2)]);
-            SnapshotRestore.Run(options, files, log);
+            (string snapshot, RestoreOptions options) = Parse(arguments, RestoreOptions.Flags, new());
+            if ((options.BumpRevision > 0) != options.MarkCompacted)
+                throw new FlagException("--mark-compacted required if --revision-bump > 0", BadArguments);
+
+            SnapshotRestore.Run(options with { File = snapshot }, files, log);
             return 0;
         }
         catch (FlagException e)
@@ -58,28 +61,14 @@ internal static class RestoreCommand
         }
     }
 
-    private static RestoreOptions Parse(IReadOnlyList<string> arguments)
+    private static (string File, T Options) Parse<T>(IReadOnlyList<string> arguments, IReadOnlyList<Flag<T>> flags, T defaults)
     {
         var words = new List<string>();
-        var none = new Dictionary<string, string>();
-        RestoreOptions options = new FlagSet<RestoreOptions>(RestoreOptions.Flags).Parse(new(), arguments, none, words).Options;
-        string file = OnlyFile(words, "restore");
-        if ((options.BumpRevision > 0) != options.MarkCompacted)
-            throw new FlagException("--mark-compacted required if --revision-bump > 0", BadArguments);
-
-        return options with { File = file };
+        T options = new FlagSet<T>(flags).Parse(defaults, [.. arguments.Skip(2)], new Dictionary<string, string>(), words).Options;
+        return words is [var file]
+            ? (file, options)
+            : throw new FlagException($"snapshot {arguments[1]} requires exactly one argument", BadArguments);
     }
-
-    private static (string File, ExportOptions Options) ParseExport(IReadOnlyList<string> arguments)
-    {
-        var words = new List<string>();
-        var none = new Dictionary<string, string>();
-        ExportOptions options = new FlagSet<ExportOptions>(ExportOptions.Flags).Parse(new(), arguments, none, words).Options;
-        return (OnlyFile(words, "export"), options);
-    }
-
-    private static string OnlyFile(List<string> words, string command) =>
-        words.Count == 1 ? words[0] : throw new FlagException($"snapshot {command} requires exactly one argument", BadArguments);
 
     private static int End(string message, int exitCode)
     {

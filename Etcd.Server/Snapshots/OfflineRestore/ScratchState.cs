@@ -62,15 +62,6 @@ internal sealed class ScratchState : IDisposable
 
     public StateMachine State { get; }
 
-    /// <summary>Applies the next entry of a log.</summary>
-    public void Apply(in Entry entry)
-    {
-        if (entry.Type == EntryType.ConfChange)
-            State.ApplyConfChange(entry, out _, out _);
-        else
-            State.Apply(entry, out _);
-    }
-
     /// <summary>Makes all applied entries visible, and does the maintenance that is due.</summary>
     /// <param name="applied">The last entry.</param>
     public void Publish(LogIndex applied)

@@ -1,4 +1,5 @@
 using System.Security.Cryptography;
+using Etcd.Server.Primitives;
 using Etcd.Server.Snapshots.State;
 
 namespace Etcd.Server.Snapshots.OfflineRestore;
@@ -9,7 +10,7 @@ namespace Etcd.Server.Snapshots.OfflineRestore;
 /// state.
 /// </summary>
 /// <param name="state">The state.</param>
-internal sealed class SnapshotStream(StateExport state) : Stream
+internal sealed class SnapshotStream(StateExport state) : SpanStream
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
     private IEnumerator<ReadOnlyMemory<byte>>? _chunks;
@@ -22,9 +23,6 @@ internal sealed class SnapshotStream(StateExport state) : Stream
 
     /// <inheritdoc/>
     public override bool CanSeek => true;
-
-    /// <inheritdoc/>
-    public override bool CanWrite => false;
 
     /// <inheritdoc/>
     public override long Length { get; } = state.Length + SHA256.HashSizeInBytes;
@@ -48,9 +46,6 @@ internal sealed class SnapshotStream(StateExport state) : Stream
         _position += read;
         return read;
     }
-
-    /// <inheritdoc/>
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
     /// <inheritdoc/>
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) => new(Read(buffer.Span));
@@ -79,17 +74,6 @@ internal sealed class SnapshotStream(StateExport state) : Stream
         _isHashed = false;
         _ = _hash.GetHashAndReset();
         return _position = 0;
-    }
-
-    /// <inheritdoc/>
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-    /// <inheritdoc/>
-    public override void Flush()
-    {
     }
 
     /// <inheritdoc/>

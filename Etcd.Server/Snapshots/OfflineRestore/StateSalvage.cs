@@ -154,14 +154,7 @@ internal static class StateSalvage
     {
         try
         {
-            if (entry.Type == EntryType.ConfChange)
-            {
-                state.ApplyConfChange(entry, out _, out _);
-            }
-            else
-            {
-                state.Apply(entry, out _);
-            }
+            state.Replay(entry);
         }
         catch (StoreException e) when (entry.IsSwitch())
         {

@@ -11,19 +11,10 @@ namespace Etcd.Server.Snapshots.State;
 /// The replicated state at one index, as etcd's database. Creating one is cheap (<see cref="IStateSnapshots.Export"/>), but the first use of
 /// <see cref="Length"/> visits all records. One thread at a time, and not one that serves requests.
 /// </summary>
-internal sealed class StateExport : ISnapshotContent
+internal sealed class StateExport(IEnumerable<BoltBucket> buckets, string? storageVersion, HistoryPin? history = null) : ISnapshotContent
 {
-    private IReadOnlyList<BoltBucket>? _buckets;
+    private IReadOnlyList<BoltBucket>? _buckets = [.. buckets];
     private BoltWriter? _writer;
-
-    private readonly HistoryPin? _history;
-
-    internal StateExport(IEnumerable<BoltBucket> buckets, string? storageVersion, HistoryPin? history = null)
-    {
-        _buckets = [.. buckets];
-        _history = history;
-        StorageVersion = storageVersion;
-    }
 
     /// <summary>The last entry included.</summary>
     public LogIndex Index { get; internal init; }
@@ -32,13 +23,13 @@ internal sealed class StateExport : ISnapshotContent
     public Term Term { get; internal init; }
 
     /// <summary>The store's revision.</summary>
-    public long Revision => _history?.Revision ?? 0;
+    public long Revision => history?.Revision ?? 0;
 
     /// <summary>The last compaction; -1 if there was none.</summary>
-    public long CompactRevision => _history?.CompactRevision ?? -1;
+    public long CompactRevision => history?.CompactRevision ?? -1;
 
     /// <summary>The version recorded in the state; null below 3.6.</summary>
-    public string? StorageVersion { get; }
+    public string? StorageVersion { get; } = storageVersion;
 
     /// <inheritdoc/>
     public long Length => Writer.Length;
@@ -54,7 +45,7 @@ internal sealed class StateExport : ISnapshotContent
     /// although its owner is alive. The result takes ownership of the state from this object.
     /// </summary>
     public StateExport WithLeaseTtlsReset() =>
-        new(Buckets.Select(b => b.Name == StateBuckets.Lease ? new BoltBucket(b.Name, () => new ResetTtlLeaseCursor(b.Open())) : b), StorageVersion, _history)
+        new(Buckets.Select(b => b.Name == StateBuckets.Lease ? new BoltBucket(b.Name, () => new ResetTtlLeaseCursor(b.Open())) : b), StorageVersion, history)
         {
             Index = Index,
             Term = Term,
@@ -104,7 +95,7 @@ internal sealed class StateExport : ISnapshotContent
     {
         _buckets = null;
         _writer = null;
-        _history?.Dispose();
+        history?.Dispose();
     }
 
     private static bool IsMemberSpecific(ReadOnlySpan<byte> key) =>

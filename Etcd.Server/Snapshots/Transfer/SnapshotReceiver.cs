@@ -76,7 +76,7 @@ internal sealed class SnapshotReceiver(PeerContext context, SnapshotFolder folde
                 return;
             }
 
-            traffic.CountReceived(bytes);
+            traffic.ReceivedBytes.Add(bytes);
             PeerLogMessages.ReceivedSnapshot(context.Log, self, message.From.ToString(), index, bytes);
             context.Inbox.DeliverSnapshot(message, file);
             received = true;

@@ -5,6 +5,7 @@ using Etcd.Server.Io;
 using Etcd.Server.Peers;
 using Etcd.Server.Peers.Codec;
 using Etcd.Server.Peers.Http;
+using Etcd.Server.Primitives;
 using Etcd.Server.Raft;
 
 namespace Etcd.Server.Snapshots.Transfer;
@@ -100,7 +101,7 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
         if (failure is null)
         {
             link.Activate();
-            link.Traffic.CountSent(bytes);
+            link.Traffic.SentBytes.Add(bytes);
             PeerLogMessages.SentSnapshot(context.Log, index, link.Member.ToString(), bytes);
         }
         else
@@ -157,31 +158,11 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
     }
 
     /// <summary>Forwards writes and reports each one.</summary>
-    private sealed class ProgressStream(Stream inner, Action progressed) : Stream
+    private sealed class ProgressStream(Stream inner, Action progressed) : SpanStream
     {
-        public override bool CanRead => false;
-
-        public override bool CanSeek => false;
-
         public override bool CanWrite => true;
 
-        public override long Length => throw new NotSupportedException();
-
-        public override long Position
-        {
-            get => throw new NotSupportedException();
-            set => throw new NotSupportedException();
-        }
-
         public override void Flush() => inner.Flush();
-
-        public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
-
-        public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-        public override void SetLength(long value) => throw new NotSupportedException();
-
-        public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
 
         public override void Write(ReadOnlySpan<byte> buffer)
         {

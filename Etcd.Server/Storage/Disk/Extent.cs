@@ -29,9 +29,6 @@ internal sealed class Extent
 
     public ExtentPlace Place { get; }
 
-    /// <summary>Bytes of memory used in addition to the cache.</summary>
-    public long ReservedBytes => _crcs.Length * 13L;
-
     public static uint[] PageCrcs(ReadOnlySpan<byte> data)
     {
         uint[] crcs = new uint[(data.Length + StoreFormat.PageBytes - 1) / StoreFormat.PageBytes];

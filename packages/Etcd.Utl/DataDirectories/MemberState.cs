@@ -231,11 +231,7 @@ internal sealed class MemberState : IDatabase
 
     private void Apply(in Entry entry)
     {
-        if (entry.Type == EntryType.ConfChange)
-            _state.ApplyConfChange(entry, out _, out _);
-        else
-            _state.Apply(entry, out _);
-
+        _state.Replay(entry);
         Mark = new CheckpointMark(entry.Index, entry.Term);
     }
 }

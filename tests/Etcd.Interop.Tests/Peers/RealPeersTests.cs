@@ -84,7 +84,7 @@ public sealed class RealPeersTests
                 && l.Contains($"Remote=\"{id}\"", StringComparison.Ordinal) && l.EndsWith(" 1", StringComparison.Ordinal)) == 2;
         });
         await UntilAsync(() => known.Members.Where(m => m.Id != place.Id).All(m => transport.ActiveFor(m.Id) is not null));
-        await UntilAsync(() => known.Members.Any(m => transport.Metrics[m.Id].ReceivedBytes > 0 && transport.Metrics[m.Id].SentBytes > 0));
+        await UntilAsync(() => known.Members.Any(m => transport.Metrics[m.Id].ReceivedBytes.Value > 0 && transport.Metrics[m.Id].SentBytes.Value > 0));
         await transport.DisposeAsync();
         await server.StopAsync(CancellationToken.None);
     }

@@ -119,7 +119,7 @@ internal static class DescriptorCodec
         FieldType.Bool => reader.ReadBool(),
         FieldType.Int64 => reader.ReadInt64(),
         FieldType.UInt64 => reader.ReadVarint(),
-        FieldType.UInt32 => reader.ReadUInt32(),
+        FieldType.UInt32 => unchecked((uint)reader.ReadVarint()),
         FieldType.Enum => Enum.ToObject(field.EnumType.ClrType, reader.ReadInt32()),
         FieldType.String => Encoding.UTF8.GetString(reader.ReadBytes()),
         FieldType.Bytes => ByteString.CopyFrom(reader.ReadBytes()),

@@ -138,18 +138,12 @@ public sealed class WireTests
     }
 
     [Fact]
-    public void Fixed_fields_and_flags_round_trip()
+    public void Flags_round_trip()
     {
         byte[] buffer = new byte[64];
-        int length = ProtoWriter.WriteFixed32Field(buffer, 1, 0xdeadbeef);
-        length += ProtoWriter.WriteFixed64Field(buffer.AsSpan(length), 20, ulong.MaxValue - 1);
-        length += ProtoWriter.WriteBoolField(buffer.AsSpan(length), 3, true);
+        int length = ProtoWriter.WriteBoolField(buffer, 3, true);
 
         var reader = new ProtoReader(buffer.AsSpan(0, length));
-        Assert.Equal(ProtoWriter.Tag(1, ProtoWireType.Fixed32), reader.ReadTag());
-        Assert.Equal(0xdeadbeef, reader.ReadFixed32());
-        Assert.Equal(ProtoWriter.Tag(20, ProtoWireType.Fixed64), reader.ReadTag());
-        Assert.Equal(ulong.MaxValue - 1, reader.ReadFixed64());
         Assert.Equal(ProtoWriter.Tag(3, ProtoWireType.Varint), reader.ReadTag());
         Assert.True(reader.ReadBool());
         Assert.True(reader.IsAtEnd);

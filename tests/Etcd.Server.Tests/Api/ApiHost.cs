@@ -31,7 +31,7 @@ internal sealed class ApiHost : IAsyncDisposable
         _folder = folder;
         _member = member;
         _server = server;
-        Http.BaseAddress = new Uri(server.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString());
+        Http.BaseAddress = new Uri(server.Services.GetRequiredService<EtcdListenerFactory>().Endpoints[0].ToString());
     }
 
     public HttpClient Http { get; } = new();

@@ -26,21 +26,16 @@ public sealed class HealthServiceTests
     }
 
     [Fact]
-    public async Task Health_watch_reports_the_status_and_each_change()
+    public async Task Health_watch_reports_the_status_until_the_call_ends()
     {
         await using ApiHost host = await ApiHost.StartAsync();
-        var state = new ServingState();
         using var ended = new CancellationTokenSource();
         var told = new Told();
-        Task watching = new HealthService(state, host.Member.Api).Watch(new HealthCheckRequest(), told, new TestCall(ended.Token));
+        Task watching = new HealthService(host.Member.Api).Watch(new HealthCheckRequest(), told, new TestCall(ended.Token));
 
         await UntilAsync(() => told.Count == 1, "the state");
-        state.Set(isServing: true);
-        state.Set(isServing: false);
-        await UntilAsync(() => told.Count == 2, "a change");
-        state.Set(isServing: true);
-        await UntilAsync(() => told.Count == 3, "another change");
-        Assert.Equal([ServingStatus.Serving, ServingStatus.NotServing, ServingStatus.Serving], told.Statuses);
+        Assert.Equal([ServingStatus.Serving], told.Statuses);
+        Assert.False(watching.IsCompleted);
 
         await ended.CancelAsync();
         Assert.Equal(StatusCode.Cancelled, (await Assert.ThrowsAsync<RpcException>(() => watching)).StatusCode);

@@ -223,7 +223,7 @@ public sealed class HttpEndpointTests
     private static async Task<HttpClient> ClientAsync(WebApplication app)
     {
         await app.StartAsync(Cancel);
-        return new HttpClient { BaseAddress = new Uri(app.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString()) };
+        return new HttpClient { BaseAddress = new Uri(app.Services.GetRequiredService<EtcdListenerFactory>().Endpoints[0].ToString()) };
     }
 
     private sealed class Raised(IAlarms alarms, params AlarmKind[] kinds) : IAlarms
@@ -285,8 +285,6 @@ public sealed class HttpEndpointTests
         public string ServerVersion => status.ServerVersion;
 
         public bool IsLearner => true;
-
-        public Task Started => status.Started;
 
         public CancellationToken LeaderLost => status.LeaderLost;
     }

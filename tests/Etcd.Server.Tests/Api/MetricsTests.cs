@@ -335,7 +335,7 @@ public sealed partial class MetricsTests
         await keepAlive.RequestStream.WriteAsync(new LeaseKeepAliveRequest { ID = 1 }, Cancel);
         Assert.True(await keepAlive.ResponseStream.MoveNext(Cancel));
         await leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = 1 }, cancellationToken: Cancel);
-        await UntilAsync(() => host.Member.Api.Metrics.Node.LeasesExpired == 1, "the other one's end");
+        await UntilAsync(() => host.Member.Api.Metrics.Node.LeasesExpired.Value == 1, "the other one's end");
 
         Page page = await Page.ReadAsync(host);
 

@@ -6,6 +6,4 @@ namespace Etcd.Server.Tests.Apply;
 internal sealed class FakeStoreSize : IStoreSize
 {
     public long SizeBytes { get; set; }
-
-    public long SizeInUseBytes => SizeBytes;
 }

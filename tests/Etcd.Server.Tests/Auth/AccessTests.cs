@@ -203,7 +203,7 @@ public sealed class AccessTests
 
     private static string NameOf(MethodDescriptor method) => $"{method.Service.FullName}/{method.Name}";
 
-    private static Uri UrlOf(IServiceProvider server) => new(server.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString());
+    private static Uri UrlOf(IServiceProvider server) => new(server.GetRequiredService<EtcdListenerFactory>().Endpoints[0].ToString());
 
     /// <summary>Without their parameters, and without the fallback for unknown paths.</summary>
     private static IEnumerable<string> RoutesOf(IServiceProvider server) => server.GetRequiredService<EndpointDataSource>().Endpoints.Cast<RouteEndpoint>()

@@ -33,7 +33,7 @@ public sealed class WorkerThreadTests
         var worker = new WorkerThread("test", () =>
         {
             called.Release();
-            return Interlocked.Decrement(ref left) > 0;
+            return WaitAfter(Interlocked.Decrement(ref left) > 0);
         });
         worker.Start();
         for (int i = 0; i < 1000; i++)
@@ -56,7 +56,7 @@ public sealed class WorkerThreadTests
         {
             bool isNew = Volatile.Read(ref brought) != done;
             Volatile.Write(ref done, Volatile.Read(ref brought));
-            return isNew;
+            return WaitAfter(isNew);
         });
         worker.Start();
         for (int round = 1; round <= Rounds; round++)
@@ -71,7 +71,7 @@ public sealed class WorkerThreadTests
     public void A_thread_without_work_sleeps_until_it_is_woken()
     {
         int steps = 0;
-        using var worker = new WorkerThread("test", () => Interlocked.Increment(ref steps) < 0);
+        using var worker = new WorkerThread("test", () => WaitAfter(Interlocked.Increment(ref steps) < 0));
         worker.Start();
         for (int round = 1; round <= 100; round++)
         {
@@ -83,4 +83,6 @@ public sealed class WorkerThreadTests
         // Each wake-up causes a step, and a few may be spurious. A thread that spins makes thousands at once.
         Assert.False(SpinWait.SpinUntil(() => Volatile.Read(ref steps) > 1000, TimeSpan.FromMilliseconds(200)));
     }
+
+    private static TimeSpan WaitAfter(bool hasMore) => hasMore ? TimeSpan.Zero : Timeout.InfiniteTimeSpan;
 }

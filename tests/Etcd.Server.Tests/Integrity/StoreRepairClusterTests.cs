@@ -66,7 +66,7 @@ public sealed class StoreRepairClusterTests
         RunningMember back = await cluster.StartAsync(follower.Name);
         await back.Member.Serving.WaitAsync(Patience, Cancel);
         // It serves as soon as its data are there, which is before they are counted.
-        await UntilAsync(() => back.Member.Api.Metrics.Integrity.RepairsFromMembers == 1, "the repair to be counted");
+        await UntilAsync(() => back.Member.Api.Metrics.Integrity.RepairsFromMembers.Value == 1, "the repair to be counted");
         Assert.Equal("cold value 7", await back.GetAsync("cold7"));
         await EqualAsync(cluster);
         await UntilAsync(() => !File.Exists(file), "the damaged file to go");
@@ -80,8 +80,8 @@ public sealed class StoreRepairClusterTests
         RunningMember alone = await ColdAsync(cluster, cluster["m1"]);
         Damage(cluster, alone);
         await UntilAsync(() => alone.Member.Api.Alarms.Raised.Contains(new RaisedAlarm(alone.Member.MemberId, AlarmKind.Corrupt)), "the alarm");
-        Assert.True(alone.Member.Api.Metrics.Integrity.Corruptions > 0);
-        Assert.Equal(0, alone.Member.Api.Metrics.Integrity.RepairsFromMembers);
+        Assert.True(alone.Member.Api.Metrics.Integrity.Corruptions.Value > 0);
+        Assert.Equal(0, alone.Member.Api.Metrics.Integrity.RepairsFromMembers.Value);
         var maintenance = new MaintenanceService(alone.Member.Api);
         await RefusedAsync(EtcdErrors.Corrupt, () => alone.Member.Api.Proposals.ProposeAsync(RaftCommand.Create(
             RaftCommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("more") }.ToByteArray())));
@@ -110,7 +110,7 @@ public sealed class StoreRepairClusterTests
 
         await RaiseAsync(other, follower);
         Damage(cluster, follower);
-        await UntilAsync(() => follower.Member.Api.Metrics.Integrity.RepairsFromMembers > 0, "the repair");
+        await UntilAsync(() => follower.Member.Api.Metrics.Integrity.RepairsFromMembers.Value > 0, "the repair");
         await UntilAsync(() => cluster.Running.Values.All(m => m.Member.Api.Alarms.Raised.Count == 0), "the end of the alarm");
         await EqualAsync(cluster);
         await UntilAsync(() => !File.Exists(NoteOf(cluster, follower.Name)), "the note to go");
@@ -130,7 +130,7 @@ public sealed class StoreRepairClusterTests
         await back.StartedAsync();
         await UntilAsync(() => cluster.Running.Values.All(m => m.Member.Api.Alarms.Raised.Count == 0), "the end of the alarm");
         await UntilAsync(() => !File.Exists(NoteOf(cluster, follower.Name)), "the note to go");
-        Assert.Equal(0, back.Member.Api.Metrics.Integrity.RepairsFromMembers);
+        Assert.Equal(0, back.Member.Api.Metrics.Integrity.RepairsFromMembers.Value);
     }
 
     [Fact]
@@ -158,7 +158,7 @@ public sealed class StoreRepairClusterTests
         string file = Damage(cluster, follower)[0];
         await File.WriteAllTextAsync(NoteOf(cluster, follower.Name), $"{Path.GetFileName(file)} -1 checksum mismatch", Cancel);
         RunningMember back = await cluster.StartAsync(follower.Name);
-        await UntilAsync(() => back.Member.Api.Metrics.Integrity.RepairsFromMembers > 0, "the repair");
+        await UntilAsync(() => back.Member.Api.Metrics.Integrity.RepairsFromMembers.Value > 0, "the repair");
         Assert.Equal("cold value 7", await back.GetAsync("cold7"));
         await UntilAsync(() => !File.Exists(NoteOf(cluster, follower.Name)), "the note to go");
     }
@@ -174,7 +174,7 @@ public sealed class StoreRepairClusterTests
         RunningMember back = await cluster.StartAsync(alone.Name);
         await back.StartedAsync();
         await UntilAsync(() => !File.Exists(NoteOf(cluster, alone.Name)), "the note to go");
-        Assert.Equal((1, 0), (back.Member.Store.Scrubs, back.Member.Api.Metrics.Integrity.Corruptions));
+        Assert.Equal((1, 0), (back.Member.Store.Scrubs, back.Member.Api.Metrics.Integrity.Corruptions.Value));
     }
 
     /// <summary>A client that saves a damaged member's state gets etcd's error, and nothing that was not written.</summary>
@@ -248,8 +248,8 @@ public sealed class StoreRepairClusterTests
         Task<int> writing = WriteAsync(cluster.Running.Values.First(m => m != damaged), stop.Token);
         string[] files = Damage(cluster, damaged);
         IntegrityMetrics metrics = damaged.Member.Api.Metrics.Integrity;
-        await UntilAsync(() => metrics.Corruptions > 0, "the damage to be found");
-        await UntilAsync(() => metrics.RepairsFromMembers > 0, "the repair");
+        await UntilAsync(() => metrics.Corruptions.Value > 0, "the damage to be found");
+        await UntilAsync(() => metrics.RepairsFromMembers.Value > 0, "the repair");
         await stop.CancelAsync();
         Assert.True(await writing > 0);
         await damaged.PutAsync("after", "repair");
@@ -260,7 +260,7 @@ public sealed class StoreRepairClusterTests
         Assert.Empty(damaged.Member.Api.Alarms.Raised);
         long scrubs = damaged.Member.Store.Scrubs;
         await UntilAsync(() => damaged.Member.Store.Scrubs > scrubs + 1, "another scrub");
-        Assert.Equal(1, metrics.RepairsFromMembers);
+        Assert.Equal(1, metrics.RepairsFromMembers.Value);
         string page = new MetricsPage(damaged.Member.Api).Write();
         Assert.Contains("etcd_store_repairs_total{source=\"member\"} 1", page, StringComparison.Ordinal);
         Assert.DoesNotContain("etcd_store_damages_total 0", page, StringComparison.Ordinal);

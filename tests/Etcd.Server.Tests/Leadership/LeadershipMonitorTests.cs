@@ -33,11 +33,11 @@ public sealed class LeadershipMonitorTests
         After(1);
         After(1);
         After(2);
-        Assert.Equal(0, leader.Node.Metrics.HeartbeatsLate);
+        Assert.Equal(0, leader.Node.Metrics.HeartbeatsLate.Value);
         After(2.5);
         After(1);
-        Assert.Equal(2, leader.Node.Metrics.HeartbeatsLate);
-        Assert.Equal(0, follower.Node.Metrics.HeartbeatsLate);
+        Assert.Equal(2, leader.Node.Metrics.HeartbeatsLate.Value);
+        Assert.Equal(0, follower.Node.Metrics.HeartbeatsLate.Value);
     }
 
     [Fact]
@@ -70,7 +70,7 @@ public sealed class LeadershipMonitorTests
             cluster.Tick();
 
         await read;
-        Assert.Equal(1, reader.Node.Metrics.ReadIndexesFailed);
+        Assert.Equal(1, reader.Node.Metrics.ReadIndexesFailed.Value);
     }
 
     private static LeadershipMonitor Watch(TestCluster cluster, TestMember member, ILogger? log = null) =>

@@ -34,7 +34,7 @@ public sealed class FailoverTests
         _cluster.Drops = (_, message) => message.Type == (MessageType)dropped;
         Task<ApplyOutcome> put = _first.Put("k");
         ReplaceLeader();
-        Assert.Equal((2, 2, repeats), (Done(put).Revision, _second.Store.CurrentRevision, _first.Node.Metrics.ProposalsRepeated));
+        Assert.Equal((2, 2, repeats), (Done(put).Revision, _second.Store.CurrentRevision, _first.Node.Metrics.ProposalsRepeated.Value));
     }
 
     [Fact]

@@ -289,7 +289,7 @@ public sealed class MemberNodeTests : IMemberEvents
         Task<ApplyOutcome> put = _node.ProposeAsync(Command("a"));
         Drain();
         await put;
-        Assert.Equal(expected, _node.Metrics.SlowApplies);
+        Assert.Equal(expected, _node.Metrics.SlowApplies.Value);
     }
 
     [Fact]

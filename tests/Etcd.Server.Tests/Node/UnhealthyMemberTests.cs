@@ -28,7 +28,7 @@ public sealed class UnhealthyMemberTests
         Assert.All(Load(ticks, _followers), put => Assert.True(put.IsCompletedSuccessfully));
         Assert.Contains(_cluster.Leader, _followers);
         Assert.Equal(isDisk ? Outage.Disk : Outage.Apply, _leader.Node.Outage);
-        Assert.Equal((1, 1), (_leader.Told("handing over leadership"), _leader.Node.Metrics.Handovers));
+        Assert.Equal((1, 1), (_leader.Told("handing over leadership"), _leader.Node.Metrics.Handovers.Value));
     }
 
     [Fact]

@@ -356,11 +356,11 @@ public sealed class PeerEndpointTests : IAsyncLifetime
         PeerTraffic traffic = one.Http.Metrics[new MemberId(2)];
 
         // Only signs of life go over both streams: one byte on one, 26 on the other.
-        await rig.UntilAsync("signs of life", () => traffic.SentBytes > 100 && traffic.ReceivedBytes > 100);
+        await rig.UntilAsync("signs of life", () => traffic.SentBytes.Value > 100 && traffic.ReceivedBytes.Value > 100);
         Assert.NotNull(one.Transport.ActiveFor(new MemberId(2)));
         Assert.Equal(1, traffic.Active);
         Assert.Empty(one.Inbox.Messages);
-        Assert.Equal(0, traffic.Disconnects);
+        Assert.Equal(0, traffic.Disconnects.Value);
     }
 
     private static async Task<byte> NextAsync(Stream content)

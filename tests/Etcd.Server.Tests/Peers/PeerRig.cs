@@ -183,7 +183,7 @@ internal sealed class LoopbackRig : IPeerRig
 
         public bool WasRemoved => removed.Value;
 
-        public string Url => server.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString();
+        public string Url => server.Services.GetRequiredService<EtcdListenerFactory>().Endpoints[0].ToString();
 
         public void Hold(bool held)
         {

@@ -28,7 +28,7 @@ internal sealed class CommandRequest(Requester client, SimMemberProcess simMembe
     public override void Send()
     {
         _appliedBefore = SimMemberProcess.Applied;
-        _failedBefore = SimMemberProcess.Node.Metrics.ProposalsFailed;
+        _failedBefore = SimMemberProcess.Node.Metrics.ProposalsFailed.Value;
         _askedAfter = Cluster.History.AcknowledgedIndex;
         SpaceQuota quota = SimMemberProcess.Api.Member.Quota;
         _isFull = quota.UsedBytes >= quota.Bytes;
@@ -139,7 +139,7 @@ internal sealed class CommandRequest(Requester client, SimMemberProcess simMembe
     private void CheckAlarm()
     {
         // The alarm's proposal fails early if the member is stalled, has lost its leader or was removed. Only the first two are counted.
-        if (SimMemberProcess.Node.Metrics.ProposalsFailed != _failedBefore || SimMemberProcess.IsRemoved)
+        if (SimMemberProcess.Node.Metrics.ProposalsFailed.Value != _failedBefore || SimMemberProcess.IsRemoved)
             return;
 
         if (Cluster.History.ClocksAreRight && _isFirstToMissRoom && Cluster.Scheduler.Now - _asked < AlarmTime)

@@ -87,7 +87,7 @@ internal sealed class MemberApi
     public ValueTask<EtcdError?> RefuseWatchAsync(WatchCreateRequest create, ServerCallContext call) =>
         _api.Auth.IsEnabled ? new WatchPermission(_api, call).RefuseAsync(new WatchRequest { CreateRequest = create }, CancellationToken.None) : default;
 
-    public WatchStream OpenStream(IWatchOutput output) => _api.Local.Watches.OpenStream(output);
+    public WatchStream OpenStream(IWatchOutput output) => _api.Watches.OpenStream(output);
 
     /// <summary>Gives a call its reservation, as the HTTP server does. The task is the service's own, so the run gains no event.</summary>
     private Task<T> Admit<T>(ServerCallContext call, Func<Task<T>> serve)

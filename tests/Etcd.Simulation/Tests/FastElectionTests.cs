@@ -79,7 +79,7 @@ public sealed class FastElectionTests
         SimMemberProcess last = scenario.Up.Single().SimMemberProcess!;
         CancellationToken streams = last.Api.Member.LeaderLost;
         scenario.Run(800);
-        Assert.Equal((MemberId.None, leader.Id, 1), (last.Raft.Leader, last.Api.Member.Leader, last.Node.Metrics.FastElections));
+        Assert.Equal((MemberId.None, leader.Id, 1), (last.Raft.Leader, last.Api.Member.Leader, last.Node.Metrics.FastElections.Value));
         scenario.Run(300);
         Assert.True(last.Api.Member.Leader.IsNone);
         scenario.Run(2500);

@@ -68,7 +68,7 @@ internal sealed class InProcessMember : IAsyncDisposable
         await _server.StartAsync();
         _member.Start();
         await _member.Serving;
-        Url = _server.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString();
+        Url = _server.Services.GetRequiredService<EtcdListenerFactory>().Endpoints[0].ToString();
     }
 
     /// <summary>Stops it and closes its connections.</summary>

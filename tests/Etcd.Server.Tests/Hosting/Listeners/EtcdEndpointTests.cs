@@ -1,4 +1,5 @@
 using Etcd.Server.Hosting.Listeners;
+using Etcd.Server.Primitives;
 
 namespace Etcd.Server.Tests.Hosting.Listeners;
 
@@ -13,7 +14,7 @@ public sealed class EtcdEndpointTests
     [InlineData("unixs://localhost:2379", "unixs", "localhost:2379", 0)]
     public void Listen_URL_is_parsed(string url, string scheme, string host, int port)
     {
-        var endpoint = EtcdEndpoint.Parse(url);
+        var endpoint = EtcdEndpoint.From(EtcdUrl.Parse(url));
 
         Assert.Equal((scheme, host, port), (endpoint.Scheme, endpoint.Host, endpoint.Port));
         Assert.Equal(url.Trim(), endpoint.ToString());
@@ -33,6 +34,6 @@ public sealed class EtcdEndpointTests
     [InlineData("unix://", "unix socket URL has no path: unix://")]
     public void Invalid_listen_URL_is_rejected(string url, string message)
     {
-        Assert.Equal(message, Assert.Throws<FormatException>(() => EtcdEndpoint.Parse(url)).Message);
+        Assert.Equal(message, Assert.Throws<FormatException>(() => EtcdEndpoint.From(EtcdUrl.Parse(url))).Message);
     }
 }

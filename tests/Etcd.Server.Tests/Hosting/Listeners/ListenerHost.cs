@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Etcd.Server.Admission;
 using Etcd.Server.Hosting.Listeners;
+using Etcd.Server.Primitives;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -20,7 +21,7 @@ internal sealed class ListenerHost : IAsyncDisposable
 
     private ListenerHost(WebApplication app) => _app = app;
 
-    public IReadOnlyList<EtcdEndpoint> Endpoints => _app.Services.GetRequiredService<IBoundEndpoints>().Endpoints;
+    public IReadOnlyList<EtcdEndpoint> Endpoints => _app.Services.GetRequiredService<EtcdListenerFactory>().Endpoints;
 
     public int Port => Endpoints[0].Port;
 
@@ -40,16 +41,19 @@ internal sealed class ListenerHost : IAsyncDisposable
         builder.Logging.ClearProviders();
         // A stop that comes to its end does so by itself.
         builder.Services.Configure<Microsoft.Extensions.Hosting.HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromMinutes(5));
-        builder.Services.AddEtcdListeners(options);
+        builder.Services.AddEtcdListeners();
+        if (options is not null)
+            builder.Services.Configure(options);
+
         builder.Services.Configure<SocketTransportOptions>(static sockets => KestrelDefaults.Apply(sockets, MemoryBudget.Unlimited));
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
             KestrelDefaults.Apply(kestrel, settings);
-            kestrel.ListenEtcd([.. urls.Select(EtcdEndpoint.Parse)], certificate is null ? null : https =>
+            kestrel.ListenAdmitting([.. urls.Select(EtcdUrl.Parse).Select(EtcdEndpoint.From)], certificate is null ? null : new TlsPort(https =>
             {
                 https.ServerCertificate = certificate.Certificate;
                 tls?.Invoke(https);
-            });
+            }));
         });
         WebApplication app = builder.Build();
         var host = new ListenerHost(app);

@@ -55,16 +55,6 @@ public sealed class OnePortTests
     }
 
     [Fact]
-    public void A_TLS_URL_without_a_certificate_is_refused()
-    {
-        var options = new Microsoft.AspNetCore.Server.Kestrel.Core.KestrelServerOptions();
-
-        ArgumentException failure = Assert.Throws<ArgumentException>(() => options.ListenEtcd([EtcdEndpoint.Parse("https://127.0.0.1:2379")]));
-
-        Assert.Contains("https://127.0.0.1:2379 needs a certificate", failure.Message, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task An_upgrade_to_h2c_is_answered_in_HTTP_1()
     {
         await using ListenerHost host = await ListenerHost.StartAsync("http://127.0.0.1:0");

@@ -326,7 +326,7 @@ public sealed class SocketThreadCallsTests : IDisposable
         return new() { { "token", (await auth.AuthenticateAsync(new AuthenticateRequest { Name = "root", Password = "pw" }, cancellationToken: Cancel)).Token } };
     }
 
-    private static Uri AddressOf(WebApplication server) => new(server.Services.GetRequiredService<IBoundEndpoints>().Endpoints[0].ToString());
+    private static Uri AddressOf(WebApplication server) => new(server.Services.GetRequiredService<EtcdListenerFactory>().Endpoints[0].ToString());
 
     private Task<ApiHost> StartAsync(Func<ServerOptions, ServerOptions>? configure = null) => ApiHost.StartAsync(configure, serverLog: _witness, load: AlwaysSmall());
 
