@@ -57,7 +57,8 @@ internal sealed partial class ServerMember
             Clock = _context.Clock,
             AwaitsArchive = () => AwaitsArchive,
         };
-        PeerServices = new PeerServices(Node, Cluster, Store, _services.LeaseRouter, _services.Changes, replacement, _auth.Callers, _services.RestoreCoordinator)
+        PeerServices = new PeerServices(
+            Node, Cluster, Store, _services.LeaseRouter, _services.Changes, replacement, _auth.Callers, _services.RestoreCoordinator)
         {
             Admission = Admission,
             Leases = Leases,
@@ -81,7 +82,11 @@ internal sealed partial class ServerMember
         Compactions = _state.CompactionMetrics,
         SnapshotFiles = Recovered.Snapshots.Metrics = new SnapshotMetrics(_context.Clock),
         Peers = Peers.Metrics,
-        Grpc = new GrpcMetrics(Options.Metrics == MetricsDetail.Extensive) { SlowCall = Options.WarningUnaryRequestDuration, Slow = slowRequests.Called },
+        Grpc = new GrpcMetrics(Options.Metrics == MetricsDetail.Extensive)
+        {
+            SlowCall = Options.WarningUnaryRequestDuration,
+            Slow = slowRequests.Called,
+        },
         HidesCallers = Options.HidesCallers,
         ArchiveConflict = () => ArchiveWriter?.Status.ConflictSeenAt,
         ConflictingPeers = () => Rivals.Count,

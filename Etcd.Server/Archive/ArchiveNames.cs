@@ -47,7 +47,8 @@ internal readonly record struct TimelineName(DateTimeOffset Began, ulong Cluster
 
     /// <inheritdoc/>
     public override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"{Began.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)}-{ClusterId:x16}-{Member.Value:x16}");
+        string.Create(CultureInfo.InvariantCulture,
+            $"{Began.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture)}-{ClusterId:x16}-{Member.Value:x16}");
 }
 
 /// <summary>
@@ -113,7 +114,8 @@ internal readonly record struct LogChunkName(LogIndex First, LogIndex Last, long
     }
 
     /// <inheritdoc/>
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{First.Value:x16}-{Last.Value:x16}-{Revision}-{Second}{Extension}");
+    public override string ToString() =>
+        string.Create(CultureInfo.InvariantCulture, $"{First.Value:x16}-{Last.Value:x16}-{Revision}-{Second}{Extension}");
 }
 
 /// <summary>
@@ -197,7 +199,8 @@ internal static class TagNames
 /// <summary>Parses the numbers in object names.</summary>
 file static class Hex
 {
-    public static bool TryParse(string text, out ulong value) => ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value);
+    public static bool TryParse(string text, out ulong value) =>
+        ulong.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out value);
 
     public static bool TryParseNumber(string text, out long value) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
 }

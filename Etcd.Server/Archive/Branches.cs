@@ -36,7 +36,8 @@ internal static class Branches
     public static bool IsInherited(string tag) => tag is Marker or Recovery || IsRecord(tag) || tag.StartsWith(FromPrefix, StringComparison.Ordinal);
 
     /// <summary>Describes the point at which a lineage forked, after a comma; empty if that is not recorded.</summary>
-    public static string DescribeFork(Lineage lineage) => ForkOf(lineage) is var (timeline, revision) ? $", forked at revision {revision} of {timeline}" : "";
+    public static string DescribeFork(Lineage lineage) =>
+        ForkOf(lineage) is var (timeline, revision) ? $", forked at revision {revision} of {timeline}" : "";
 
     /// <summary>A lineage, the one that it forked from, and so on.</summary>
     public static IEnumerable<Lineage> Ancestry(Lineage? lineage, IReadOnlyList<Lineage> all)
@@ -68,7 +69,8 @@ internal static class Branches
 
     /// <summary>Whether one of these tags records a lineage as it is now.</summary>
     public static bool Covers(IEnumerable<string> tags, Lineage lineage) =>
-        RecordsOf(tags, lineage).Any(record => record.Index >= lineage.Newest.LastIndex.Value && record.Records >= (ulong)lineage.Tags.Count(IsRecord));
+        RecordsOf(tags, lineage)
+            .Any(record => record.Index >= lineage.Newest.LastIndex.Value && record.Records >= (ulong)lineage.Tags.Count(IsRecord));
 
     /// <summary>Lists ends for an operator who must choose one, each on a new line.</summary>
     public static string Describe(IEnumerable<(Lineage Lineage, Timeline Timeline)> ends) =>
@@ -81,7 +83,8 @@ internal static class Branches
 
     // A new record counts as going on. So of two lineages that were each chosen over the other, the later choice holds.
     private static string PositionOf(Lineage lineage, ulong indexMin) =>
-        string.Create(CultureInfo.InvariantCulture, $"{lineage.Id}-{Math.Max(lineage.Newest.LastIndex.Value, indexMin):x16}-{lineage.Tags.Count(IsRecord):x}");
+        string.Create(
+            CultureInfo.InvariantCulture, $"{lineage.Id}-{Math.Max(lineage.Newest.LastIndex.Value, indexMin):x16}-{lineage.Tags.Count(IsRecord):x}");
 
     private static IEnumerable<(ulong Index, ulong Records)> RecordsOf(IEnumerable<string> tags, Lineage lineage) =>
         from tag in tags.Where(IsRecord)
@@ -89,7 +92,8 @@ internal static class Branches
         where parts.Length == 6 && string.Join('-', parts[1..4]) == lineage.Id.ToString()
         select (Number(parts[4]), Number(parts[5]));
 
-    private static ulong Number(string hex) => ulong.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong value) ? value : 0;
+    private static ulong Number(string hex) =>
+        ulong.TryParse(hex, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ulong value) ? value : 0;
 
     private static bool IsRecord(string tag) => IsOver(tag) || tag.StartsWith(BesidePrefix, StringComparison.Ordinal);
 }

@@ -1,8 +1,8 @@
 namespace Etcd.Server.Archive;
 
 /// <summary>
-/// The timelines that belong to one raft log: a branch of the archive. The cluster ID is not enough to group them: a restored copy, and a cluster that
-/// restarts empty, derive the same ID from the same flags.
+/// The timelines that belong to one raft log: a branch of the archive. The cluster ID is not enough to group them: a restored copy, and a
+/// cluster that restarts empty, derive the same ID from the same flags.
 /// </summary>
 /// <param name="Id">The name of its first timeline, which may have expired.</param>
 /// <param name="Timelines">Its timelines in the order of the log, including those without a state.</param>
@@ -33,9 +33,17 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
     /// The timelines with which a history ends. Up to release 0.4.0, a recovery or a forced start continued its lineage, and the
     /// timeline that it left may have gone on.
     /// </summary>
-    public IEnumerable<Timeline> Ends => Timelines.Where(static t => t.WasRestorable).ToArray() is var all && all.Length > 0
-        ? all.Where((timeline, i) => i == all.Length - 1 || (timeline.States.Count > 0 && all[i + 1].States is [var next, ..] && MayOutlast(timeline, next)))
-        : [];
+    public IEnumerable<Timeline> Ends
+    {
+        get
+        {
+            Timeline[] all = [.. Timelines.Where(static t => t.WasRestorable)];
+            return all.Where((timeline, i) => i == all.Length - 1 || MayHaveGoneOn(timeline, all[i + 1]));
+
+            static bool MayHaveGoneOn(Timeline timeline, Timeline next) =>
+                timeline.States.Count > 0 && next.States.Count > 0 && MayOutlast(timeline, next.States[0]);
+        }
+    }
 
     /// <summary>Describes the lineage for an operator who must choose between two histories.</summary>
     public string Describe() => (WasRestorable ? Current.Describe() : $"the recovery {Id}, which has no full copy yet") + Branches.DescribeFork(this);
@@ -63,7 +71,9 @@ internal sealed record Lineage(TimelineName Id, IReadOnlyList<Timeline> Timeline
         ];
     }
 
-    /// <summary>Whether a timeline reaches beyond the first state of the next, or that state is a recovery's from another point than its end.</summary>
+    /// <summary>
+    /// Whether a timeline reaches beyond the first state of the next, or that state is a recovery's from another point than its end.
+    /// </summary>
     private static bool MayOutlast(Timeline timeline, FullStateName next)
     {
         long gap = (long)next.Index.Value - (long)timeline.LastIndex.Value;

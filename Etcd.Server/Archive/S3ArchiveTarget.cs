@@ -164,7 +164,10 @@ internal sealed class S3ArchiveTarget : IArchiveTarget
             _stopping.ThrowIfCancellationRequested();
             // .NET's message quotes the proxy's URL with its password, so it is not kept as the inner exception either.
             if (e.GetBaseException() is HttpRequestException { HttpRequestError: HttpRequestError.ProxyTunnelError } refusal)
-                throw new IOException($"{verb} {Scheme}{_bucket}/{_prefix}{name}: the proxy refused the connection with status {(int?)refusal.StatusCode}");
+            {
+                throw new IOException(
+                    $"{verb} {Scheme}{_bucket}/{_prefix}{name}: the proxy refused the connection with status {(int?)refusal.StatusCode}");
+            }
 
             // Credential providers throw exceptions of many types. A failure to assume a role has its reason in the inner one.
             string reason = e is AmazonClientException { InnerException: { } inner } ? $"{e.Message}: {inner.Message}" : e.Message;

@@ -95,7 +95,8 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<FullStateName> 
     {
         try
         {
-            using var json = JsonDocument.Parse(target.Read(name.Description) ?? throw new InvalidDataException($"{name.Description} is missing in the archive"));
+            using var json = JsonDocument.Parse(
+                target.Read(name.Description) ?? throw new InvalidDataException($"{name.Description} is missing in the archive"));
             if (json.RootElement.GetProperty(VersionField).GetInt32() > Version)
                 throw new InvalidDataException($"timeline {name} was written by a newer version of the server");
         }
@@ -130,7 +131,8 @@ internal sealed record Timeline(TimelineName Name, IReadOnlyList<FullStateName> 
 
     /// <summary>Lists a timeline's marks from an entry on, oldest first.</summary>
     public static IReadOnlyList<ProgressMarkName> ReadMarks(IArchiveTarget target, TimelineName name, LogIndex from) =>
-        [.. Parse<ProgressMarkName>(target.List(name.Marks, Before(from)), ProgressMarkName.TryParse).OrderBy(static m => (m.Index.Value, m.Age, m.Second))];
+        [.. Parse<ProgressMarkName>(target.List(name.Marks, Before(from)), ProgressMarkName.TryParse)
+            .OrderBy(static m => (m.Index.Value, m.Age, m.Second))];
 
     /// <summary>The chunks from the newest state's last entry on, up to the end or the first gap.</summary>
     public IEnumerable<LogChunkName> SinceNewestState() => States.Count == 0 ? [] : After(new LogIndex(States[^1].Index.Value - 1));

@@ -26,12 +26,18 @@ internal static class TimelineEntries
         if (timeline.EntryAt(index, target) is not { } entry || terms.LastOrDefault(span => span.First < index) is not { First.Value: > 0 } shared)
             return false;
 
-        // Both histories may have continued with the same term, at the same index. A redacted entry has no fingerprint.
-        return Differs(entry) || (timeline.EntryAt(shared.First.Next, target) is { } second && (Differs(second)
-            || (second is { Type: EntryType.Normal, Data.IsEmpty: false } && shared.Fingerprint != 0
-                && shared.Fingerprint != TermSpan.FingerprintOf(second))));
+        if (Differs(entry))
+            return true;
 
-        bool Differs(Entry archived) => terms.Any(span => span.Contradicts(new TermSpan(archived.Term, archived.Index, archived.Index, Fingerprint: 0)));
+        if (timeline.EntryAt(shared.First.Next, target) is not { } second)
+            return false;
+
+        // Both histories may have continued with the same term, at the same index. A redacted entry has no fingerprint.
+        bool haveFingerprints = second is { Type: EntryType.Normal, Data.IsEmpty: false } && shared.Fingerprint != 0;
+        return Differs(second) || (haveFingerprints && shared.Fingerprint != TermSpan.FingerprintOf(second));
+
+        bool Differs(Entry archived) =>
+            terms.Any(span => span.Contradicts(new TermSpan(archived.Term, archived.Index, archived.Index, Fingerprint: 0)));
     }
 
     /// <summary>
@@ -52,7 +58,8 @@ internal static class TimelineEntries
 
         LogIndex first = timeline.Chunks[0].First;
         bool hasComparedFingerprints =
-            index > span.First && span.Fingerprint != 0 && timeline.EntryAt(span.First.Next, target) is { Type: EntryType.Normal, Data.IsEmpty: false };
+            index > span.First && span.Fingerprint != 0
+                && timeline.EntryAt(span.First.Next, target) is { Type: EntryType.Normal, Data.IsEmpty: false };
         if (index == first || hasComparedFingerprints)
             return true;
 

@@ -24,7 +24,8 @@ internal sealed class MemberArchive
     private readonly CancellationTokenSource _abandoned = new();
     private volatile TaskCompletionSource? _check;
 
-    public MemberArchive(MemberContext context, MemberStorage storage, ReplicatedState state, MemberReplication replication, BackgroundMaintenance maintenance)
+    public MemberArchive(
+        MemberContext context, MemberStorage storage, ReplicatedState state, MemberReplication replication, BackgroundMaintenance maintenance)
     {
         (_context, _storage, _state, _replication) = (context, storage, state, replication);
         Writer = OpenWriter(maintenance);

@@ -99,7 +99,9 @@ internal sealed class MemberReplication
         if (lifecycleDecision.Step != LifecycleStep.Withdraw)
             return true;
 
-        Node.Fail(lifecycleDecision.Fault is { } fault ? new WrongHistoryException(fault, lifecycleDecision.Reason) : new ClusterStartException(lifecycleDecision.Reason));
+        Node.Fail(lifecycleDecision.Fault is { } fault
+            ? new WrongHistoryException(fault, lifecycleDecision.Reason)
+            : new ClusterStartException(lifecycleDecision.Reason));
         return false;
     }
 

@@ -57,11 +57,19 @@ internal sealed class MemberReporter(
         {
             Member? known = members.GetValueOrDefault(change.Id);
             if (change.Kind == ConfChangeKind.Remove && members.Remove(change.Id))
+            {
                 removed.Add(change.Id);
+            }
             else if (known is not null)
-                members[change.Id] = change.IsPromotion ? known with { IsLearner = false } : known with { PeerUrls = (change.Member ?? known).PeerUrls };
+            {
+                members[change.Id] = change.IsPromotion
+                    ? known with { IsLearner = false }
+                    : known with { PeerUrls = (change.Member ?? known).PeerUrls };
+            }
             else if (change is { IsPromotion: false, AddsMember: true, Member: { } added })
+            {
                 members[change.Id] = added with { IsLearner = change.Kind == ConfChangeKind.AddLearner };
+            }
         }
 
         return Report(MemberState.Starting, members.Values, removed) with

@@ -137,7 +137,8 @@ internal sealed class MemberStartup(
         if (state.Cluster.Current.Version is { } agreed && ClaimedVersion.Number(agreed) > ClaimedVersion.Number(Options.ClaimedVersion.Cluster))
         {
             Node.Fail(new ClusterStartException(
-                $"invalid downgrade; server version is lower than determined cluster version (server {Options.ClaimedVersion.Cluster}, cluster {agreed})"));
+                "invalid downgrade; server version is lower than determined cluster version "
+                + $"(server {Options.ClaimedVersion.Cluster}, cluster {agreed})"));
             throw EtcdErrors.Stopped.ToException();
         }
     }

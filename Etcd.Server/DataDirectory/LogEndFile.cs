@@ -34,7 +34,8 @@ internal sealed class LogEndFile : IDisposable
         {
             using IDataFile file = files.Open(Path.Combine(folder, FileName), FileOpenMode.Read);
             Span<byte> found = stackalloc byte[Bytes];
-            return file.ReadAt(found, 0) == Bytes && found.StartsWith(Magic) && BinaryPrimitives.ReadUInt32LittleEndian(found[16..]) == Crc32C.Append(0, found[..16])
+            return file.ReadAt(found, 0) == Bytes && found.StartsWith(Magic)
+                && BinaryPrimitives.ReadUInt32LittleEndian(found[16..]) == Crc32C.Append(0, found[..16])
                 ? new LogIndex(BinaryPrimitives.ReadUInt64LittleEndian(found[8..]))
                 : default;
         }

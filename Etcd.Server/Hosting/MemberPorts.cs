@@ -157,7 +157,8 @@ internal sealed class MemberPorts(ServerOptions flags, ILoggerFactory logging, I
     private static IEnumerable<EtcdEndpoint> EndpointsOf(IServiceProvider server) => server.GetRequiredService<EtcdListenerFactory>().Endpoints;
 
     private PeerPort PeerPort() => Peers ??= new PeerPort(
-        _options, logging, http => AccessRules.TryRefusePage(http, _options.HostWhitelist) ?? StatusEndpoints.TryServe(http, Status!, _options.AutoBootstrap));
+        _options, logging,
+        http => AccessRules.TryRefusePage(http, _options.HostWhitelist) ?? StatusEndpoints.TryServe(http, Status!, _options.AutoBootstrap));
 
     /// <returns>The monitor that frees memory while the member is idle; null if the member never serves.</returns>
     private async Task<IDisposable?> AnnounceAsync(ServerMember member)

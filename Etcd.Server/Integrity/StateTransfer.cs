@@ -94,7 +94,8 @@ internal sealed class StateTransfer(RepairDependencies dependencies)
             return TransferResult.NoSpace;
         }
         catch (Exception e) when (!stop.IsCancellationRequested
-            && e is EtcdErrorException or IOException or InvalidDataException or TimeoutException or OperationCanceledException or HttpRequestException)
+            && e is EtcdErrorException or IOException or InvalidDataException
+                or TimeoutException or OperationCanceledException or HttpRequestException)
         {
             RepairLogMessages.Failed(dependencies.Log, _self, source.Id.ToString(), e.Message);
             return TransferResult.Failed;

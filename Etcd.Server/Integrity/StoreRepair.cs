@@ -16,8 +16,8 @@ namespace Etcd.Server.Integrity;
 /// Repairs the store on the disk. Data that is still in memory is written again without help. Lost records are restored with the whole state of
 /// another member (<see cref="StateTransfer"/>), at an index not before what is applied here. The log stays, and with it the votes and all promises
 /// to other members.
-/// <para>If no member can be asked, this one logs it, raises a CORRUPT alarm about itself (<see cref="CorruptAlarm"/>), which stops writes as in etcd,
-/// and keeps serving what can be read. It retries periodically, because members may come back.</para>
+/// <para>If no member can be asked, this one logs it, raises a CORRUPT alarm about itself (<see cref="CorruptAlarm"/>), which stops writes
+/// as in etcd, and keeps serving what can be read. It retries periodically, because members may come back.</para>
 /// </summary>
 internal sealed class StoreRepair(RepairDependencies dependencies)
 {

@@ -132,7 +132,8 @@ internal sealed partial class LeaseManager
             StartTime(lease, lease.TtlSeconds);
             Metrics.Renewed.Add();
             // A checkpoint still on its way enters the log after this renewal, but has the remaining time from before it.
-            return new LeaseRenewal(LeaseStatus.Ok, lease.TtlSeconds, lease.CheckpointSeconds > 0 || lease.PendingCheckpoint != 0, lease.PendingCheckpoint);
+            bool hasCheckpoint = lease.CheckpointSeconds > 0 || lease.PendingCheckpoint != 0;
+            return new LeaseRenewal(LeaseStatus.Ok, lease.TtlSeconds, hasCheckpoint, lease.PendingCheckpoint);
         }
     }
 

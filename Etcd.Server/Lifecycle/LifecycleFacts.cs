@@ -18,7 +18,8 @@ internal abstract record LifecycleFacts;
 /// <param name="Announced">The peers whose first start it has recorded. They were empty at the same time as this member.</param>
 /// <param name="ArchiveObjection">Why the archive allows no new cluster; null if it does.</param>
 internal sealed record EmptyMemberFacts(
-    ulong? Planned, bool IsReadyToFound, IReadOnlyList<FirstStartReply> Replies, IReadOnlyCollection<MemberId> Announced, string? ArchiveObjection) : LifecycleFacts;
+    ulong? Planned, bool IsReadyToFound, IReadOnlyList<FirstStartReply> Replies,
+    IReadOnlyCollection<MemberId> Announced, string? ArchiveObjection) : LifecycleFacts;
 
 /// <summary>The member has no data, and its flags or its cluster have given it an ID.</summary>
 /// <param name="Others">The number of the other voters.</param>
@@ -86,7 +87,8 @@ internal sealed record SecondProcessFacts(MemberId Peer, MemberId Self) : Lifecy
 internal sealed record WithdrawnFacts(HistoryVerdict HistoryVerdict, MemberReport Own, IReadOnlyList<ProbeResult> Peers) : LifecycleFacts
 {
     /// <summary>The peers that serve with a quorum.</summary>
-    public MemberReport[] Serving => [.. Peers.Select(static s => s.Report).OfType<MemberReport>().Where(static peer => peer is { HasQuorum: true, AwaitsArchive: false })];
+    public MemberReport[] Serving =>
+        [.. Peers.Select(static s => s.Report).OfType<MemberReport>().Where(static peer => peer is { HasQuorum: true, AwaitsArchive: false })];
 
     /// <summary>The archive's objection, if the member waits because of that.</summary>
     public ArchiveFinding? Finding { get; init; }

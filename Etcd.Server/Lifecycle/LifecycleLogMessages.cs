@@ -17,16 +17,20 @@ internal static partial class LifecycleLogMessages
     [LoggerMessage(1172, LogLevel.Error, "a member with another history runs in this deployment; both keep their data, and refuse each other")]
     public static partial void Rival(ILogger log, string advice);
 
-    [LoggerMessage(1173, LogLevel.Warning, "the cluster has this member's writes, or a recovery has given them up; moved its data aside to join again")]
+    [LoggerMessage(
+        1173, LogLevel.Warning, "the cluster has this member's writes, or a recovery has given them up; moved its data aside to join again")]
     public static partial void SetAside(ILogger log, string verdict, string path);
 
     [LoggerMessage(1174, LogLevel.Error, "refused --force-new-cluster, and starting without it; remove the flag")]
     public static partial void ForceRefused(ILogger log, string reason);
 
-    [LoggerMessage(1175, LogLevel.Warning, "--initial-advertise-peer-urls is not where the cluster dials this member; if it has moved, run etcdctl member update")]
-    public static partial void OtherUrls(ILogger log, string localMemberId, IEnumerable<string> advertisedPeerUrls, IEnumerable<string> memberPeerUrls);
+    [LoggerMessage(1175, LogLevel.Warning,
+        "--initial-advertise-peer-urls is not where the cluster dials this member; if it has moved, run etcdctl member update")]
+    public static partial void OtherUrls(
+        ILogger log, string localMemberId, IEnumerable<string> advertisedPeerUrls, IEnumerable<string> memberPeerUrls);
 
-    [LoggerMessage(1176, LogLevel.Error, "failed to save the verdict against this member's data; retrying. Do not restart it: it would serve that data again")]
+    [LoggerMessage(
+        1176, LogLevel.Error, "failed to save the verdict against this member's data; retrying. Do not restart it: it would serve that data again")]
     public static partial void VerdictNotSaved(ILogger log, string verdict, string error);
 
     [LoggerMessage(1177, LogLevel.Information, "the reason to wait is gone; starting again")]

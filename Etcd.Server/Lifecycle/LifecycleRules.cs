@@ -22,7 +22,8 @@ internal static class LifecycleRules
         OpenedDataFacts open => DecideOnUrlChange(flags, open) ?? DecideFromPeers(flags, open),
         ArchiveFacts archive => DecideFromArchive(archive),
         SecondProcessFacts second => new(
-            LifecycleStep.Withdraw, $"member {second.Peer} is connected to another process with the ID {second.Self}, at this member's peer URL. {OperatorAdvice.ForCopy}"),
+            LifecycleStep.Withdraw,
+            $"member {second.Peer} is connected to another process with the ID {second.Self}, at this member's peer URL. {OperatorAdvice.ForCopy}"),
         WithdrawnFacts { HistoryVerdict.IsWait: true } waiting => ResumeOrWait(flags, waiting),
         WithdrawnFacts withdrawn => RejoinOrStay(flags, withdrawn),
         _ => throw new ArgumentOutOfRangeException(nameof(lifecycleFacts)),
@@ -72,9 +73,10 @@ internal static class LifecycleRules
     private static LifecycleDecision ResumeOrForce(ServerOptions flags, UnopenedDataFacts facts)
     {
         string? refusal = !flags.ForceNewCluster ? null : flags.AutoBootstrap ? ObjectionToSharedForce(facts) : ObjectionToForce(flags, facts);
-        return !flags.ForceNewCluster || refusal is not null ? new(facts.HistoryVerdict is null ? LifecycleStep.Resume : LifecycleStep.Withdraw, refusal ?? "")
-            : facts.HasListened ? Resume with { Forces = true }
-            : new(LifecycleStep.Wait);
+        if (!flags.ForceNewCluster || refusal is not null)
+            return new(facts.HistoryVerdict is null ? LifecycleStep.Resume : LifecycleStep.Withdraw, refusal ?? "");
+
+        return facts.HasListened ? Resume with { Forces = true } : new(LifecycleStep.Wait);
     }
 
     /// <summary>
@@ -83,9 +85,11 @@ internal static class LifecycleRules
     /// </summary>
     private static string? ObjectionToForce(ServerOptions flags, UnopenedDataFacts facts)
     {
-        ProbeResult[] running = [.. facts.Peers.Where(s => s.Report is { Condition: MemberState.Running } report && report.HasMemberAt(InitialCluster.Advertised(flags)))];
+        ProbeResult[] running = [.. facts.Peers.Where(
+            s => s.Report is { Condition: MemberState.Running } report && report.HasMemberAt(InitialCluster.Advertised(flags)))];
         // The peers may be electing a leader, if this member was their leader.
-        return running.Any(s => s.Report!.HasQuorum || running.Count(r => s.Report.Voters().Any(m => m.Id == r.Report!.Member)) > s.Report.Voters().Length / 2)
+        bool HasRunningMajority(MemberReport peer) => running.Count(r => peer.Voters().Any(m => m.Id == r.Report!.Member)) > peer.Voters().Length / 2;
+        return running.Any(s => s.Report!.HasQuorum || HasRunningMajority(s.Report))
             ? $"a quorum responds: {string.Join(", ", running.Select(static s => s.Name))}. To replace their data, stop them first"
             : null;
     }
@@ -96,7 +100,8 @@ internal static class LifecycleRules
     /// </summary>
     private static string? ObjectionToSharedForce(UnopenedDataFacts facts)
     {
-        static string[] Names(IEnumerable<FirstStartReply> replies) => [.. replies.Select(static r => r.From.Name).Distinct().Order(StringComparer.Ordinal)];
+        static string[] Names(IEnumerable<FirstStartReply> replies) =>
+            [.. replies.Select(static r => r.From.Name).Distinct().Order(StringComparer.Ordinal)];
 
         string[] withData = Names(facts.WithData);
         string[] forced = Names(facts.WithData.Where(static r => r.Response!.ClusterId == 0));
@@ -120,11 +125,13 @@ internal static class LifecycleRules
 
         MemberReport own = facts.Own;
         string? proof = peerUrlChange.IsOccupied ? "a member of that cluster has responded there"
-            : flags.AutoBootstrap && !peerUrlChange.IsAlias && !own.HasMemberAt(ListedUrls(flags)) ? "--initial-cluster lists no member of that cluster"
+            : flags.AutoBootstrap && !peerUrlChange.IsAlias && !own.HasMemberAt(ListedUrls(flags))
+                ? "--initial-cluster lists no member of that cluster"
             : null;
         return proof is null ? null : new(
             LifecycleStep.Withdraw,
-            $"the data in {flags.EffectiveDataDir} belongs to member {own.Member:x} of cluster {own.Cluster:x} at {string.Join(',', peerUrlChange.From)}, "
+            $"the data in {flags.EffectiveDataDir} belongs to member {own.Member:x} of cluster "
+            + $"{own.Cluster:x} at {string.Join(',', peerUrlChange.From)}, "
             + $"not at {string.Join(',', InitialCluster.Advertised(flags))}, and {proof}. {OperatorAdvice.ForCopy}");
     }
 
@@ -135,7 +142,8 @@ internal static class LifecycleRules
     private static LifecycleDecision DecideFromPeers(ServerOptions flags, OpenedDataFacts facts)
     {
         MemberReport own = facts.Own;
-        ProbeResult[] peers = [.. facts.Peers.Where(s => s.Report is { } peer && peer.HasMember(peer.Member) && (IsOfDeployment(flags, own, s) || HasMemberHere(peer)))];
+        IEnumerable<ProbeResult> members = facts.Peers.Where(static s => s.Report is { } peer && peer.HasMember(peer.Member));
+        ProbeResult[] peers = [.. members.Where(s => IsOfDeployment(flags, own, s) || HasMemberHere(s.Report!))];
         foreach ((ProbeResult seen, MemberReport peer) in peers.Select(static s => (s, s.Report!)).Where(p => p.Item2.Cluster == own.Cluster))
         {
             // A member that has not caught up with its own addition has no history yet, but its ID is unique.
@@ -144,7 +152,10 @@ internal static class LifecycleRules
 
             bool isAlone = own.IsSoleVoter() && !own.HasMember(peer.Member) && own.Condition == MemberState.Starting;
             if (isAlone && peer.HasMember(own.Member) && HistoryComparison.AreSame(own, peer) && peer.Index > own.Index)
-                return Withdraw(HistoryFault.RolledBack, $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
+            {
+                return Withdraw(HistoryFault.RolledBack,
+                    $"{Who(seen)} has committed entry {peer.Index}, but the log of the only voter {own.Member:x} ends at {own.Index}");
+            }
         }
 
         ProbeResult[] rivals = [.. peers.Where(s => HistoryComparison.IsForeign(own, s.Report!))];
@@ -165,7 +176,8 @@ internal static class LifecycleRules
         if (serving.Length > 0 && (!facts.HasServed || votersLeft <= own.Voters().Length / 2))
             return $"another history serves in this deployment, as {string.Join(" and ", serving.Select(Who))}";
 
-        return rivals.FirstOrDefault(s => facts.HasServed ? s.Report!.HasGivenUp(own) : HistoryComparison.IsRecoveryOf(own, s.Report!)) is { } recovered
+        bool Supersedes(MemberReport peer) => facts.HasServed ? peer.HasGivenUp(own) : HistoryComparison.IsRecoveryOf(own, peer);
+        return rivals.FirstOrDefault(s => Supersedes(s.Report!)) is { } recovered
             ? $"{Who(recovered)} holds a recovery or a forced start of this member's history"
             : null;
     }
@@ -191,11 +203,11 @@ internal static class LifecycleRules
         ProbeResult[] deployment = [.. facts.Peers.Where(s => IsOfDeployment(flags, own, s))];
         int agreeing = 1 + deployment.Except(now.ConflictingPeers).Count(static s => s.Report is not null);
         // A peer that is opening its data has yet to say which history that is.
-        bool haveAllAnswered = facts.AreSilentPeersDown && !facts.Peers.Any(static s => s.Report?.Condition is MemberState.Starting or MemberState.Recovering);
-        bool isSettled = facts.HistoryVerdict.Fault == HistoryFault.BehindArchive ? facts.IsArchiveSettled : haveAllAnswered && agreeing > (1 + deployment.Length) / 2;
-        return now.Fault != HistoryFault.Rival && (isSettled || now.Fault is not null || facts.Serving.Any(peer => HistoryComparison.ServesFor(own, peer)))
-            ? Resume
-            : new(LifecycleStep.Wait);
+        bool isAnyOpening = facts.Peers.Any(static s => s.Report?.Condition is MemberState.Starting or MemberState.Recovering);
+        bool doMostAgree = facts.AreSilentPeersDown && !isAnyOpening && agreeing > (1 + deployment.Length) / 2;
+        bool isSettled = facts.HistoryVerdict.Fault == HistoryFault.BehindArchive ? facts.IsArchiveSettled : doMostAgree;
+        bool mayResume = isSettled || now.Fault is not null || facts.Serving.Any(peer => HistoryComparison.ServesFor(own, peer));
+        return now.Fault != HistoryFault.Rival && mayResume ? Resume : new(LifecycleStep.Wait);
     }
 
     private static LifecycleDecision RejoinOrStay(ServerOptions flags, WithdrawnFacts facts)
@@ -206,7 +218,8 @@ internal static class LifecycleRules
         if (!flags.AutoBootstrap || (isRemoved && (list.Members.Count == 1 || !list.Members.ContainsKey(flags.Name))))
             return new(LifecycleStep.Withdraw);
 
-        bool isRedundant = own.Spans() is [.., var newest] && facts.Serving.Any(peer => HistoryComparison.AreSame(own, peer) && peer.Index >= newest.Last.Value);
+        bool isRedundant = own.Spans() is [.., var newest]
+            && facts.Serving.Any(peer => HistoryComparison.AreSame(own, peer) && peer.Index >= newest.Last.Value);
         return new(IsGivenUp(facts) || (isRedundant && (!isRemoved || facts.IsRetired == true)) ? LifecycleStep.Replace : LifecycleStep.Wait);
     }
 

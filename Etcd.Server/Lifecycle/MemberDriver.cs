@@ -67,7 +67,8 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         {
             status.Publish(MemberState.Waiting);
             status.Forget(status.Dialers);
-            return await RunMemberAsync(await ServeIdleWhileWaitingAsync(ClusterBootstrap.FindAsync(dependencies, status, ports.ListenAsync, end)), survey, end);
+            Task<ClusterBootstrap> finding = ClusterBootstrap.FindAsync(dependencies, status, ports.ListenAsync, end);
+            return await RunMemberAsync(await ServeIdleWhileWaitingAsync(finding), survey, end);
         }
 
         // A member that replays a long log must not look dead to an operator who recovers the cluster.
@@ -139,7 +140,10 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
             if (member.ContinuesAfter(dependencies.Decide(facts)))
             {
                 if (facts.PeerUrlChange is { IsConfirmed: false } peerUrlChange)
-                    LifecycleLogMessages.OtherUrls(dependencies.Log, member.MemberId.ToString(), InitialCluster.Advertised(Options), peerUrlChange.From);
+                {
+                    LifecycleLogMessages.OtherUrls(
+                        dependencies.Log, member.MemberId.ToString(), InitialCluster.Advertised(Options), peerUrlChange.From);
+                }
 
                 end.ThrowIfCancellationRequested();
                 await ServeAsync(member, end);
@@ -157,7 +161,8 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         if (member.Failure is not (null or WrongHistoryException))
             return 1;
 
-        _members = [.. member.Members.Select(static m => new ReportedMember(m.Id.Value, m.Name, m.PeerUrls, m.IsLearner)).UnionBy(member.Stored.Members!, static m => m.Id)];
+        _members = [.. member.Members.Select(static m => new ReportedMember(m.Id.Value, m.Name, m.PeerUrls, m.IsLearner))
+            .UnionBy(member.Stored.Members!, static m => m.Id)];
         HostingLogMessages.Closed(dependencies.Log, Options.Name, Options.EffectiveDataDir);
         return null;
     }
@@ -257,9 +262,14 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
             if (step is LifecycleStep.Replace or LifecycleStep.Resume)
             {
                 if (step == LifecycleStep.Replace)
-                    LifecycleLogMessages.SetAside(dependencies.Log, historyVerdict.Evidence, dependencies.SetAside(isRemoved ? ".removed" : ".rolled-back"));
+                {
+                    LifecycleLogMessages.SetAside(
+                        dependencies.Log, historyVerdict.Evidence, dependencies.SetAside(isRemoved ? ".removed" : ".rolled-back"));
+                }
                 else
+                {
                     LifecycleLogMessages.WaitEnded(dependencies.Log);
+                }
 
                 (_wait, _finding) = (null, null);
                 return null;
@@ -294,7 +304,8 @@ internal sealed class MemberDriver(LifecycleDependencies dependencies, ProcessSt
         try
         {
             RecoveredStart start = await new RecoveryExecutor(dependencies, order).RunAsync(stop);
-            RecoveryLogMessages.Recovered(dependencies.Log, order.DescribeSource(), start.Restored, start.Revision, start.Leases, new MemberId(order.Member).ToString());
+            RecoveryLogMessages.Recovered(
+                dependencies.Log, order.DescribeSource(), start.Restored, start.Revision, start.Leases, new MemberId(order.Member).ToString());
             (_unsaved, _wait, _finding) = (null, null, null);
             status.EndRecovery(failure: null);
         }

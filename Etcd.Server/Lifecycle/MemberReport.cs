@@ -82,7 +82,8 @@ internal sealed record MemberReport(MemberState Condition)
 
     /// <summary>Whether this member's recovery examined the other member's data, which has applied nothing since.</summary>
     public bool HasGivenUp(MemberReport other) => other.OwnIncarnation() is { } name && (Accepted ?? []).Any(accepted =>
-        accepted.Split(':') is [var incarnation, _, var index] && incarnation == name && ulong.TryParse(index, out ulong last) && other.Index <= last);
+        accepted.Split(':') is [var incarnation, _, var index] && incarnation == name
+            && ulong.TryParse(index, out ulong last) && other.Index <= last);
 
     /// <summary>Describes the member's data for an operator who must choose between two histories.</summary>
     public string DescribeData() => $"revision {(Unapplied > 0 ? $"{RevisionMax()} at most" : Revision)}, "

@@ -38,13 +38,15 @@ internal static class OperatorAdvice
         string compare = flags.AutoBootstrap ? $"{Recover()}, which only shows each side and what a recovery would lose"
             : "compare their data with \"etcdutl verify\"";
         string keepHistory = facts.Finding?.OwnTimeline is not { } timeline ? keep
-            : $"run \"etcdutl archive keep {ArchiveOf(flags)} --timeline {timeline}\". If clients have used the other history, raise the revision above theirs instead: {keep}";
+            : $"run \"etcdutl archive keep {ArchiveOf(flags)} --timeline {timeline}\". "
+                + $"If clients have used the other history, raise the revision above theirs instead: {keep}";
         return facts.HistoryVerdict switch
         {
             { Fault: HistoryFault.Rival } => $"{sides}. If that peer's volume does not belong here, stop it: this member then starts by itself. "
                 + $"Otherwise start that side's other members, and {Rejoin(flags, "this member")}",
             { Fault: HistoryFault.BehindArchive } => $"{sides}. If these members are a copy, restart them with their own --archive. "
-                + $"To keep the archive's writes, and lose those that only the members have, {Restore(flags)}. To keep this member's data instead, {keepHistory}",
+                + $"To keep the archive's writes, and lose those that only the members have, {Restore(flags)}. "
+                + $"To keep this member's data instead, {keepHistory}",
             _ => $"{sides}. No other member is known to serve, so keep all volumes and start the others. If they have no quorum then, {compare}. "
                 + $"To keep this member's data, and lose the writes that it lacks, {keep}",
         };
@@ -52,11 +54,13 @@ internal static class OperatorAdvice
 
     public static string ForRival(ServerOptions flags, MemberReport own, ProbeResult rival) =>
         $"this member has {own.DescribeData()}. Member {rival.Report!.Member:x} at {rival.Urls[0]} has {rival.Report.DescribeData()}, "
-        + $"and {(rival.Report.HasQuorum ? "serves" : "has no quorum")}. If you are restoring a snapshot on each host, continue. Otherwise choose one side. "
+        + $"and {(rival.Report.HasQuorum ? "serves" : "has no quorum")}. "
+        + "If you are restoring a snapshot on each host, continue. Otherwise choose one side. "
         + $"The other loses the writes that only it has: back up its members, stop them, and {Rejoin(flags, "each")}";
 
     public static string ForArchiveWithData(ServerOptions flags) =>
-        $"the archive {flags.Archive.Name} has data. If these members' volumes are only missing, mount them. If the members are a copy, give them their own --archive. "
+        $"the archive {flags.Archive.Name} has data. If these members' volumes are only missing, mount them. "
+        + "If the members are a copy, give them their own --archive. "
         + $"To restore it, {Restore(flags)}. {ToStartEmpty}";
 
     public static string ForUnreadableArchive(ServerOptions flags, string error) =>
@@ -67,7 +71,8 @@ internal static class OperatorAdvice
         : $"stop them, run \"etcdutl archive restore {ArchiveOf(flags)} --snapshot archive.db\", and restore that snapshot on each host";
 
     private static string ArchiveOf(ServerOptions flags) =>
-        $"'{flags.Archive.Name.Replace("'", "'\\''", StringComparison.Ordinal)}'{(flags.Archive.S3Endpoint.Length > 0 ? $" --s3-endpoint {flags.Archive.S3Endpoint}" : "")}";
+        $"'{flags.Archive.Name.Replace("'", "'\\''", StringComparison.Ordinal)}'"
+        + (flags.Archive.S3Endpoint.Length > 0 ? $" --s3-endpoint {flags.Archive.S3Endpoint}" : "");
 
     private static string Rejoin(ServerOptions flags, string who) => flags.AutoBootstrap
         ? $"restart {who} with an empty data directory"

@@ -11,7 +11,9 @@ using Etcd.Server.Raft;
 
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>Gathers the <see cref="LifecycleFacts"/> that peers have about a member with data. It decides nothing, and throws only if cancelled.</summary>
+/// <summary>
+/// Gathers the <see cref="LifecycleFacts"/> that peers have about a member with data. It decides nothing, and throws only if cancelled.
+/// </summary>
 internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, ProcessStatus status, CancellationToken cancellation)
 {
     /// <summary>A silent peer delays a start by this much.</summary>
@@ -59,7 +61,8 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
         {
             WithData = [.. facts.WithData, .. replies.Where(static r => r.Response is { IsEmpty: false })],
             Others = replies.Length,
-            HasListened = ++_forcedRounds >= ForcedRoundsMin && dependencies.Clock.GetElapsedTime(_began) >= AutoBootstrap.ListeningTime(dependencies.Options),
+            HasListened = ++_forcedRounds >= ForcedRoundsMin
+                && dependencies.Clock.GetElapsedTime(_began) >= AutoBootstrap.ListeningTime(dependencies.Options),
         };
     }
 
@@ -111,9 +114,11 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
     public async Task<OpenedDataFacts> WhileRunningAsync(ServerMember member)
     {
         Member[] dialers = status.Dialers;
-        Member[] known = [.. member.Members.Where(m => m.Id != member.MemberId), .. dependencies.Options.AutoBootstrap ? status.Listed : [], .. dialers];
+        Member[] known =
+            [.. member.Members.Where(m => m.Id != member.MemberId), .. dependencies.Options.AutoBootstrap ? status.Listed : [], .. dialers];
         ILookup<bool, Member> byConnection = known.DistinctBy(UrlsOf).ToLookup(peer =>
-            !member.Leader.IsNone && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
+            !member.Leader.IsNone
+                && member.Members.Any(m => UrlComparison.Overlap(m.PeerUrls, peer.PeerUrls) && member.Peers.ActiveFor(m.Id) is not null));
         ProbeResult[] peers = await ProbeAsync(byConnection[false]);
         if (peers.Any(static s => s.Report?.Members is not null))
             peers = [.. peers, .. await ProbeAsync(byConnection[true])];
@@ -135,7 +140,8 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
     {
         HistoryVerdict historyVerdict = before.HistoryVerdict;
         // The peers in the data may belong to another deployment. They may hold up a start, but must not make the member replace itself.
-        ProbeResult[] peers = await ProbeAsync(dependencies.Options.AutoBootstrap && !historyVerdict.IsWait ? Others : PeersOf(before.Own).UnionBy(Others, UrlsOf));
+        bool mayBeReplaced = dependencies.Options.AutoBootstrap && !historyVerdict.IsWait;
+        ProbeResult[] peers = await ProbeAsync(mayBeReplaced ? Others : PeersOf(before.Own).UnionBy(Others, UrlsOf));
         foreach (ProbeResult peer in peers)
             _ = peer.Report is null ? _silentSince.TryAdd(peer.Name, dependencies.Clock.GetTimestamp()) : _silentSince.Remove(peer.Name);
 
@@ -144,7 +150,8 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
         return before with
         {
             Peers = peers,
-            AreSilentPeersDown = peers.All(s => !_silentSince.TryGetValue(s.Name, out long since) || dependencies.Clock.GetElapsedTime(since) >= RestartTime),
+            AreSilentPeersDown =
+                peers.All(s => !_silentSince.TryGetValue(s.Name, out long since) || dependencies.Clock.GetElapsedTime(since) >= RestartTime),
             IsArchiveSettled = before.Finding is { } finding && await ClusterArchive.IsSettledAsync(dependencies, finding, cancellation),
             IsRetired = historyVerdict.Fault != HistoryFault.Removed || before.IsRetired is not null ? before.IsRetired
                 : (await AskAllAsync(historyVerdict.Member)).Max(r => r.Response?.ClusterId == historyVerdict.Cluster ? r.Response.IsRetired : null),
@@ -164,21 +171,25 @@ internal sealed class PeerFactsCollector(LifecycleDependencies dependencies, Pro
 
     private Task<ProbeResult[]> ProbeAsync(IEnumerable<Member> peers) => Task.WhenAll(peers.Select(ProbeAsync));
 
-    private Task<ProbeResult> ProbeAsync(Member peer) => new ProbeResult(peer.Name, peer.PeerUrls).ProbeAsync(dependencies, forRecovery: false, cancellation);
+    private Task<ProbeResult> ProbeAsync(Member peer) =>
+        new ProbeResult(peer.Name, peer.PeerUrls).ProbeAsync(dependencies, forRecovery: false, cancellation);
 
     /// <summary>The member does not serve its peers yet, so whatever responds at the URLs in its data is another process.</summary>
     private async Task<PeerUrlChange?> FindMoveAsync(MemberReport own)
     {
-        if (own.Members is not { Count: > 1 } members || members.FirstOrDefault(m => m.Id == own.Member)?.Urls is not { } from || UrlComparison.Overlap(from, Advertised))
+        IReadOnlyList<ReportedMember> members = own.Members ?? [];
+        IReadOnlyList<string>? from = members.FirstOrDefault(m => m.Id == own.Member)?.Urls;
+        if (members.Count < 2 || from is null || UrlComparison.Overlap(from, Advertised))
             return null;
 
         bool isOccupied = dependencies.Starts.IsCopy || await MembersAtAsync(own.Cluster, from) is not null;
         if (!isOccupied && !dependencies.Options.AutoBootstrap)
             return new PeerUrlChange(from, IsOccupied: false, IsAlias: false, IsConfirmed: false);
 
-        Task<string?> difference = dependencies.WithTimeoutAsync(Timeout, limit => UrlComparison.OfSystem(dependencies.Log).DifferenceAsync(from, Advertised, limit), cancellation);
-        IReadOnlyList<Member>?[] lists = await Task.WhenAll(
-            members.SelectMany(static m => m.Urls).Union(status.Listed.SelectMany(static m => m.PeerUrls)).Select(url => MembersAtAsync(own.Cluster, [url])));
+        Task<string?> difference = dependencies.WithTimeoutAsync(
+            Timeout, limit => UrlComparison.OfSystem(dependencies.Log).DifferenceAsync(from, Advertised, limit), cancellation);
+        IEnumerable<string> urls = members.SelectMany(static m => m.Urls).Union(status.Listed.SelectMany(static m => m.PeerUrls));
+        IReadOnlyList<Member>?[] lists = await Task.WhenAll(urls.Select(url => MembersAtAsync(own.Cluster, [url])));
         bool isConfirmed = lists.Any(list => list?.Any(m => m.Id.Value == own.Member && UrlComparison.Overlap(m.PeerUrls, Advertised)) == true);
         return new PeerUrlChange(from, isOccupied, IsAlias: await difference is null, isConfirmed);
     }

@@ -1,6 +1,8 @@
 namespace Etcd.Server.Lifecycle;
 
-/// <summary>While a member runs, compares its history with its peers' histories, and lets it serve once the archive allows that. Never throws.</summary>
+/// <summary>
+/// While a member runs, compares its history with its peers' histories, and lets it serve once the archive allows that. Never throws.
+/// </summary>
 internal sealed class PeerHistoryMonitor(LifecycleDependencies dependencies, ProcessStatus status, ServerMember member)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);

@@ -54,7 +54,8 @@ internal sealed record ProbeResult(string Name, IReadOnlyList<string> Urls, Memb
             try
             {
                 MemberReport report = await dependencies.WithTimeoutAsync(
-                    forRecovery ? RecoveryTimeout : PeerFactsCollector.Timeout, limit => dependencies.Reports.ReportAsync(url, forRecovery, limit), cancellation);
+                    forRecovery ? RecoveryTimeout : PeerFactsCollector.Timeout,
+                    limit => dependencies.Reports.ReportAsync(url, forRecovery, limit), cancellation);
                 return new ProbeResult(Name, [url, .. Urls.Except([url])], report);
             }
             catch (NotSupportedException e)

@@ -52,11 +52,13 @@ internal sealed class ProcessStatus(LifecycleDependencies dependencies)
     /// <summary>Why the last recovery failed; null if it has not.</summary>
     public string? Failure { get; private set; }
 
-    public void Publish(MemberState state, Func<FirstStartRequest, FirstStartResponse>? answer = null) => _publishedStatus = new(state, Answer: answer);
+    public void Publish(MemberState state, Func<FirstStartRequest, FirstStartResponse>? answer = null) =>
+        _publishedStatus = new(state, Answer: answer);
 
     public void Publish(ServerMember member) => _publishedStatus = new(MemberState.Running, member);
 
-    public void Publish(HistoryVerdict historyVerdict, MemberReport? data = null) => _publishedStatus = new(historyVerdict.State, HistoryVerdict: historyVerdict) { Data = data };
+    public void Publish(HistoryVerdict historyVerdict, MemberReport? data = null) =>
+        _publishedStatus = new(historyVerdict.State, HistoryVerdict: historyVerdict) { Data = data };
 
     public void OnDialed(PeerAddress peer, ulong cluster)
     {
@@ -117,7 +119,8 @@ internal sealed class ProcessStatus(LifecycleDependencies dependencies)
     }
 
     private sealed record PublishedStatus(
-        MemberState State, ServerMember? Member = null, HistoryVerdict? HistoryVerdict = null, Func<FirstStartRequest, FirstStartResponse>? Answer = null)
+        MemberState State, ServerMember? Member = null, HistoryVerdict? HistoryVerdict = null,
+        Func<FirstStartRequest, FirstStartResponse>? Answer = null)
     {
         public MemberReport? Data { get; init; }
     }

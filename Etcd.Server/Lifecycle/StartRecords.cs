@@ -63,7 +63,8 @@ internal sealed class StartRecords(IFileSystem files, string folder, bool syncs)
     public bool IsCopy => Value(Copy) is not null;
 
     /// <summary>The member whose first start has begun here, and that has not taken part yet; usually none.</summary>
-    public MemberId PendingMember => Value(Own)?.Split(' ') is [var id, _] && PeerIdentity.TryParseId(id, out MemberId member) ? member : MemberId.None;
+    public MemberId PendingMember =>
+        Value(Own)?.Split(' ') is [var id, _] && PeerIdentity.TryParseId(id, out MemberId member) ? member : MemberId.None;
 
     /// <summary>
     /// The name of this member's first start, if it has begun but the member has not participated yet; otherwise null.

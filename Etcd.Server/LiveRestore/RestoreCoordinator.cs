@@ -349,7 +349,8 @@ internal sealed class RestoreCoordinator(
         try
         {
             RequireMemory(
-                size with { UsedBytes = size.UsedBytes + Math.Max(0, 2 * (attached - state.AttachedBytes)) }, size.UsedBytes + Present.HeldBytes + attached);
+                size with { UsedBytes = size.UsedBytes + Math.Max(0, 2 * (attached - state.AttachedBytes)) },
+                size.UsedBytes + Present.HeldBytes + attached);
         }
         catch (InsufficientMemoryException e)
         {
@@ -380,7 +381,8 @@ internal sealed class RestoreCoordinator(
         catch (Exception e) when (e is IOException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
             throw new RestoreException(
-                RestoreRefusal.NotNow, $"member {NameOf(member)} did not take the snapshot: {(isAway ? "it cannot be reached any more" : e.Message)}", e);
+                RestoreRefusal.NotNow,
+                $"member {NameOf(member)} did not take the snapshot: {(isAway ? "it cannot be reached any more" : e.Message)}", e);
         }
         catch (RestoreException e)
         {

@@ -51,8 +51,11 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     {
         _shared = new NodeSharedState(dependencies);
         dependencies.Machine.Awaiting = id =>
-            _shared.Pending.Find(id) is { } proposal ? proposal.Command?.Memory ?? Reservation.Within(dependencies.Admission.Budget.QueueBytes) : null;
-        _noSpace = new NoSpaceAlarm(this, new RaisedAlarm(dependencies.Raft.Id, AlarmKind.NoSpace), dependencies.CompletionScheduler, dependencies.Events);
+            _shared.Pending.Find(id) is { } proposal
+                ? proposal.Command?.Memory ?? Reservation.Within(dependencies.Admission.Budget.QueueBytes)
+                : null;
+        _noSpace = new NoSpaceAlarm(
+            this, new RaisedAlarm(dependencies.Raft.Id, AlarmKind.NoSpace), dependencies.CompletionScheduler, dependencies.Events);
         _apply = new ApplyLoop(_shared, _noSpace);
         _repair = new StateRepair(_shared);
         _owner = new RaftOwner(_shared, _apply, _repair);
@@ -61,7 +64,8 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _reads = new LinearizableReads(_shared, _owner);
         _peers = new PeerMessages(_shared, _owner);
         _questions = new RaftQueries(_shared, _owner);
-        _keeper = new LeaseExpirer(this, dependencies.Leases, dependencies.Cluster, dependencies.Auth, dependencies.Clock, dependencies.Events, dependencies.CompletionScheduler);
+        _keeper = new LeaseExpirer(this, dependencies.Leases, dependencies.Cluster,
+            dependencies.Auth, dependencies.Clock, dependencies.Events, dependencies.CompletionScheduler);
     }
 
     public NodeMetrics Metrics => _shared.Metrics;

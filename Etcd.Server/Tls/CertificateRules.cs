@@ -36,7 +36,8 @@ internal sealed record CertificateRules(IReadOnlyList<string> Names, IReadOnlyLi
                 var revoked = CertificateRevocationListBuilder.Load(list, out _);
                 string issuer = IssuerOf(list);
                 // Serial numbers are unique only within a CA. But etcd applies the first list to all that was sent, whoever issued it.
-                IEnumerable<X509Certificate2> covered = certificates.Concat(path).Where(c => c.IssuerName.Name == issuer).Concat(index == 0 ? certificates : []);
+                IEnumerable<X509Certificate2> covered =
+                    certificates.Concat(path).Where(c => c.IssuerName.Name == issuer).Concat(index == 0 ? certificates : []);
                 if (covered.FirstOrDefault(c => revoked.RemoveEntry(c.SerialNumberBytes.Span)) is { } found)
                     return CertificateErrors.Revoked(found);
             }

@@ -26,8 +26,13 @@ public sealed record Terminal(StandardInput Input, ByteOutput Output, ByteOutput
 
         return new Terminal(
             new StandardInput(
-                IsTerminal(Console.IsInputRedirected) ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0) : Console.OpenStandardInput()),
-            new ByteOutput(IsTerminal(Console.IsOutputRedirected) ? new TerminalStream(1) : Console.OpenStandardOutput()) { HasNoReader = FileDescriptorPoll.OutputHasNoReader },
+                IsTerminal(Console.IsInputRedirected)
+                    ? new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read, bufferSize: 0)
+                    : Console.OpenStandardInput()),
+            new ByteOutput(IsTerminal(Console.IsOutputRedirected) ? new TerminalStream(1) : Console.OpenStandardOutput())
+            {
+                HasNoReader = FileDescriptorPoll.OutputHasNoReader,
+            },
             new ByteOutput(IsTerminal(Console.IsErrorRedirected) ? new TerminalStream(2) : Console.OpenStandardError()),
             Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(v => (string)v.Key, v => (string?)v.Value ?? ""))
         {

@@ -19,8 +19,8 @@ internal sealed class UtlCommand : ProgramCommand
     private readonly Flag<TimeSpan> _timeout =
         Flag.Duration("timeout", "how long to wait for a running member's file locks (0 for no limit)", TimeSpan.FromSeconds(10));
 
-    private readonly Flag<string> _writeOut =
-        Flag.Text("write-out", "output format (fields, json, protobuf, simple, table)", "simple", 'w', "fields", "json", "protobuf", "simple", "table");
+    private readonly Flag<string> _writeOut = Flag.Text(
+        "write-out", "output format (fields, json, protobuf, simple, table)", "simple", 'w', "fields", "json", "protobuf", "simple", "table");
 
     public UtlCommand()
         : base("etcdutl", "Offline tools for etcd data directories, snapshots and archives.")
@@ -37,7 +37,8 @@ internal sealed class UtlCommand : ProgramCommand
             new HashKvCommand(),
             new MigrateCommand(),
             new ParentCommand(
-                "snapshot <subcommand>", "Manages snapshots", null, new SnapshotRestoreCommand(), new SnapshotSaveCommand(), new SnapshotStatusCommand()),
+                "snapshot <subcommand>", "Manages snapshots", null,
+                new SnapshotRestoreCommand(), new SnapshotSaveCommand(), new SnapshotStatusCommand()),
             new VerifyCommand(),
             new VersionCommand(Name),
             new CompletionCommand(Name),
@@ -59,7 +60,9 @@ internal sealed class UtlCommand : ProgramCommand
     {
         UtlCommand program = Of(call);
         string format = call.Get(program._writeOut);
-        return program._writeOut.Choices.Contains(format) ? format : throw new CommandFailedException(ExitCodes.BadFeature, "unsupported output format");
+        return program._writeOut.Choices.Contains(format)
+            ? format
+            : throw new CommandFailedException(ExitCodes.BadFeature, "unsupported output format");
     }
 
     protected override CommandFailedException? Explain(Exception exception) => FileErrors.Explain(exception);

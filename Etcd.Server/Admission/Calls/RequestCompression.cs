@@ -17,7 +17,8 @@ internal sealed class RequestCompression(int bytesMax) : ICompressionProvider
     public string EncodingName => _gzip.EncodingName;
 
     /// <inheritdoc/>
-    public Stream CreateCompressionStream(Stream stream, CompressionLevel? compressionLevel) => _gzip.CreateCompressionStream(stream, compressionLevel);
+    public Stream CreateCompressionStream(Stream stream, CompressionLevel? compressionLevel) =>
+        _gzip.CreateCompressionStream(stream, compressionLevel);
 
     /// <inheritdoc/>
     public Stream CreateDecompressionStream(Stream stream) => new Limited(_gzip.CreateDecompressionStream(stream), bytesMax);

@@ -121,7 +121,9 @@ internal sealed class CallerAuth(AuthStore store, TokenValidator validator, IRea
         }
     }
 
-    /// <summary>Lists the existing users as whom a call's external token may act, even if its default user is missing; none for other callers.</summary>
+    /// <summary>
+    /// Lists the existing users as whom a call's external token may act, even if its default user is missing; none for other callers.
+    /// </summary>
     /// <returns>Fails with InvalidAuthToken, IssuerUnavailable or UserEmpty.</returns>
     public async Task<string[]> UsersOfTokenAsync(ServerCallContext call)
     {
@@ -135,7 +137,8 @@ internal sealed class CallerAuth(AuthStore store, TokenValidator validator, IRea
         ExternalIdentity identity = await Issuers!.VerifyAsync(token, call.CancellationToken);
         // A user may just have been added or deleted through another member.
         await reads.LinearizeAsync(call.CancellationToken);
-        return identity.Users.Where(Current.Users.ContainsKey).ToArray() is [_, ..] existing
+        string[] existing = [.. identity.Users.Where(Current.Users.ContainsKey)];
+        return existing.Length > 0
             ? existing
             : throw Issuers.Refuse(identity.Subject, $"its rule names the user '{identity.User}', which does not exist", EtcdErrors.InvalidAuthToken);
     }

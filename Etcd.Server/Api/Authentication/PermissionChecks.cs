@@ -17,7 +17,9 @@ internal static class PermissionChecks
     /// <param name="api">The node.</param>
     /// <param name="command">The command.</param>
     /// <param name="call">The client's call.</param>
-    /// <param name="isSerializable">Whether it is a read that accepts outdated permissions. Otherwise, this member catches up before it refuses.</param>
+    /// <param name="isSerializable">
+    /// Whether it is a read that accepts outdated permissions. Otherwise, this member catches up before it refuses.
+    /// </param>
     public static async ValueTask<AuthInfo> RequirePermissionAsync(
         this ApiContext api, RaftCommand command, ServerCallContext call, bool isSerializable = false)
     {

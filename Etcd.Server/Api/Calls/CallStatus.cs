@@ -18,7 +18,8 @@ internal static class CallStatus
     /// send one with this type.
     /// </summary>
     public static bool IsCall(HttpRequest request) =>
-        HttpProtocol.IsHttp2(request.Protocol) && request.ContentType is { } content && content.StartsWith(GrpcContent, StringComparison.OrdinalIgnoreCase);
+        HttpProtocol.IsHttp2(request.Protocol) && request.ContentType is { } content
+        && content.StartsWith(GrpcContent, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Ends a call with a status only.</summary>
     public static Task EndAsync(HttpContext http, Status status)

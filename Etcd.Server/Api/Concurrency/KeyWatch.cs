@@ -24,7 +24,8 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
         User = api.Auth.StreamUser(seen.Reader, call);
         _stream = api.Watches.OpenStream(_output, call.Memory(), isInternal: true, access: this);
         _stream.Create(new WatchCreate(
-            WatchId: 0, key, rangeEnd, seen.Header.Revision + 1, WatchFilters.None, WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
+            WatchId: 0, key, rangeEnd, seen.Header.Revision + 1, WatchFilters.None,
+            WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
         _stream.Submit();
         if (User.External is { } identity)
         {

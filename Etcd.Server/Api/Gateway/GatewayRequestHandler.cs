@@ -256,7 +256,8 @@ internal static class GatewayExtensions
     /// <summary>Maps the gateway's paths.</summary>
     public static void MapGateway(this IEndpointRouteBuilder app, ApiContext api)
     {
-        var gateway = new GatewayRequestHandler(api, app.ServiceProvider.GetRequiredService<CallPipeline>(), app.ServiceProvider.GetRequiredService<CallRoutes>());
+        var gateway = new GatewayRequestHandler(
+            api, app.ServiceProvider.GetRequiredService<CallPipeline>(), app.ServiceProvider.GetRequiredService<CallRoutes>());
         app.Map("/v3/{**path}", gateway.HandleAsync);
         app.Map("/v3beta/{**path}", gateway.HandleAsync);
     }

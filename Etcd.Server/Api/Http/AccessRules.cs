@@ -56,7 +56,8 @@ internal sealed class AccessRules(IReadOnlySet<string> hosts, IReadOnlySet<strin
             return null;
 
         return AcceptsHost(hosts, http.Request) && http.Request.Headers.Origin.Count == 0 ? null
-            : HttpResponses.ErrorAsync(http, StatusCodes.Status403Forbidden, "Only members on this machine may call this port; see --host-whitelist.");
+            : HttpResponses.ErrorAsync(
+                http, StatusCodes.Status403Forbidden, "Only members on this machine may call this port; see --host-whitelist.");
     }
 
     private static bool AcceptsHost(IReadOnlySet<string> hosts, HttpRequest request)

@@ -90,7 +90,8 @@ internal sealed class KvService(ApiContext api)
     public Task<ApplyOutcome> Txn(RaftCommand command, ServerCallContext context)
     {
         var txn = TxnRequestTree.Check(command.Payload, out int keyed);
-        context.Memory().Hold(MemoryUse.Work, ((long)keyed * BytesPerTxnKey) + (api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length)));
+        long auditBytes = api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length);
+        context.Memory().Hold(MemoryUse.Work, ((long)keyed * BytesPerTxnKey) + auditBytes);
         if (!api.Reserve.IsOn && !api.Alarms.HasRoomFor(txn, command.Payload.Length))
             return api.Alarms.RefuseAsync();
 

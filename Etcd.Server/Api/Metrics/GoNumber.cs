@@ -23,7 +23,8 @@ internal static class GoNumber
         // The form d.ddde+dd with as few digits as identify this number.
         string shortest = value.ToString("E16", CultureInfo.InvariantCulture);
         string roundTrip = value.ToString("R", CultureInfo.InvariantCulture);
-        int exponent = int.Parse(shortest.AsSpan(shortest.IndexOf('E', StringComparison.Ordinal) + 1), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+        ReadOnlySpan<char> exponentText = shortest.AsSpan(shortest.IndexOf('E', StringComparison.Ordinal) + 1);
+        int exponent = int.Parse(exponentText, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
         if (exponent is >= ExponentBelow and < ExponentFrom)
             return roundTrip;
 

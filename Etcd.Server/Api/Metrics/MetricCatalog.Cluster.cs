@@ -9,7 +9,10 @@ internal sealed partial class MetricCatalog
     private IEnumerable<Metric> Cluster() =>
     [
         MemberStateMetrics.State(MemberState.Running),
-        Gauge("etcd_cluster_voters", "The number of voting members, whether or not they run.", () => api.Status.Members.Count(static m => !m.IsLearner))
+        Gauge(
+            "etcd_cluster_voters",
+            "The number of voting members, whether or not they run.",
+            () => api.Status.Members.Count(static m => !m.IsLearner))
             .As("etcd.server.cluster.voters", "{member}"),
         Gauge(
             "etcd_cluster_failure_tolerance",
@@ -24,7 +27,10 @@ internal sealed partial class MetricCatalog
             "etcd_server_origin_timestamp_seconds",
             "When the leader last found another history in the archive, in Unix time. It checks every 15 s, and the series ends with the conflict.",
             () => _metrics.ArchiveConflict() is { } second ? [new Sample(second, ("origin", "archive_conflict"))] : []),
-        Gauge("etcd_server_conflicting_peers", "The members at this deployment's peer URLs that run with another history.", () => _metrics.ConflictingPeers()),
+        Gauge(
+            "etcd_server_conflicting_peers",
+            "The members at this deployment's peer URLs that run with another history.",
+            () => _metrics.ConflictingPeers()),
         MemberStateMetrics.LastWrite(() => api.Reads.Store.Times.LastSecond),
     ];
 

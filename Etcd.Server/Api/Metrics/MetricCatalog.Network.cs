@@ -37,9 +37,15 @@ internal sealed partial class MetricCatalog
             "The earliest expiry of the certificates in the flag's file, in Unix time; 0 if the file or its key is unusable.",
             () => _metrics.CertificateExpiry().Select(static c => new Sample(c.UnixSeconds, ("flag", c.Flag))))
             .As("etcd.server.certificate.expiry", "s"),
-        Gauge("etcd_server_client_plaintext_connections", "Open client connections that have made a request without TLS.", () => api.Admission.Exposed.PlaintextOpen)
+        Gauge(
+            "etcd_server_client_plaintext_connections",
+            "Open client connections that have made a request without TLS.",
+            () => api.Admission.Exposed.PlaintextOpen)
             .As("etcd.server.client.plaintext.open", "{connection}"),
-        Counter("etcd_server_client_plaintext_connects_total", "Client connections that have made a request without TLS.", () => api.Admission.Exposed.PlaintextTotal)
+        Counter(
+            "etcd_server_client_plaintext_connects_total",
+            "Client connections that have made a request without TLS.",
+            () => api.Admission.Exposed.PlaintextTotal)
             .As("etcd.server.client.plaintext.connects", "{connection}"),
         .. Connections(),
         .. SnapshotsToPeers(),
@@ -118,14 +124,17 @@ internal sealed partial class MetricCatalog
     private IEnumerable<Metric> SnapshotsFromPeers()
     {
         IEnumerable<(string Id, PeerTraffic Traffic)> Senders() =>
-            Others.Where(static p => p.Traffic.SnapshotsReceived.Value + p.Traffic.SnapshotReceiveFailures.Value + p.Traffic.SnapshotsBeingReceived.Value > 0);
+            Others.Where(
+                static p => p.Traffic.SnapshotsReceived.Value + p.Traffic.SnapshotReceiveFailures.Value + p.Traffic.SnapshotsBeingReceived.Value > 0);
         return
         [
             Counter(
                 "etcd_network_snapshot_receive_failures",
                 "Total number of snapshot receive failures",
                 () => Senders().Select(static p => new Sample(p.Traffic.SnapshotReceiveFailures.Value, ("From", p.Id)))
-                    .Concat(_metrics.Peers.SnapshotReceiveFailuresOfUnknown.Value is > 0 and var ofUnknown ? [new(ofUnknown, ("From", UnknownSender))] : [])),
+                    .Concat(_metrics.Peers.SnapshotReceiveFailuresOfUnknown.Value is > 0 and var ofUnknown
+                        ? [new(ofUnknown, ("From", UnknownSender))]
+                        : [])),
             Counter(
                 "etcd_network_snapshot_receive_success",
                 "Total number of successful snapshot receives",
@@ -181,7 +190,8 @@ internal sealed partial class MetricCatalog
             Counter(
                 "grpc_server_handled_total",
                 "Total number of RPCs completed on the server, regardless of success or failure.",
-                () => Methods().SelectMany(static m => Codes.Select(code => new Sample(m.Handled(code), [("grpc_code", GoName(code)), .. Labels(m)])))),
+                () => Methods()
+                    .SelectMany(static m => Codes.Select(code => new Sample(m.Handled(code), [("grpc_code", GoName(code)), .. Labels(m)])))),
             Histogram(
                 "grpc_server_handling_seconds",
                 "Histogram of response latency (seconds) of gRPC that had been application-level handled by the server.",

@@ -104,9 +104,15 @@ internal sealed partial class MetricCatalog
             Gauge("etcd_debugging_mvcc_keys_total", "Total number of keys.", () => Keys(store)).As("etcd.server.store.keys", "{key}"),
             Gauge("etcd_debugging_mvcc_current_revision", "The current revision of store.", () => store.CurrentRevision),
             Gauge("etcd_debugging_mvcc_compact_revision", "The revision of the last compaction in store.", () => store.CompactRevision),
-            Counter("etcd_server_auth_failures_total", "Refused sign-ins and external tokens, and abandoned password checks.", () => api.Metrics.SignInFailures.Value)
+            Counter(
+                "etcd_server_auth_failures_total",
+                "Refused sign-ins and external tokens, and abandoned password checks.",
+                () => api.Metrics.SignInFailures.Value)
                 .As("etcd.server.auth.failures", "{failure}"),
-            Counter("etcd_server_auth_issuer_failures_total", "Failures to fetch an issuer's signing keys, or to reload --auth-issuers.", () => api.Metrics.IssuerFailures.Value)
+            Counter(
+                "etcd_server_auth_issuer_failures_total",
+                "Failures to fetch an issuer's signing keys, or to reload --auth-issuers.",
+                () => api.Metrics.IssuerFailures.Value)
                 .As("etcd.server.auth.issuer.failures", "{failure}"),
             Gauge("etcd_debugging_auth_revision", "The current revision of auth store.", () => api.Auth.Current.Revision),
             .. Compactions(store),

@@ -133,7 +133,8 @@ internal sealed partial class MetricCatalog(ApiContext api)
             Histogram(
                 "etcd_server_apply_duration_seconds",
                 "The latency distributions of v2 apply called by backend.",
-                () => node.Applies.All.Select(static a => new Sample(a.Durations, ("version", "v3"), ("op", a.Operation), ("success", Bool(a.Succeeded)))),
+                () => node.Applies.All.Select(
+                    static a => new Sample(a.Durations, ("version", "v3"), ("op", a.Operation), ("success", Bool(a.Succeeded)))),
                 added => node.Applies.Added = added).As("etcd.server.apply.duration", "s"),
             Histogram(
                 "etcd_server_request_duration_seconds",

@@ -96,14 +96,17 @@ internal sealed class ManagedUserPlan(ManagedUser user, AuthSnapshot state, Pass
     private IEnumerable<AuthChange> RoleSteps()
     {
         // A grant replaces the one for the same keys, so it also takes undeclared write access away.
-        KeyPermission[] grants =
-            [.. Missing.Where(p => !Last.Values.Contains(DigestOf(p)) || (p.Kind == PermissionKind.Read && Granted.Any(g => g.IsAbout(p.Key, p.RangeEnd))))];
+        bool NarrowsGrant(KeyPermission p) => p.Kind == PermissionKind.Read && Granted.Any(g => g.IsAbout(p.Key, p.RangeEnd));
+        KeyPermission[] grants = [.. Missing.Where(p => !Last.Values.Contains(DigestOf(p)) || NarrowsGrant(p))];
         if (_role is null && (IsNew || grants.Length > 0))
             yield return new(RaftCommandKind.AuthRoleAdd, new AuthRoleAddRequest { Name = user.Role });
 
         // Grants come first: if a prefix is replaced by a wider one, the watches below it must not end in between.
         foreach (KeyPermission grant in grants)
-            yield return new(RaftCommandKind.AuthRoleGrantPermission, new AuthRoleGrantPermissionRequest { Name = user.Role, Perm = AuthRecords.Message(grant) });
+        {
+            yield return new(
+                RaftCommandKind.AuthRoleGrantPermission, new AuthRoleGrantPermissionRequest { Name = user.Role, Perm = AuthRecords.Message(grant) });
+        }
 
         foreach (KeyPermission surplus in Surplus)
         {
@@ -116,7 +119,9 @@ internal sealed class ManagedUserPlan(ManagedUser user, AuthSnapshot state, Pass
         }
     }
 
-    /// <summary>During an overlap, the previous password is the stored one. So running clients keep their tokens, also at members that run etcd.</summary>
+    /// <summary>
+    /// During an overlap, the previous password is the stored one. So running clients keep their tokens, also at members that run etcd.
+    /// </summary>
     private IEnumerable<AuthChange> PasswordSteps()
     {
         bool isPasswordNew = !hashes.Matches(Last[0], user.Password);
@@ -145,7 +150,8 @@ internal sealed class ManagedUserPlan(ManagedUser user, AuthSnapshot state, Pass
         return hashes.Matches(StoredHash, user.Password) && !NewHashes.Any() ? [] : [Store(hashes.Make(user.Password)) with { Restores = restored }];
     }
 
-    private AuthChange Beside(string stored) => new ManagedUserRecord(ManagedUserRecord.Overlap, user.Name, state.Revision, stored, hashes.Of(user.Password)).Add;
+    private AuthChange Beside(string stored) =>
+        new ManagedUserRecord(ManagedUserRecord.Overlap, user.Name, state.Revision, stored, hashes.Of(user.Password)).Add;
 
     private AuthChange Store(string hash)
     {
@@ -161,12 +167,15 @@ internal sealed class ManagedUserPlan(ManagedUser user, AuthSnapshot state, Pass
             yield return new(RaftCommandKind.AuthUserGrantRole, new AuthUserGrantRoleRequest { User = user.Name, Role = user.Role });
 
         string[] grants = DigestsOf(user.Permissions);
-        bool isRecorded = hashes.Matches(Last[0], user.Password) && hashes.Matches(Last[1], user.PreviousPassword) && Last.Values.Skip(2).SequenceEqual(grants);
+        bool hasSamePasswords = hashes.Matches(Last[0], user.Password) && hashes.Matches(Last[1], user.PreviousPassword);
+        bool isRecorded = hasSamePasswords && Last.Values.Skip(2).SequenceEqual(grants);
         if (!isRecorded)
             yield return Record([hashes.Of(user.Password), hashes.Of(user.PreviousPassword), .. grants]).Add;
 
         // With a previous password, an overlap that looks ended may be one that another member is about to begin.
-        IEnumerable<ManagedUserRecord> overlaps = user.PreviousPassword is null ? ManagedUserRecord.All(state, ManagedUserRecord.Overlap, user.Name) : [];
+        IEnumerable<ManagedUserRecord> overlaps = user.PreviousPassword is null
+            ? ManagedUserRecord.All(state, ManagedUserRecord.Overlap, user.Name)
+            : [];
         foreach (ManagedUserRecord old in _records.Skip(isRecorded ? 1 : 0).Concat(overlaps))
             yield return old.Remove;
     }

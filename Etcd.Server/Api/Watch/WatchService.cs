@@ -65,7 +65,8 @@ internal sealed class WatchService(ApiContext api)
     }
 
     private async Task ReadAsync(
-        WatchStream stream, WatchPermission permission, IAsyncStreamReader<WatchRequest> requests, ServerCallContext context, CancellationToken cancellation)
+        WatchStream stream, WatchPermission permission, IAsyncStreamReader<WatchRequest> requests,
+        ServerCallContext context, CancellationToken cancellation)
     {
         while (true)
         {

@@ -111,7 +111,8 @@ internal sealed class ArchiveReader(IArchiveTarget target, IFileSystem files, Ti
                     tell($"  the archive has nothing between revisions {timelines[i - 1].LastRevision} and {first.Revision}");
 
                 string path = Path.Combine(Path.GetFullPath(folder), "verify-" + timeline.Name);
-                using var verification = new TimelineVerifier(context, timeline.WithConflict(timeline.States.Take(1), target), path, line => tell("  " + line));
+                using var verification =
+                    new TimelineVerifier(context, timeline.WithConflict(timeline.States.Take(1), target), path, line => tell("  " + line));
                 verification.Run(isLast: i == timelines.Length - 1);
             }
         }

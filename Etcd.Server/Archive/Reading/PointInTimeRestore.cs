@@ -25,7 +25,8 @@ internal sealed class PointInTimeRestore(ArchiveReadContext context, ArchivePoin
         (Lineage lineage, Timeline[] timelines) = _search.Find(lineages);
         foreach (Timeline timeline in timelines.Select(t => t.WithConflict(_search.StatesBefore(lineage, t), context.Target)))
         {
-            foreach (FullStateName state in _search.StatesBefore(lineage, timeline).Where(s => s.Index < timeline.Conflict || timeline.Conflict is null))
+            IEnumerable<FullStateName> states = _search.StatesBefore(lineage, timeline);
+            foreach (FullStateName state in states.Where(s => s.Index < timeline.Conflict || timeline.Conflict is null))
             {
                 if (TryLoad(timeline, state) is not { } replay)
                     continue;

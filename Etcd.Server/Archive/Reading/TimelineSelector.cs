@@ -19,7 +19,8 @@ internal sealed class TimelineSelector(ArchivePoint point, long horizon)
 
         if (point.Timeline is { } name)
         {
-            (Lineage? of, Timeline? named) = all.SelectMany(static l => l.Timelines, static (l, t) => (l, t)).FirstOrDefault(p => p.t.Name.ToString() == name);
+            (Lineage? of, Timeline? named) = all.SelectMany(static l => l.Timelines, static (l, t) => (l, t))
+                .FirstOrDefault(p => p.t.Name.ToString() == name);
             return named is null ? throw new IOException($"the archive has no timeline {name}")
                 : point.IsEnd || Has(of, named) ? (of, [named])
                 : throw PointNotFound([named], " in that timeline");
@@ -27,9 +28,11 @@ internal sealed class TimelineSelector(ArchivePoint point, long horizon)
 
         Lineage lineage = Choose(all);
         Timeline[] found = [.. lineage.Timelines.Reverse().Where(t => Has(lineage, t))];
-        return found.Length == 0 ? throw PointNotFound(lineage.Timelines)
-            : found.Skip(1).IntersectBy(lineage.Ends.Select(static t => t.Name), static t => t.Name).Any() ? throw Ambiguous(found.Select(t => (lineage, t)))
-            : (lineage, found);
+        if (found.Length == 0)
+            throw PointNotFound(lineage.Timelines);
+
+        bool isInOlderEnd = found.Skip(1).IntersectBy(lineage.Ends.Select(static t => t.Name), static t => t.Name).Any();
+        return isInOlderEnd ? throw Ambiguous(found.Select(t => (lineage, t))) : (lineage, found);
     }
 
     /// <summary>The states from which the point can be reached, newest first.</summary>
@@ -47,8 +50,9 @@ internal sealed class TimelineSelector(ArchivePoint point, long horizon)
         (Lineage Lineage, Timeline)[] ends = Branches.OpenEnds(all);
         Lineage? own = all.FirstOrDefault(l => l.Id == point.Lineage && l.WasRestorable);
         Lineage head = own ?? (ends is [var only] ? only.Lineage : throw Ambiguous(ends));
+        string scope = all.Count == 1 ? "" : own is null ? " in its current history" : " of the running cluster";
         return Branches.Ancestry(head, all).FirstOrDefault(l => Spans(l) && (l.Id == head.Id || ends.All(end => end.Lineage.Id != l.Id)))
-            ?? throw PointNotFound(all.SelectMany(static l => l.Timelines), all.Count == 1 ? "" : own is null ? " in its current history" : " of the running cluster");
+            ?? throw PointNotFound(all.SelectMany(static l => l.Timelines), scope);
     }
 
     private IOException Ambiguous(IEnumerable<(Lineage Lineage, Timeline Timeline)> choices) => new(

@@ -28,7 +28,10 @@ internal sealed record ArchiveDependencies
     /// <summary>The member and its cluster.</summary>
     public required MemberMetadata Owner { get; init; }
 
-    /// <summary>Whether the member's cluster has yet to serve, because its data is being compared with the archive. It writes nothing there meanwhile.</summary>
+    /// <summary>
+    /// Whether the member's cluster has yet to serve, because its data is being compared with the archive. It writes nothing there
+    /// meanwhile.
+    /// </summary>
     public required Func<bool> IsCheckPending { get; init; }
 
     /// <summary>

@@ -120,8 +120,9 @@ internal sealed class ArchiveLeader(ArchiveDependencies dependencies, ArchiveVie
     {
         _listed = view.Lineages(createsRoot: export is not null);
         var own = OwnLineage.Find(dependencies, _listed);
+        bool hasDiverged = own is { HasDiverged: true } && !dependencies.Bookmark.IsOverruled;
         // Without a confirmation, a longer log in the archive may be that of a newer leader.
-        if ((own is { HasDiverged: true } && !dependencies.Bookmark.IsOverruled) || (export is null && own?.CanContinue(dependencies.Target, out _) != true))
+        if (hasDiverged || (export is null && own?.CanContinue(dependencies.Target, out _) != true))
             return false;
 
         if (!TryContinue(own) && export is not null && !TryBeginAtRestore())

@@ -47,7 +47,8 @@ internal sealed class ArchiveStartupCheck(ArchiveDependencies dependencies, Arch
         TimelineName? id = own?.Lineage.Id ?? bookmark.Lineage;
         // A recovery proceeds beside a writer with another cluster ID, so that must not hold up its result.
         bool isRecovery = records?.Contains(Branches.Recovery) == true;
-        Lineage[] others = [.. OthersIn(_listed).Where(l => (!isRecovery || l.Id.ClusterId == dependencies.Owner.ClusterId) && !OwnLineage.IsInLog(dependencies, l))];
+        bool MayObject(Lineage other) => !isRecovery || other.Id.ClusterId == dependencies.Owner.ClusterId;
+        Lineage[] others = [.. OthersIn(_listed).Where(l => MayObject(l) && !OwnLineage.IsInLog(dependencies, l))];
         return others.Length == 0 ? ArchiveFinding.None
             : Objection(others, later => OthersIn(later).Any(l => others.Any(other => other.Id == l.Id))) with { OwnTimeline = own?.Last.Name };
 
@@ -57,5 +58,6 @@ internal sealed class ArchiveStartupCheck(ArchiveDependencies dependencies, Arch
     }
 
     private ArchiveFinding Objection(Lineage[] lineages, Func<IReadOnlyList<Lineage>, bool> holds) => new(
-        $"the archive has writes that member {dependencies.Owner.Member} lacks: {string.Join("; ", lineages.Select(static l => l.Describe()))}", holds);
+        $"the archive has writes that member {dependencies.Owner.Member} lacks: {string.Join("; ", lineages.Select(static l => l.Describe()))}",
+        holds);
 }

@@ -66,7 +66,8 @@ internal sealed class ArchiveWriter
             }
 
             _dependencies.PinnedRestores.ReleaseExpired();
-            return _failureStreak is { } failureStreak && _dependencies.Clock.GetElapsedTime(failureStreak.LastAt) < failureStreak.Pause ? _dependencies.Options.Interval : TryStep();
+            bool isPaused = _failureStreak is { } streak && _dependencies.Clock.GetElapsedTime(streak.LastAt) < streak.Pause;
+            return isPaused ? _dependencies.Options.Interval : TryStep();
         }
     }
 
@@ -162,7 +163,8 @@ internal sealed class ArchiveWriter
 
         long now = _dependencies.Clock.GetTimestamp();
         TimeSpan pause = _failureStreak?.Pause * 2 ?? _dependencies.Options.RetryPause;
-        _failureStreak = new FailureStreak(_failureStreak?.Since ?? now, now, pause < _dependencies.Options.RetryPauseMax ? pause : _dependencies.Options.RetryPauseMax, error.GetType());
+        TimeSpan pauseMax = _dependencies.Options.RetryPauseMax;
+        _failureStreak = new FailureStreak(_failureStreak?.Since ?? now, now, pause < pauseMax ? pause : pauseMax, error.GetType());
     }
 
     private void ClearFailures()

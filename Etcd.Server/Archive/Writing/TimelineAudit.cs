@@ -11,7 +11,8 @@ namespace Etcd.Server.Archive.Writing;
 /// <param name="copy">The archiver of the log.</param>
 /// <param name="lineage">The timeline's lineage.</param>
 /// <param name="inherited">The chunks that the timeline had when this member took it over.</param>
-internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveView view, LogArchiver copy, TimelineName lineage, IEnumerable<LogChunkName> inherited)
+internal sealed class TimelineAudit(
+    ArchiveDependencies dependencies, ArchiveView view, LogArchiver copy, TimelineName lineage, IEnumerable<LogChunkName> inherited)
 {
     // A follower needs up to two audit intervals to notice a new timeline.
     private const double GraceIntervals = 2.5;
@@ -49,7 +50,8 @@ internal sealed class TimelineAudit(ArchiveDependencies dependencies, ArchiveVie
         if (IsBroken)
         {
             dependencies.Status.MarkLost();
-            ArchiveLogMessages.Lost(dependencies.Logger, $"timeline {timeline.Name} was {(timeline.Conflict is null ? "deleted" : "written by two clusters")}");
+            ArchiveLogMessages.Lost(
+                dependencies.Logger, $"timeline {timeline.Name} was {(timeline.Conflict is null ? "deleted" : "written by two clusters")}");
             return false;
         }
 

@@ -27,7 +27,8 @@ internal sealed class TimelineWriter : IDisposable
     /// <param name="copy">The archiver of the log. This object disposes it.</param>
     /// <param name="lineage">The timeline's lineage.</param>
     /// <param name="existing">The timeline's current contents; null if it is new.</param>
-    public TimelineWriter(ArchiveDependencies dependencies, ArchiveView view, BranchWatch watch, LogArchiver copy, Lineage lineage, Timeline? existing)
+    public TimelineWriter(
+        ArchiveDependencies dependencies, ArchiveView view, BranchWatch watch, LogArchiver copy, Lineage lineage, Timeline? existing)
     {
         (_dependencies, _watch, _copy, LineageId, _state) = (dependencies, watch, copy, lineage.Id, existing?.States[^1]);
         _marks = new MarkWriter(dependencies, copy.Timeline, lineage.Age, existing?.Marks is [.., var mark] ? mark : null);
@@ -63,11 +64,13 @@ internal sealed class TimelineWriter : IDisposable
     {
         if (_confirmation is null && IsRestorable && _marks.IsDue)
         {
-            _confirmation = new Confirmation(_dependencies.Now, _dependencies.Clock.GetTimestamp(), _dependencies.Node.LinearizeAsync(_dependencies.Stopping).AsTask());
+            _confirmation = new Confirmation(
+                _dependencies.Now, _dependencies.Clock.GetTimestamp(), _dependencies.Node.LinearizeAsync(_dependencies.Stopping).AsTask());
             _confirmation.Applied.MayFailLate();
         }
 
-        return _confirmation is { Applied.IsCompleted: false } asked && _dependencies.Clock.GetElapsedTime(asked.At) < _dependencies.Options.Interval / 4;
+        return _confirmation is { Applied.IsCompleted: false } asked
+            && _dependencies.Clock.GetElapsedTime(asked.At) < _dependencies.Options.Interval / 4;
     }
 
     /// <summary>
@@ -124,7 +127,8 @@ internal sealed class TimelineWriter : IDisposable
         (_bytesAtState, _stateAt) = (_copy.Bytes, began);
         FullStateManifest description = FullStateUploader.Write(_dependencies.Target, Name, name, state, _dependencies.Options.ChunkBytes, Meanwhile);
         _written = new WrittenState(
-            name, description, began, StateHashes.AskAsync(_dependencies.Store, _dependencies.Hashes, state.Revision, state.CompactRevision, _dependencies.Stopping));
+            name, description, began,
+            StateHashes.AskAsync(_dependencies.Store, _dependencies.Hashes, state.Revision, state.CompactRevision, _dependencies.Stopping));
 
         void Meanwhile()
         {
@@ -182,12 +186,14 @@ internal sealed class TimelineWriter : IDisposable
         _dependencies.Bookmark.Save(LineageId);
         _dependencies.PinnedRestores.ReleaseThrough(state.Name.Index);
         ArchiveLogMessages.ArchivedState(
-            _dependencies.Logger, Name.ToString(), state.Name.Index.Value, state.Name.Revision, _dependencies.Clock.GetElapsedTime(state.Began).ToString());
+            _dependencies.Logger, Name.ToString(), state.Name.Index.Value,
+            state.Name.Revision, _dependencies.Clock.GetElapsedTime(state.Began).ToString());
         return true;
     }
 
     /// <summary>A full state whose parts are uploaded, but not yet its manifest.</summary>
-    private sealed record WrittenState(FullStateName Name, FullStateManifest Description, long Began, Task<IReadOnlyDictionary<MemberId, uint>> Hashes);
+    private sealed record WrittenState(
+        FullStateName Name, FullStateManifest Description, long Began, Task<IReadOnlyDictionary<MemberId, uint>> Hashes);
 
     /// <summary>A linearizable read, with the wall-clock time and the monotonic timestamp from before it began.</summary>
     private sealed record Confirmation(long Second, long At, Task Applied);

@@ -18,7 +18,9 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
 
     /// <summary>Reads a file, or decodes its contents after "base64:".</summary>
     public static string ReadText(string source) =>
-        source.StartsWith(Base64, StringComparison.Ordinal) ? TextInput.FromBase64(source[Base64.Length..]) : TextInput.DecodePem(TextInput.ReadFile(source));
+        source.StartsWith(Base64, StringComparison.Ordinal)
+            ? TextInput.FromBase64(source[Base64.Length..])
+            : TextInput.DecodePem(TextInput.ReadFile(source));
 
     /// <summary>Serializes the list. Lists with equal contents give equal text.</summary>
     public string ToJson() => JsonSerializer.Serialize(this, Json.Default.IssuerList);
@@ -31,7 +33,8 @@ internal sealed partial record IssuerList(IssuerEntry[] Issuers)
         IssuerEntry[] entries =
         [
             .. from entry in Issuers.OrderBy(static entry => entry.Issuer, StringComparer.Ordinal)
-               let rules = entry.Rules.Select(static rule => rule with { Claims = new(rule.Claims.OrderBy(static c => c.Key, StringComparer.Ordinal)) })
+               let rules = entry.Rules.Select(
+                   static rule => rule with { Claims = new(rule.Claims.OrderBy(static c => c.Key, StringComparer.Ordinal)) })
                select new IssuerEntry(entry.Audience, [.. rules], entry.Issuer),
         ];
         return new IssuerList(entries).ToJson();

@@ -97,7 +97,8 @@ internal static class ConfigFile
     private static IEnumerable<(string Name, string Value)> Flatten(string name, YamlNode value) => value switch
     {
         YamlMappingNode section when Sections.TryGetValue(name, out (string All, string Rules) prefix) =>
-            section.Children.SelectMany(s => Flatten((Text(s.Key).StartsWith("allowed-", StringComparison.Ordinal) ? prefix.Rules : prefix.All) + Text(s.Key), s.Value)),
+            section.Children.SelectMany(
+                s => Flatten((Text(s.Key).StartsWith("allowed-", StringComparison.Ordinal) ? prefix.Rules : prefix.All) + Text(s.Key), s.Value)),
         // For example, feature-gates.
         YamlMappingNode pairs => [(name, string.Join(',', pairs.Children.Select(p => $"{Text(p.Key)}={Text(p.Value)}")))],
         YamlSequenceNode list => [(name, string.Join(',', list.Children.Select(Text)))],

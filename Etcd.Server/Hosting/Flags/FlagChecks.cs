@@ -22,15 +22,18 @@ internal static class FlagChecks
         Require(options.ElectionMilliseconds > 0, $"--election-timeout must be >0 (set to {options.ElectionMilliseconds}ms)");
         Require(
             options.ElectionMilliseconds / 5 >= options.HeartbeatMilliseconds,
-            $"--election-timeout[{options.ElectionMilliseconds}ms] should be at least as 5 times as --heartbeat-interval[{options.HeartbeatMilliseconds}ms]");
+            $"--election-timeout[{options.ElectionMilliseconds}ms] should be at least as 5 times "
+            + $"as --heartbeat-interval[{options.HeartbeatMilliseconds}ms]");
         Require(
             options.ElectionMilliseconds <= Limits.ElectionTimeoutMillisecondsMax,
-            $"--election-timeout[{options.ElectionMilliseconds}ms] is too long, and should be set less than {Limits.ElectionTimeoutMillisecondsMax}ms");
+            $"--election-timeout[{options.ElectionMilliseconds}ms] is too long, "
+            + $"and should be set less than {Limits.ElectionTimeoutMillisecondsMax}ms");
         Require(
             options.ConfigFile.Length > 0 || !set.Contains("listen-client-urls") || set.Contains("advertise-client-urls"),
             "--advertise-client-urls is required when --listen-client-urls is set explicitly");
         Require(
-            options.CompactHashCheckTime > TimeSpan.Zero, $"--compact-hash-check-time must be >0 (set to {options.CompactHashCheckTime.TotalSeconds}s)");
+            options.CompactHashCheckTime > TimeSpan.Zero,
+            $"--compact-hash-check-time must be >0 (set to {options.CompactHashCheckTime.TotalSeconds}s)");
         Require(!options.SocketReusePort || ReusePortSocket.AreSupported, "--socket-reuse-port: this system cannot share ports");
         CheckCompaction(options);
         CheckCluster(options);
@@ -49,7 +52,8 @@ internal static class FlagChecks
     {
         Require(
             options.Proxy is "" or "off" or "false",
-            $"--proxy={options.Proxy}: the v2 proxy is not supported (etcd 3.6 removed it); to serve all members under one address, use a TCP or gRPC proxy");
+            $"--proxy={options.Proxy}: the v2 proxy is not supported (etcd 3.6 removed it); "
+            + "to serve all members under one address, use a TCP or gRPC proxy");
         bool asksForV2 = options.EnableV2 || options.EnableV2OverV3.Length > 0;
         string flag = options.EnableV2 ? "enable-v2" : "experimental-enable-v2v3";
         Require(
@@ -164,7 +168,8 @@ internal static class FlagChecks
     {
         EtcdUrl? client = options.ListenClientUrls.Concat(options.ListenClientHttpUrls).FirstOrDefault(u => u.IsTls);
         bool hasCertificate = options.AutoTls || options.HasIssuingCa || (options.CertFile.Length > 0 && options.KeyFile.Length > 0);
-        Require(client is null || hasCertificate, $"TLS key/cert (--cert-file, --key-file) must be provided for client url {client} with HTTPS scheme");
+        Require(
+            client is null || hasCertificate, $"TLS key/cert (--cert-file, --key-file) must be provided for client url {client} with HTTPS scheme");
         bool metrics = options.ListenMetricsUrls.Any(u => u.IsTls);
         Require(!metrics || hasCertificate, "client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url");
         if (client is null && !metrics)
@@ -187,14 +192,17 @@ internal static class FlagChecks
         Require(
             !options.PeerAutoTls || options.PeerCertFile.Length > 0
                 || (options.PeerTrustedCaFile.Length == 0 && options.PeerCertAllowedCns.Count == 0 && options.PeerCertAllowedHostnames.Count == 0),
-            "--peer-auto-tls generates certificates that cannot be verified: with --peer-trusted-ca-file, --peer-cert-allowed-cn or --peer-cert-allowed-hostname, set --peer-cert-file");
+            "--peer-auto-tls generates certificates that cannot be verified: "
+            + "with --peer-trusted-ca-file, --peer-cert-allowed-cn or --peer-cert-allowed-hostname, set --peer-cert-file");
         RequirePair(options.PeerCertFile, options.PeerKeyFile);
         Require(
             (options.PeerClientCertFile.Length == 0) == (options.PeerClientKeyFile.Length == 0),
-            $"ClientKeyFile and ClientCertFile must both be present or both absent: key: {options.PeerClientKeyFile}, cert: {options.PeerClientCertFile}]");
+            "ClientKeyFile and ClientCertFile must both be present or both absent: key: "
+            + $"{options.PeerClientKeyFile}, cert: {options.PeerClientCertFile}]");
         Require(
             options.PeerCertAllowedCns.Count == 0 || options.PeerCertAllowedHostnames.Count == 0,
-            $"AllowedCNs and AllowedHostnames are mutually exclusive (cns=[{Quoted(options.PeerCertAllowedCns)}], hostnames=[{Quoted(options.PeerCertAllowedHostnames)}])");
+            $"AllowedCNs and AllowedHostnames are mutually exclusive (cns=[{Quoted(options.PeerCertAllowedCns)}], "
+            + $"hostnames=[{Quoted(options.PeerCertAllowedHostnames)}])");
         RequireFile("peer-cert-file", options.PeerCertFile);
         RequireFile("peer-key-file", options.PeerKeyFile);
         RequireFile("peer-trusted-ca-file", options.PeerTrustedCaFile);

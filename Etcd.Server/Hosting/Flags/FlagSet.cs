@@ -194,7 +194,8 @@ internal sealed class FlagSet<TOptions>(IReadOnlyList<Flag<TOptions>> flags)
 
         // A list of issuers may carry CAs, as JSON strings with this prefix.
         bool isJson = value.TrimStart().StartsWith('{');
-        if (!flag.IsSecret && value.Split('"').Where(text => !isJson || !text.StartsWith("base64:", StringComparison.Ordinal)).Any(PemFiles.IsContent))
+        IEnumerable<string> parts = value.Split('"').Where(text => !isJson || !text.StartsWith("base64:", StringComparison.Ordinal));
+        if (!flag.IsSecret && parts.Any(PemFiles.IsContent))
             throw new FlagException($"invalid value for {source}: it is the content of a PEM file, not a path", exitCode);
 
         if (!flag.IsSecret && SwallowedSecret(value) is { } secret)

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Options;
 namespace Etcd.Server.Hosting.Listeners;
 
 /// <summary>
-/// Binds the endpoints that <see cref="ListenerExtensions.ListenAdmitting"/> passed to Kestrel. Kestrel binds the protocols of a socket one after another:
-/// the first opens the socket, the others join it. Other endpoints are left to other transports.
+/// Binds the endpoints that <see cref="ListenerExtensions.ListenAdmitting"/> passed to Kestrel. Kestrel binds the protocols of a socket
+/// one after another: the first opens the socket, the others join it. Other endpoints are left to other transports.
 /// </summary>
 internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnectionListenerFactorySelector, IDisposable
 {
@@ -36,7 +36,10 @@ internal sealed class EtcdListenerFactory : IConnectionListenerFactory, IConnect
         _loggers = loggers;
         _logger = loggers.CreateLogger("Etcd.Server.Listeners");
         _limit = _options.Admit is { } admit
-            ? new ConnectionLimit(_options.ConnectionsMax, admit, _options.OnConnectionsMax, _time, _logger) { Headroom = _options.ConnectionsHeadroom }
+            ? new ConnectionLimit(_options.ConnectionsMax, admit, _options.OnConnectionsMax, _time, _logger)
+            {
+                Headroom = _options.ConnectionsHeadroom,
+            }
             : null;
     }
 

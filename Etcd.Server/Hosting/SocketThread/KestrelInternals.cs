@@ -37,7 +37,8 @@ internal static class KestrelInternals
     public static void SetScheduler(IServer server, PipeScheduler scheduler) => SetScheduler(ServicesOf(server), scheduler);
 
     /// <summary>Replaces the settings of the two pipes between a socket and Kestrel, for connections that are created later.</summary>
-    public static void ReplacePipes(SocketConnectionContextFactory connections, Func<PipeOptions, PipeOptions> input, Func<PipeOptions, PipeOptions> output)
+    public static void ReplacePipes(
+        SocketConnectionContextFactory connections, Func<PipeOptions, PipeOptions> input, Func<PipeOptions, PipeOptions> output)
     {
         foreach (object queue in (object[])Read(typeof(SocketConnectionContextFactory).GetField("_settings", Private), connections))
         {
@@ -59,7 +60,8 @@ internal static class KestrelInternals
     public static extern void SetReceivesOnSocketThread(Socket socket, bool value);
 
     // An accessor cannot return a field whose type is not public.
-    private static object Read(FieldInfo? field, object owner) => field?.GetValue(owner) ?? throw new MissingFieldException($"{owner.GetType()} has other fields");
+    private static object Read(FieldInfo? field, object owner) =>
+        field?.GetValue(owner) ?? throw new MissingFieldException($"{owner.GetType()} has other fields");
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_ServiceContext")]
     [return: UnsafeAccessorType(Services)]

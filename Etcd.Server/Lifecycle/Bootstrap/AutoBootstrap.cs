@@ -98,7 +98,8 @@ internal sealed class AutoBootstrap
         _status.Forget(replies.Where(static r => r.Response is { IsEmpty: true }).Select(static r => r.From));
         MemberId[] announced = [.. _dependencies.Starts.Announced().Keys];
         bool needsArchive = _planned is not null && replies.All(r => r.Response is { } given && (given.IsEmpty || announced.Contains(r.From.Id)));
-        return new EmptyMemberFacts(_planned?.Self.ClusterId, IsReadyToFound, replies, announced, needsArchive ? _archive.Poll(cancellation) : _archive.Objection);
+        return new EmptyMemberFacts(
+            _planned?.Self.ClusterId, IsReadyToFound, replies, announced, needsArchive ? _archive.Poll(cancellation) : _archive.Objection);
     }
 
     private async Task<ClusterBootstrap?> TryJoinAsync(IReadOnlyList<FirstStartReply> replies, List<string> obstacles, CancellationToken cancellation)
@@ -123,7 +124,11 @@ internal sealed class AutoBootstrap
     private async Task<ClusterBootstrap?> JoinAsync(Member other, CancellationToken cancellation)
     {
         MemberId pending = _dependencies.Starts.PendingMember == _used ? MemberId.None : _dependencies.Starts.PendingMember;
-        var request = new ReplacementRequest(_used, InitialCluster.Advertised(_options), HasBegun: true, pending) { Process = _dependencies.Starts.Process, IsListed = IsListed };
+        var request = new ReplacementRequest(_used, InitialCluster.Advertised(_options), HasBegun: true, pending)
+        {
+            Process = _dependencies.Starts.Process,
+            IsListed = IsListed,
+        };
         ReplacementResponse place = await _dependencies.Calls.ReplaceAsync(other.PeerUrls, request, cancellation);
         if (await ClusterBootstrap.TryJoinAsReplacementAsync(_dependencies, place, cancellation) is not { } joined)
         {

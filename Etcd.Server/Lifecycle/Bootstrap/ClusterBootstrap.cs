@@ -46,7 +46,8 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     /// <param name="listen">Opens the peer port for them.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="ClusterStartException">The member cannot start this way.</exception>
-    public static async Task<ClusterBootstrap> FindAsync(LifecycleDependencies dependencies, ProcessStatus status, Func<Task> listen, CancellationToken cancellation)
+    public static async Task<ClusterBootstrap> FindAsync(
+        LifecycleDependencies dependencies, ProcessStatus status, Func<Task> listen, CancellationToken cancellation)
     {
         ILogger log = dependencies.Log;
         ServerOptions options = await InitialMemberDiscovery.FindAsync(dependencies.Options, log, cancellation);
@@ -104,7 +105,8 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     }
 
     /// <summary>Joins under the ID that a running cluster offers; null if a member has already participated under that ID.</summary>
-    internal static async Task<ClusterBootstrap?> TryJoinAsReplacementAsync(LifecycleDependencies dependencies, ReplacementResponse place, CancellationToken cancellation)
+    internal static async Task<ClusterBootstrap?> TryJoinAsReplacementAsync(
+        LifecycleDependencies dependencies, ReplacementResponse place, CancellationToken cancellation)
     {
         Member[] rest = [.. place.Members.Where(m => m.Id != place.Member.Id)];
         var check = new FirstStartCheck(dependencies, place.Member.Id, [.. rest.Where(static m => !m.IsLearner)], isNewCluster: false);
@@ -153,7 +155,8 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
             (string? name, string difference) = await FindAsync(named, member, urls, limit.Token);
             cancellation.ThrowIfCancellationRequested();
             found.Add(name is not null ? member with { Name = name } : throw new ClusterStartException(
-                $"error validating peerURLs {text}: PeerURLs: no match found for existing member ({member.Id}, [{string.Join(' ', member.PeerUrls)}]), last resolver error ({difference})"));
+                $"error validating peerURLs {text}: PeerURLs: no match found for existing member "
+                + $"({member.Id}, [{string.Join(' ', member.PeerUrls)}]), last resolver error ({difference})"));
         }
 
         return found;
@@ -198,7 +201,8 @@ internal sealed record ClusterBootstrap(MemberBootstrap Self, IReadOnlyList<Peer
     }
 
     private static string Describe(PeerMembers members) =>
-        $"{{ClusterID:{members.ClusterId:x} Members:[{string.Join(' ', members.Members.Select(m => $"&{{ID:{m.Id} PeerURLs:[{string.Join(' ', m.PeerUrls)}]}}"))}]}}";
+        $"{{ClusterID:{members.ClusterId:x} "
+        + $"Members:[{string.Join(' ', members.Members.Select(m => $"&{{ID:{m.Id} PeerURLs:[{string.Join(' ', m.PeerUrls)}]}}"))}]}}";
 
     internal static void Require(string? error)
     {

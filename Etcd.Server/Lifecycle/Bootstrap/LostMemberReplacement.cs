@@ -47,7 +47,10 @@ internal sealed class LostMemberReplacement(LifecycleDependencies dependencies, 
     /// <summary>Asks the other members in turn until one of them grants the request.</summary>
     private async Task<ReplacementResponse> AskAsync(bool hasBegun, CancellationToken cancellation)
     {
-        var request = new ReplacementRequest(self.Id, self.PeerUrls, hasBegun, dependencies.Starts.PendingMember) { Process = dependencies.Starts.Process };
+        var request = new ReplacementRequest(self.Id, self.PeerUrls, hasBegun, dependencies.Starts.PendingMember)
+        {
+            Process = dependencies.Starts.Process,
+        };
         while (true)
         {
             var errors = new List<string>();
@@ -56,14 +59,18 @@ internal sealed class LostMemberReplacement(LifecycleDependencies dependencies, 
             {
                 try
                 {
-                    return await dependencies.WithTimeoutAsync(AnswerTimeout, limit => dependencies.Calls.ReplaceAsync(other.PeerUrls, request, limit), cancellation);
+                    return await dependencies.WithTimeoutAsync(
+                        AnswerTimeout, limit => dependencies.Calls.ReplaceAsync(other.PeerUrls, request, limit), cancellation);
                 }
                 catch (Exception e) when (e is ReplacementException or NotSupportedException or PeerCallException or OperationCanceledException
                     && !cancellation.IsCancellationRequested)
                 {
                     cannot += e is NotSupportedException ? 1 : 0;
                     if (e is ReplacementException { IsFinal: true } || cannot == others.Count)
-                        throw new ClusterStartException($"{await DescribeAsync(cancellation)}. --rejoin-after-data-loss cannot do that: {e.Message}", e);
+                    {
+                        throw new ClusterStartException(
+                            $"{await DescribeAsync(cancellation)}. --rejoin-after-data-loss cannot do that: {e.Message}", e);
+                    }
 
                     errors.Add($"{other.Name}: {e.Message}");
                 }
@@ -85,7 +92,8 @@ internal sealed class LostMemberReplacement(LifecycleDependencies dependencies, 
         string urls = string.Join(',', self.PeerUrls);
         string remove = listed is null ? "" : $"etcdctl member remove {listed.Id}, then ";
         return $"member {self.Id} has already been bootstrapped: it has lost its data, and must not vote as if it never had any. "
-            + $"Replace it: {remove}etcdctl member add {self.Name} --peer-urls={urls}, and start it with --initial-cluster-state=existing and the --initial-cluster that this prints";
+            + $"Replace it: {remove}etcdctl member add {self.Name} --peer-urls={urls}, "
+            + "and start it with --initial-cluster-state=existing and the --initial-cluster that this prints";
     }
 
     /// <summary>
@@ -97,7 +105,8 @@ internal sealed class LostMemberReplacement(LifecycleDependencies dependencies, 
         {
             try
             {
-                PeerMembers known = await dependencies.WithTimeoutAsync(TimeSpan.FromSeconds(1), limit => dependencies.Calls.MembersAsync(other.PeerUrls, limit), cancellation);
+                PeerMembers known = await dependencies.WithTimeoutAsync(
+                    TimeSpan.FromSeconds(1), limit => dependencies.Calls.MembersAsync(other.PeerUrls, limit), cancellation);
                 return known.Members.FirstOrDefault(m => m.Id == self.Id || m.PeerUrls.Intersect(self.PeerUrls).Any());
             }
             catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)

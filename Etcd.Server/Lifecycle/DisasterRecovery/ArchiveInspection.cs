@@ -31,8 +31,9 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleDependencie
         if (ClusterArchive.DescribeUnrestorable(lineage) is { } unrestorable)
             await output.WriteLineAsync($"Warning: {unrestorable}.");
 
+        IEnumerable<Lineage> unfinished = Branches.Others(null, all).Where(l => !l.WasRestorable && !Branches.Covers(lineage.Tags, l));
         string rivals = Branches.Describe(ends.Where(end => end.Timeline.Name != timeline.Name))
-            + string.Concat(Branches.Others(null, all).Where(l => !l.WasRestorable && !Branches.Covers(lineage.Tags, l)).Select(static l => $"\n  {l.Describe()}"));
+            + string.Concat(unfinished.Select(static l => $"\n  {l.Describe()}"));
         if (rivals.Length > 0)
             await output.WriteLineAsync($"The recovery gives up the writes that only these histories have:{rivals}");
 
@@ -49,7 +50,8 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleDependencie
         Dictionary<string, ArchiveFork> forks = [];
         foreach (ProbeResult member in survivors)
         {
-            bool isOfLineage = reports.Any(r => r.Lineage == lineage.Id.ToString() && (r == member.Report || HistoryComparison.AreSame(r, member.Report!)));
+            bool isOfLineage =
+                reports.Any(r => r.Lineage == lineage.Id.ToString() && (r == member.Report || HistoryComparison.AreSame(r, member.Report!)));
             if (ArchiveFork.Find(member.Report!, isOfLineage, end, archive.Target) is { } fork)
                 forks[member.Name] = fork;
         }
@@ -81,7 +83,13 @@ internal sealed class ArchiveInspection(RecoverOptions own, LifecycleDependencie
         };
     }
 
-    private (Lineage, Timeline)? Named(IReadOnlyList<Lineage> all) => own.Timeline.Length == 0 ? null
-        : all.SelectMany(static l => l.Timelines, static (l, t) => (l, t)).Where(p => p.t.WasRestorable && p.t.Name.ToString() == own.Timeline).ToArray() is [var found] ? found
-        : throw new RecoveryException($"the archive has no timeline \"{own.Timeline}\"");
+    private (Lineage, Timeline)? Named(IReadOnlyList<Lineage> all)
+    {
+        if (own.Timeline.Length == 0)
+            return null;
+
+        (Lineage, Timeline)[] found =
+            [.. all.SelectMany(l => l.Timelines.Where(t => t.WasRestorable && t.Name.ToString() == own.Timeline).Select(t => (l, t)))];
+        return found.Length == 1 ? found[0] : throw new RecoveryException($"the archive has no timeline \"{own.Timeline}\"");
+    }
 }

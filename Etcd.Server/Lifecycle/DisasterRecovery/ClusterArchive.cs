@@ -30,7 +30,8 @@ internal sealed record ArchiveEnd(Timeline Timeline, Term Term)
     public RecoveryOrder AsFloor(RecoveryOrder order, IReadOnlyList<MemberReport> members) => order with
     {
         UsesArchive = true,
-        Records = [.. All.Select(l => Branches.Over(l, members.Where(r => r.Lineage == l.Id.ToString()).Select(static r => r.Index).DefaultIfEmpty().Max()))],
+        Records = [.. All.Select(
+            l => Branches.Over(l, members.Where(r => r.Lineage == l.Id.ToString()).Select(static r => r.Index).DefaultIfEmpty().Max()))],
         Term = Math.Max(order.Term, Term.Value),
         Index = All.Select(static l => l.Newest.LastIndex.Value).Append(order.Index).Max(),
         Revision = All.SelectMany(static l => l.Timelines).Select(static t => t.LastRevision).Append(order.Revision).Max(),
@@ -54,8 +55,11 @@ internal sealed class ClusterArchive(LifecycleDependencies dependencies, Cancell
     public static TimeSpan QuietTime(ServerOptions options) => (options.ArchivePace.Interval * (options.Archive.IsS3 ? 20 : 3))
         + (5 * options.SafeTimeout);
 
-    /// <summary>Whether the archive no longer has the writes for which a member waits. One that is empty or unreadable may only be unmounted.</summary>
-    public static Task<bool> IsSettledAsync(LifecycleDependencies dependencies, ArchiveFinding finding, CancellationToken cancellation) => LongRunningWork.RunAsync(
+    /// <summary>
+    /// Whether the archive no longer has the writes for which a member waits. One that is empty or unreadable may only be unmounted.
+    /// </summary>
+    public static Task<bool> IsSettledAsync(
+        LifecycleDependencies dependencies, ArchiveFinding finding, CancellationToken cancellation) => LongRunningWork.RunAsync(
         () =>
         {
             try
@@ -84,7 +88,8 @@ internal sealed class ClusterArchive(LifecycleDependencies dependencies, Cancell
     public static string? DescribeUnrestorable(Lineage lineage) => lineage.Newest.LastRevision > lineage.Current.LastRevision
         ? string.Create(
             CultureInfo.InvariantCulture,
-            $"timeline {lineage.Newest.Name} reaches revision {lineage.Newest.LastRevision}, but its full copy was never completed, so its writes cannot be restored")
+            $"timeline {lineage.Newest.Name} reaches revision {lineage.Newest.LastRevision}, "
+            + $"but its full copy was never completed, so its writes cannot be restored")
         : null;
 
     /// <summary>Lists the archive. A directory that does not exist yet is an empty one.</summary>

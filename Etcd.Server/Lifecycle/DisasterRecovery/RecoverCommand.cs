@@ -31,7 +31,8 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
             using var calls = new ReportCalls(member);
             return await new RecoverCommand(own, calls.DependenciesWith(NullLogger.Instance), Console.Out).RunAsync() ? 0 : 1;
         }
-        catch (Exception e) when (e is FlagException or IOException or UnauthorizedAccessException or System.Security.Cryptography.CryptographicException)
+        catch (Exception e) when (e is FlagException or IOException or UnauthorizedAccessException
+            or System.Security.Cryptography.CryptographicException)
         {
             await Console.Error.WriteLineAsync("Error: " + e.Message);
             return (e as FlagException)?.ExitCode ?? 1;
@@ -60,7 +61,9 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
 
         try
         {
-            if (await dependencies.WithTimeoutAsync(ProbeResult.RecoveryTimeout, limit => dependencies.Reports.OrderAsync(plan.First.Urls[0], plan.Order, limit), CancellationToken.None) is { } refusal)
+            string? refusal = await dependencies.WithTimeoutAsync(
+                ProbeResult.RecoveryTimeout, limit => dependencies.Reports.OrderAsync(plan.First.Urls[0], plan.Order, limit), CancellationToken.None);
+            if (refusal is not null)
                 throw new RecoveryException($"{plan.First.Name} has refused: {refusal}");
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException)
@@ -92,7 +95,8 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
     {
         try
         {
-            return (dependencies.Options.Archive.Name.Length == 0 ? null : await new ArchiveInspection(own, dependencies, output).FindEndAsync(survivors), true);
+            bool hasArchive = dependencies.Options.Archive.Name.Length > 0;
+            return (hasArchive ? await new ArchiveInspection(own, dependencies, output).FindEndAsync(survivors) : null, true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && e is not RecoveryException)
         {
@@ -121,9 +125,11 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
                 case { HasQuorum: true, AwaitsArchive: false } report when report.Member == plan.Order.Member:
                     return report;
                 case { Condition: MemberState.RolledBack or MemberState.Diverged } report when report.Member == plan.Order.Member:
-                    throw new RecoveryException($"{plan.First.Name} has recovered, but waits, because another history has gone on meanwhile. See its log");
+                    throw new RecoveryException(
+                        $"{plan.First.Name} has recovered, but waits, because another history has gone on meanwhile. See its log");
                 case { HasQuorum: true } report when report.Member != plan.Order.Member:
-                    throw new RecoveryException($"{plan.First.Name} has a quorum again, through another recovery or because members have returned. This command has changed nothing");
+                    throw new RecoveryException($"{plan.First.Name} has a quorum again, "
+                        + "through another recovery or because members have returned. This command has changed nothing");
                 case { Failure: { } failure }:
                     throw new RecoveryException($"the recovery has failed at {plan.First.Name}, and has changed nothing: {failure}");
                 case { Condition: not (MemberState.Recovering or MemberState.Starting) } report when report.Member == plan.First.Report!.Member:
@@ -144,7 +150,8 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
             .Select(static s => s.Name)];
         for (long began = _clock.GetTimestamp(); missing.Length > 0 && _clock.GetElapsedTime(began) < WaitTimeout; await Task.Delay(Pause, _clock))
         {
-            IReadOnlyList<ReportedMember> now = (await plan.First.ProbeAsync(dependencies, forRecovery: true, CancellationToken.None)).Report?.Members ?? [];
+            IReadOnlyList<ReportedMember> now =
+                (await plan.First.ProbeAsync(dependencies, forRecovery: true, CancellationToken.None)).Report?.Members ?? [];
             string[] joined = [.. missing.Where(name => now.Any(m => m.Name == name && !m.IsLearner))];
             foreach (string name in joined)
                 await output.WriteLineAsync($"{name} has joined.");
@@ -153,6 +160,9 @@ internal sealed class RecoverCommand(RecoverOptions own, LifecycleDependencies d
         }
 
         if (missing.Length > 0)
-            await output.WriteLineAsync($"Still joining: {string.Join(", ", missing)}. Follow them with \"etcdctl member list\", and see their logs.");
+        {
+            await output.WriteLineAsync(
+                $"Still joining: {string.Join(", ", missing)}. Follow them with \"etcdctl member list\", and see their logs.");
+        }
     }
 }

@@ -49,18 +49,21 @@ internal sealed record RecoverOptions
     /// <exception cref="FlagException">They are invalid.</exception>
     public static (RecoverOptions Own, ServerOptions Member) Parse(IReadOnlyList<string> arguments, IReadOnlyDictionary<string, string> environment)
     {
-        RecoverOptions own = new FlagSet<RecoverOptions>(Flags).Parse(new(), [.. arguments.TakeWhile(static a => a != "--")], new Dictionary<string, string>()).Options;
+        RecoverOptions own = new FlagSet<RecoverOptions>(Flags)
+            .Parse(new(), [.. arguments.TakeWhile(static a => a != "--")], new Dictionary<string, string>()).Options;
         string[] flags = arguments.Contains("--") ? [.. arguments.SkipWhile(static a => a != "--").Skip(1)] : FlagsOfContainer();
         ServerOptions member = ServerFlags.Parse(flags, environment).Options;
         if (!member.AutoBootstrap)
         {
             throw new FlagException(
-                "recover needs the flags of a member with --auto-bootstrap. Run it in a member's container, or pass that member's flags after \"--\". "
+                "recover needs the flags of a member with --auto-bootstrap. "
+                + "Run it in a member's container, or pass that member's flags after \"--\". "
                 + "Other clusters recover with --force-new-cluster");
         }
 
         return (own.Timeline.Length > 0 || own.To != 0 || own.KeepsArchive) && (own.ExcludesArchive || member.Archive.Name.Length == 0)
-            ? throw new FlagException("--timeline, --to and --keep-archive need an archive, and cannot be combined with --keep or --without-archive", 2)
+            ? throw new FlagException(
+                "--timeline, --to and --keep-archive need an archive, and cannot be combined with --keep or --without-archive", 2)
             : (own, member);
     }
 
@@ -92,7 +95,8 @@ internal sealed record RecoverOptions
         }
     }
 
-    private static long Revision(string text) => long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long revision) && revision > 0
-        ? revision
-        : throw new FormatException("it must be a revision");
+    private static long Revision(string text) =>
+        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out long revision) && revision > 0
+            ? revision
+            : throw new FormatException("it must be a revision");
 }

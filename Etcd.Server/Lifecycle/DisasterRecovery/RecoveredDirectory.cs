@@ -48,7 +48,8 @@ internal sealed class RecoveredDirectory(LifecycleDependencies dependencies)
     public RecoveredStart Write(RecoveryOrder order, int margins)
     {
         long margin = margins * RecoveryOrder.Margin;
-        var self = new Member(new MemberId(order.Member), InitialCluster.Advertised(dependencies.Options), IsLearner: false, dependencies.Options.Name, ClientUrls: []);
+        var self = new Member(
+            new MemberId(order.Member), InitialCluster.Advertised(dependencies.Options), IsLearner: false, dependencies.Options.Name, ClientUrls: []);
         var snapshots = new SnapshotDirectory(dependencies.Files, Path.Combine(Unfinished, "snap"));
         RecoveredStart start;
         Snapshot position;
@@ -70,7 +71,8 @@ internal sealed class RecoveredDirectory(LifecycleDependencies dependencies)
         }
 
         dependencies.Files.DeleteFile(Source);
-        using (var wal = WriteAheadLog.Create(dependencies.Files, Path.Combine(Unfinished, "wal"), new MemberMetadata(self.Id, order.Cluster).Encode(), dependencies.Wal))
+        byte[] metadata = new MemberMetadata(self.Id, order.Cluster).Encode();
+        using (var wal = WriteAheadLog.Create(dependencies.Files, Path.Combine(Unfinished, "wal"), metadata, dependencies.Wal))
         {
             wal.SaveSnapshotMarker(new WalSnapshotMark(position.Index, position.Term, position.Configuration));
             wal.Append(new HardState(position.Term, MemberId.None, position.Index), []);
@@ -89,7 +91,8 @@ internal sealed class RecoveredDirectory(LifecycleDependencies dependencies)
 
     /// <summary>Tells the new member which lineage it begins in the archive.</summary>
     public void SetLineage(TimelineName lineage, IEnumerable<string> records) =>
-        new ArchiveBookmark(dependencies.Files, Unfinished, dependencies.Options.Archive.Name, isNewLog: true, CancellationToken.None).Overrule(lineage, records);
+        new ArchiveBookmark(dependencies.Files, Unfinished, dependencies.Options.Archive.Name, isNewLog: true, CancellationToken.None)
+            .Overrule(lineage, records);
 
     /// <summary>Commits the recovery: from here on, the next start uses the new data.</summary>
     public void Commit()

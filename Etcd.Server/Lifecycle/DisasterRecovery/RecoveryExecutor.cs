@@ -68,7 +68,8 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
             scratch.State,
             scratch.Store.NewImport,
             scratch.Maintain,
-            static damage => throw new RecoveryException($"this member's data is corrupt: {damage}. To recover without it, stop it and name it in --gone"),
+            static damage => throw new RecoveryException(
+                $"this member's data is corrupt: {damage}. To recover without it, stop it and name it in --gone"),
             static _ => true);
         scratch.Save(end);
     }
@@ -84,7 +85,8 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
                 { Condition: MemberState.Recovering } => "is recovering too",
                 { Condition: MemberState.Waiting or MemberState.Removed or MemberState.Damaged } => null,
                 { Condition: MemberState.Starting } => "is starting with data",
-                var report => order.Survivors?.Contains(report.Member) == true && report.Index <= order.Index ? null : "has data that was not compared",
+                var report =>
+                    order.Survivors?.Contains(report.Member) == true && report.Index <= order.Index ? null : "has data that was not compared",
             };
             if (change is not null)
                 throw new RecoveryException($"{other.Name} {change}");
@@ -97,16 +99,20 @@ internal sealed class RecoveryExecutor(LifecycleDependencies dependencies, Recov
             throw new RecoveryException("the archive has grown meanwhile, so a cluster is still running");
     }
 
-    /// <summary>Begins the new branch before the cluster serves, so that old members and later recoveries see it even if it never gets a full state.</summary>
+    /// <summary>
+    /// Begins the new branch before the cluster serves, so that old members and later recoveries see it even if it never gets a full state.
+    /// </summary>
     private async Task BeginLineageAsync(RecoveredStart start, CancellationToken cancellation)
     {
         var lineage = TimelineName.Now(dependencies.Clock, order.Cluster, new MemberId(order.Member));
         string? parent = order.Timeline ?? order.Parent;
+        string[] fork = parent is null ? [] : [Branches.From(parent, start.Restored)];
         // Without records, the archive was not read, and the first leader records what it finds there.
-        string[] tags = [Branches.Recovery, .. parent is null ? [] : (string[])[Branches.From(parent, start.Restored)], .. order.Records?.Append(Branches.Marker) ?? []];
+        string[] tags = [Branches.Recovery, .. fork, .. order.Records?.Append(Branches.Marker) ?? []];
         _folder.SetLineage(lineage, tags);
         Task announcing = LongRunningWork.RunAsync(() => Announce(lineage, tags, cancellation), cancellation).MayFailLate();
-        await announcing.WaitAtMostAsync(order.UsesArchive ? Timeout.InfiniteTimeSpan : ProbeResult.RecoveryTimeout, dependencies.Clock, cancellation);
+        await announcing.WaitAtMostAsync(
+            order.UsesArchive ? Timeout.InfiniteTimeSpan : ProbeResult.RecoveryTimeout, dependencies.Clock, cancellation);
         cancellation.ThrowIfCancellationRequested();
         if (announcing.IsCompleted)
             await announcing;

@@ -17,6 +17,7 @@ internal static partial class RecoveryLogMessages
     [LoggerMessage(1183, LogLevel.Warning, "moved the data from before the recovery aside")]
     public static partial void SetAside(ILogger log, string path);
 
-    [LoggerMessage(1184, LogLevel.Warning, "failed to record the recovery in the archive; another one from the same point would repeat its revisions")]
+    [LoggerMessage(
+        1184, LogLevel.Warning, "failed to record the recovery in the archive; another one from the same point would repeat its revisions")]
     public static partial void NotAnnounced(ILogger log, string error);
 }

@@ -14,7 +14,8 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
     /// The members that have intact data, even if they have stored a verdict against it. Sorted with the newest log first.
     /// </summary>
     public static ProbeResult[] Survivors(IReadOnlyList<ProbeResult> members) =>
-        [.. members.Where(static s => s.Report is { Condition: not MemberState.Damaged, Index: > 0 }).OrderByDescending(static s => (s.Report!.Term, s.Report.Index))];
+        [.. members.Where(static s => s.Report is { Condition: not MemberState.Damaged, Index: > 0 })
+            .OrderByDescending(static s => (s.Report!.Term, s.Report.Index))];
 
     /// <summary>Refuses unless the cluster has lost its quorum, and each member is accounted for.</summary>
     /// <param name="members">The members.</param>
@@ -25,14 +26,19 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
         Refuse(members.Where(static s => s.Report?.HasQuorum == true), "the cluster has a quorum, and needs no recovery. It serves at {0}");
         Refuse(members.Where(static s => s.Report?.Condition == MemberState.Recovering), "a recovery is running at {0}");
         Refuse(members.Where(static s => s.Report?.Condition == MemberState.Starting), "{0}: still starting. Try again later");
-        Refuse(members.Where(static s => s.IsUnsupported), "{0}: cannot report its data. Run this server there with --auto-bootstrap, or stop it and name it in --gone");
+        Refuse(members.Where(static s => s.IsUnsupported),
+            "{0}: cannot report its data. Run this server there with --auto-bootstrap, or stop it and name it in --gone");
         ProbeResult[] running = [.. members.Where(static s => s.Report?.Condition == MemberState.Running)];
         // Only the newest log can win an election, and an older one may have an outdated list of voters.
         if (running.MaxBy(static s => (s.Report!.Term, s.Report.Index))?.Report is { } newest)
         {
-            ProbeResult[] present = [.. running.Where(s => newest.Voters().Any(m => m.Id == s.Report!.Member) && !HistoryComparison.Contradict(newest, s.Report!))];
+            ProbeResult[] present =
+                [.. running.Where(s => newest.Voters().Any(m => m.Id == s.Report!.Member) && !HistoryComparison.Contradict(newest, s.Report!))];
             if (present.Length > newest.Voters().Length / 2)
-                Refuse(present, "a quorum responds: {0}. If it elects no leader, see these members' logs. To recover anyway, stop all but one, and name them in --gone");
+            {
+                Refuse(present, "a quorum responds: {0}. If it elects no leader, see these members' logs. "
+                    + "To recover anyway, stop all but one, and name them in --gone");
+            }
         }
 
         if (members.All(static s => s.Report is null))
@@ -51,7 +57,8 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
     public static void RequireNamed(IReadOnlyList<ProbeResult> members, IReadOnlyList<string> gone)
     {
         string[] silent = [.. members.Where(static s => s.Report is null).Select(static s => s.Name)];
-        if (silent.Except(gone).ToArray() is [_, ..] unnamed)
+        string[] unnamed = [.. silent.Except(gone)];
+        if (unnamed.Length > 0)
         {
             throw new RecoveryException(
                 $"no response from {string.Join(", ", unnamed)}. Members that are only cut off may still be serving. "
@@ -82,7 +89,8 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
             Revision = reports.Select(static r => r.RevisionMax()).DefaultIfEmpty().Max(),
             Survivors = [.. reports.Select(static r => r.Member)],
             Accepted = [.. reports.Select(static r => r.DataName())],
-            Known = [.. reports.SelectMany(static r => (r.Members ?? []).Select(static m => m.Id).Concat(r.Removed ?? []).Append(r.Member)).Distinct()],
+            Known =
+                [.. reports.SelectMany(static r => (r.Members ?? []).Select(static m => m.Id).Concat(r.Removed ?? []).Append(r.Member)).Distinct()],
         };
         order = archive is null ? order : archive.AsFloor(order, reports) with { UsesArchive = !choice.ExcludesArchive };
         if (source is not null)
@@ -131,7 +139,10 @@ internal sealed record RecoveryPlan(ProbeResult First, RecoveryOrder Order)
         IEnumerable<string> choices =
             survivors.Select(s => $"--keep {s.Name}: {s.Report!.DescribeData()}. May lose {string.Join(", and ", LossesOf(s, sides))}");
         if (archive is not null)
-            choices = choices.Append($"--keep-archive: {archive.Timeline.Describe()}. May lose {string.Join(", and ", sides.MembersBeyondArchive())}");
+        {
+            choices = choices.Append(
+                $"--keep-archive: {archive.Timeline.Describe()}. May lose {string.Join(", and ", sides.MembersBeyondArchive())}");
+        }
 
         throw new RecoveryException(
             $"no source is known to have all the writes of the others. Choose one:{string.Concat(choices.Select(static c => $"\n  {c}"))}");

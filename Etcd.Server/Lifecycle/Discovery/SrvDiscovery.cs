@@ -51,7 +51,8 @@ internal sealed class SrvDiscovery(SrvResolver dns, ILogger log)
         return members.Any(m => m.StartsWith(options.Name + "=", StringComparison.Ordinal))
             ? string.Join(',', members)
             : throw new ClusterStartException(
-                $"error setting up initial cluster: cannot find local etcd member \"{options.Name}\" in SRV records: none leads to {string.Join(", ", own.Values)}");
+                $"error setting up initial cluster: cannot find local etcd member \"{options.Name}\" in SRV records: "
+                + $"none leads to {string.Join(", ", own.Values)}");
     }
 
     private async Task<List<string>> FindAsync(
@@ -76,7 +77,8 @@ internal sealed class SrvDiscovery(SrvResolver dns, ILogger log)
                 string name = advertised is null ? (unnamed++).ToString(CultureInfo.InvariantCulture) : options.Name;
                 if (advertised is not null && advertised.Scheme != scheme)
                 {
-                    mismatch = new ClusterStartException($"bootstrap at {url} from DNS for {service} has scheme mismatch with expected peer {advertised}");
+                    mismatch = new ClusterStartException(
+                        $"bootstrap at {url} from DNS for {service} has scheme mismatch with expected peer {advertised}");
                     continue;
                 }
 
@@ -102,7 +104,8 @@ internal sealed class SrvDiscovery(SrvResolver dns, ILogger log)
             }
             catch (SocketException e)
             {
-                throw new ClusterStartException($"error setting up initial cluster: --initial-advertise-peer-urls: {ConnectionErrorText.OfLookUp(e, url.Host)}");
+                throw new ClusterStartException(
+                    $"error setting up initial cluster: --initial-advertise-peer-urls: {ConnectionErrorText.OfLookUp(e, url.Host)}");
             }
         }
 

@@ -92,7 +92,9 @@ internal sealed class CommittedTerms(IEnumerable<TermSpan> known) : ICommittedTe
         {
             foreach (TermSpan theirs in snapshot.SenderTerms.Where(span => span.First <= last))
             {
-                TermSpan span = theirs.Last <= last ? theirs : theirs with { Last = last, Fingerprint = theirs.First < last ? theirs.Fingerprint : 0 };
+                TermSpan span = theirs.Last <= last
+                    ? theirs
+                    : theirs with { Last = last, Fingerprint = theirs.First < last ? theirs.Fingerprint : 0 };
                 TermSpan own = _spans.Count > 0 ? _spans[^1] : default;
                 if (span.Last <= own.Last)
                     continue;

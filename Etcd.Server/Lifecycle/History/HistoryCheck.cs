@@ -13,7 +13,8 @@ namespace Etcd.Server.Lifecycle.History;
 /// <param name="cluster">The members.</param>
 /// <param name="report">Is called with proof that this process is a copy.</param>
 /// <param name="log">The log.</param>
-internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<LifecycleFacts> report, ILogger log) : IHistoryCheck
+internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterState cluster, Action<LifecycleFacts> report, ILogger log)
+    : IHistoryCheck
 {
     // The number of spans in a header. If a peer is further behind, only this member can compare, and the peer learns the
     // result from the response.
@@ -52,7 +53,8 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
             return false;
 
         // A request has only the newest terms, so keep the older ones of the peer's last response.
-        IEnumerable<TermSpan> older = terms.CommittedAt(termsHeader.Peer).Where(span => span.Term < termsHeader.Terms.FirstOrDefault().Term).Take(SpansSent);
+        IEnumerable<TermSpan> older = terms.CommittedAt(termsHeader.Peer)
+            .Where(span => span.Term < termsHeader.Terms.FirstOrDefault().Term).Take(SpansSent);
         bool agrees = Agrees(termsHeader, older);
         response = agrees ? $"{self};{TermsFile.Format(terms.NewestAndFrom(termsHeader.Terms.LastOrDefault(), SpansSent))}" : $"{Header};{Refused}";
         return agrees;
@@ -100,15 +102,22 @@ internal sealed class HistoryCheck(MemberId self, CommittedTerms terms, ClusterS
     private static ulong EpochOf(IReadOnlyList<TermSpan> spans) => spans is [.., var newest] ? newest.Term.Epoch : 0;
 
     private bool IsSameHistory(List<TermSpan> theirs) =>
-        terms.Newest() is var ours && HistoryComparison.Overlap(ours, theirs) && EpochOf(ours) == EpochOf(theirs) && terms.FindContradiction(theirs) is null;
+        terms.Newest() is var ours && HistoryComparison.Overlap(ours, theirs)
+            && EpochOf(ours) == EpochOf(theirs) && terms.FindContradiction(theirs) is null;
 
     /// <summary>
     /// Whether an unknown sender belongs to a copy of the cluster, whose log may extend this one without contradicting it. Usually
     /// an unknown sender has just joined while this member lagged. But no member can join without the only voter, and a later epoch
     /// has begun without this member.
     /// </summary>
-    private bool IsFromClusterCopy(TermsHeader termsHeader, ClusterState.Snapshot now) => now.Find(termsHeader.Peer) is null && now.Find(self) is not null
-        && ((now.Voters() is [var only] && only == self) || (terms.Newest(1) is [_] ours && EpochOf(termsHeader.Terms) > EpochOf(ours)));
+    private bool IsFromClusterCopy(TermsHeader termsHeader, ClusterState.Snapshot now)
+    {
+        if (now.Find(termsHeader.Peer) is not null || now.Find(self) is null)
+            return false;
+
+        bool isSoleVoter = now.Voters() is [var only] && only == self;
+        return isSoleVoter || (terms.Newest(1) is [_] ours && EpochOf(termsHeader.Terms) > EpochOf(ours));
+    }
 
     private bool Agrees(TermsHeader termsHeader, IEnumerable<TermSpan> older)
     {

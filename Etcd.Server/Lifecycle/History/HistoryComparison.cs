@@ -21,7 +21,8 @@ internal static class HistoryComparison
         new CommittedTerms(one.Spans()).FindContradiction(other.Spans()) is not null || Incarnations.Contradict(one.Incarnations, other.Incarnations);
 
     /// <summary>Whether one member's committed log is a prefix of the other's.</summary>
-    public static bool AreSame(MemberReport one, MemberReport other) => AreRelated(one, other) && one.Epoch() == other.Epoch() && !Contradict(one, other);
+    public static bool AreSame(MemberReport one, MemberReport other) =>
+        AreRelated(one, other) && one.Epoch() == other.Epoch() && !Contradict(one, other);
 
     /// <summary>
     /// Whether a peer cannot belong to the member's cluster. A peer without a quorum that does not list the member may only be
@@ -35,7 +36,8 @@ internal static class HistoryComparison
     public static bool ServesFor(MemberReport own, MemberReport peer) => peer is { HasQuorum: true, AwaitsArchive: false } && !IsForeign(own, peer);
 
     /// <summary>Whether a peer's data comes from a recovery or a forced start of the member's history.</summary>
-    public static bool IsRecoveryOf(MemberReport own, MemberReport peer) => peer.Epoch() > own.Epoch() && (AreRelated(own, peer) || peer.HasGivenUp(own));
+    public static bool IsRecoveryOf(MemberReport own, MemberReport peer) =>
+        peer.Epoch() > own.Epoch() && (AreRelated(own, peer) || peer.HasGivenUp(own));
 
     private static TermSpan Beginning(TermSpan span) => span with { Last = default };
 }

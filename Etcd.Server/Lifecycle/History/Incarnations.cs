@@ -14,7 +14,9 @@ namespace Etcd.Server.Lifecycle.History;
 /// </summary>
 internal sealed class Incarnations : IIncarnations
 {
-    /// <summary>A member whose data directory records no first start, such as etcd's, has no name. It can get one only by starting without data.</summary>
+    /// <summary>
+    /// A member whose data directory records no first start, such as etcd's, has no name. It can get one only by starting without data.
+    /// </summary>
     public const string Unnamed = "-";
 
     private const int NameLengthMax = 64;

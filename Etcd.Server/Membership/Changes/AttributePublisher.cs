@@ -96,6 +96,7 @@ internal sealed class AttributePublisher(
             }
         }
 
-        MembershipLogMessages.Published(log, self.ToString(), name, clientUrls, cluster.ClusterId.ToString("x", System.Globalization.CultureInfo.InvariantCulture));
+        MembershipLogMessages.Published(
+            log, self.ToString(), name, clientUrls, cluster.ClusterId.ToString("x", System.Globalization.CultureInfo.InvariantCulture));
     }
 }

@@ -78,10 +78,12 @@ internal sealed class ClientProposals(NodeSharedState shared, RaftOwner owner)
             || !(command.Call is { FairShareSlot.Kind: WorkKind.Relief } || _dependencies.Admission.IsBelowShare(command.Call)));
 
     private bool IsQueueFull(RaftCommand command) =>
-        shared.Pending.Bytes >= _pendingBytesMax && (shared.Pending.Bytes >= 2 * _pendingBytesMax || !_dependencies.Admission.IsBelowShare(command.Call));
+        shared.Pending.Bytes >= _pendingBytesMax
+        && (shared.Pending.Bytes >= 2 * _pendingBytesMax || !_dependencies.Admission.IsBelowShare(command.Call));
 
     private Task<ApplyOutcome> Refuse(Refusal reason, RaftCommand command) =>
-        Task.FromException<ApplyOutcome>(_dependencies.Admission.RefusalRecorder.Refuse(reason, command.Kind.ToString(), command.Call?.ReservationHolder).ToException());
+        Task.FromException<ApplyOutcome>(
+            _dependencies.Admission.RefusalRecorder.Refuse(reason, command.Kind.ToString(), command.Call?.ReservationHolder).ToException());
 
     private Task<ApplyOutcome> Refuse(Outage outage)
     {

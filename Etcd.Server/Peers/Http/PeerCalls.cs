@@ -63,7 +63,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             {
                 200 => PeerJson.ReadHash(body),
                 400 when text.Contains("required revision has been compacted", StringComparison.Ordinal) => throw EtcdErrors.Compacted.ToException(),
-                400 when text.Contains("required revision is a future revision", StringComparison.Ordinal) => throw EtcdErrors.FutureRevision.ToException(),
+                400 when text.Contains("required revision is a future revision", StringComparison.Ordinal) =>
+                    throw EtcdErrors.FutureRevision.ToException(),
                 412 when text.Contains(PeerAdmission.ClusterMismatch, StringComparison.Ordinal) => throw EtcdErrors.ClusterIdMismatch.ToException(),
                 _ => throw new PeerCallException($"unknown error: {text.TrimEnd('\n')}"),
             };
@@ -102,7 +103,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         cancellation);
 
     /// <inheritdoc/>
-    public Task<FirstStartResponse> AskFirstStartAsync(IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation) => FirstAsync(
+    public Task<FirstStartResponse> AskFirstStartAsync(
+        IReadOnlyList<string> urls, FirstStartRequest question, CancellationToken cancellation) => FirstAsync(
         urls,
         async url =>
         {
@@ -122,7 +124,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         cancellation);
 
     /// <inheritdoc/>
-    public Task<ReplacementResponse> ReplaceAsync(IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) => FirstAsync(
+    public Task<ReplacementResponse> ReplaceAsync(
+        IReadOnlyList<string> urls, ReplacementRequest request, CancellationToken cancellation) => FirstAsync(
         urls,
         async url =>
         {
@@ -131,7 +134,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             string text = status == 200 ? "" : Encoding.UTF8.GetString(body).TrimEnd('\n');
             return status switch
             {
-                200 => PeerJson.ReadReplacement(body, ClusterOf(headers) ?? throw new PeerCallException($"the response has no {PeerHeaders.ClusterId}")),
+                200 =>
+                    PeerJson.ReadReplacement(body, ClusterOf(headers) ?? throw new PeerCallException($"the response has no {PeerHeaders.ClusterId}")),
                 404 => throw new NotSupportedException("a member that runs etcd cannot replace another one"),
                 409 => throw new ReplacementException(text, isFinal: false),
                 410 => throw new ReplacementException(text, isFinal: true),
@@ -182,7 +186,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
         cancellation);
 
     /// <inheritdoc/>
-    public Task HoldStateAsync(IReadOnlyList<string> urls, PreparedStateName name, long bytes, Func<Stream> open, CancellationToken cancellation) => FirstAsync(
+    public Task HoldStateAsync(
+        IReadOnlyList<string> urls, PreparedStateName name, long bytes, Func<Stream> open, CancellationToken cancellation) => FirstAsync(
         urls,
         async url =>
         {
@@ -233,7 +238,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             {
                 throw;
             }
-            catch (Exception e) when (e is IOException or HttpRequestException or JsonException or InvalidProtocolBufferException or FormatException or OperationCanceledException)
+            catch (Exception e) when (e is IOException or HttpRequestException
+                or JsonException or InvalidProtocolBufferException or FormatException or OperationCanceledException)
             {
                 cancellation.ThrowIfCancellationRequested();
                 last = e;
@@ -262,7 +268,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
                 404 => throw EtcdErrors.MemberNotFound.ToException(),
                 408 => throw EtcdErrors.Timeout.ToException(),
                 412 when text.Contains(EtcdErrors.LearnerNotReady.Text, StringComparison.Ordinal) => throw EtcdErrors.LearnerNotReady.ToException(),
-                412 when text.Contains("can only promote a learner member", StringComparison.Ordinal) => throw EtcdErrors.MemberNotLearner.ToException(),
+                412 when text.Contains("can only promote a learner member", StringComparison.Ordinal) =>
+                    throw EtcdErrors.MemberNotLearner.ToException(),
                 _ => throw new PeerCallException($"member promote: unknown error({text.TrimEnd('\n')})"),
             };
         },
@@ -299,7 +306,8 @@ internal sealed class PeerCalls(PeerHttp http, PeerIdentity self) : IPeerCalls
             : throw Unexpected(status, url, path, body);
     }
 
-    private async Task<(int Status, byte[] Body, HttpResponseHeaders Headers)> PostAsync(string url, string path, byte[] json, CancellationToken cancellation)
+    private async Task<(int Status, byte[] Body, HttpResponseHeaders Headers)> PostAsync(
+        string url, string path, byte[] json, CancellationToken cancellation)
     {
         using HttpRequestMessage request = http.NewRequest(HttpMethod.Post, url, path);
         request.Content = new ByteArrayContent(json);

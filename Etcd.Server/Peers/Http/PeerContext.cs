@@ -46,7 +46,8 @@ internal sealed record PeerContext(
 
         if (!PeerAdmission.IsForTheNetwork(message.Type))
         {
-            PeerLogMessages.MessageRefused(Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), "received a local message from the network");
+            PeerLogMessages.MessageRefused(
+                Log, Identity.Self.ToString(), message.From.ToString(), message.Type.ToString(), "received a local message from the network");
             Metrics[message.From].ReceivedFailures.Add();
             return false;
         }

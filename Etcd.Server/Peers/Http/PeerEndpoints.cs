@@ -36,7 +36,8 @@ internal static class PeerEndpoints
             http.Response.Headers[PeerHeaders.Process] = transport.Context?.Http.Process;
 
         string now = TimeProvider.System.GetUtcNow().ToString("yyyy-MM-ddTHH:mm:ss.fffffffZ", CultureInfo.InvariantCulture);
-        return PeerResponseWriter.BytesAsync(http, "text/plain; charset=utf-8", System.Text.Encoding.UTF8.GetBytes($$"""{"OK":true,"Now":"{{now}}"}""" + "\n"));
+        return PeerResponseWriter.BytesAsync(
+            http, "text/plain; charset=utf-8", System.Text.Encoding.UTF8.GetBytes($$"""{"OK":true,"Now":"{{now}}"}""" + "\n"));
     }
 
     private static async Task Stream(HttpContext http, PeerTransport transport)
@@ -49,7 +50,8 @@ internal static class PeerEndpoints
         }
 
         (PeerContext context, PeerRequestHead head) = admitted;
-        PeerRefusal? refusal = PeerAdmission.CheckStream(self, head, http.Request.Path.Value ?? "", transport, out StreamKind kind, out MemberId from);
+        PeerRefusal? refusal =
+            PeerAdmission.CheckStream(self, head, http.Request.Path.Value ?? "", transport, out StreamKind kind, out MemberId from);
         PeerLink? link = transport.Peer(from);
         if (refusal is null && link is null)
         {
@@ -219,7 +221,8 @@ internal static class PeerEndpoints
         }
         else if (refusal.Text == PeerAdmission.SecondProcess && transport.SecondProcessLine.IsDue())
         {
-            PeerLogMessages.SecondProcess(context.Log, self.Self.ToString(), head.From ?? "", http.Connection.RemoteIpAddress?.ToString() ?? "", head.Urls ?? "");
+            PeerLogMessages.SecondProcess(
+                context.Log, self.Self.ToString(), head.From ?? "", http.Connection.RemoteIpAddress?.ToString() ?? "", head.Urls ?? "");
         }
         else if (refusal.Text == PeerAdmission.IncompatibleVersion)
         {

@@ -194,7 +194,8 @@ internal static class PeerJson
         IReadOnlyList<Member> members = document.RootElement.TryGetProperty("members", out JsonElement list)
             ? ReadMembers(Encoding.UTF8.GetBytes(list.GetRawText()))
             : [];
-        return new ReplacementResponse(clusterId, members.FirstOrDefault(m => m.Id == id) ?? throw new JsonException("the member is not on the list"), members);
+        return new ReplacementResponse(
+            clusterId, members.FirstOrDefault(m => m.Id == id) ?? throw new JsonException("the member is not on the list"), members);
     }
 
     private static byte[] Write(Action<Utf8JsonWriter> fields)
@@ -221,7 +222,8 @@ internal static class PeerJson
             ? text.GetString()
             : null;
 
-    private static bool Bool(JsonElement root, string name) => root.ValueKind == JsonValueKind.Object && root.TryGetProperty(name, out JsonElement value)
+    private static bool Bool(JsonElement root, string name) => root.ValueKind == JsonValueKind.Object
+        && root.TryGetProperty(name, out JsonElement value)
         && value.ValueKind is JsonValueKind.True or JsonValueKind.False
             ? value.GetBoolean()
             : throw new JsonException($"{name} must be true or false");

@@ -73,7 +73,8 @@ internal sealed class PeerLink : IAsyncDisposable
         if (_droppedLine.IsDue())
         {
             PeerLogMessages.Dropped(
-                _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(), message.From.ToString(), Member.ToString(), ActiveFor is not null);
+                _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(),
+                message.From.ToString(), Member.ToString(), ActiveFor is not null);
         }
 
         ReportLost();

@@ -62,7 +62,8 @@ internal sealed class PeerProber(PeerContext context, PeerLink link)
             using HttpResponseMessage answer = await context.Http.Probes.SendAsync(request, limit.Token);
             return answer.Headers.TryGetValues(PeerHeaders.Process, out IEnumerable<string>? names) ? names.First() : null;
         }
-        catch (Exception e) when (e is HttpRequestException or IOException or OperationCanceledException or FormatException or ObjectDisposedException)
+        catch (Exception e) when (e is HttpRequestException or IOException
+            or OperationCanceledException or FormatException or ObjectDisposedException)
         {
             return null;
         }

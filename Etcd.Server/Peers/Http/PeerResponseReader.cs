@@ -60,10 +60,13 @@ internal static class PeerResponseReader
 
         using Stream body = answer.Content.ReadAsStream(cancellation);
         byte[] text = new byte[RefusalBytesMax];
-        throw PostFailure(context, member, context.Identity.Self, answer, Text(text.AsSpan(0, body.ReadAtLeast(text, text.Length, throwOnEndOfStream: false))));
+        int read = body.ReadAtLeast(text, text.Length, throwOnEndOfStream: false);
+        throw PostFailure(context, member, context.Identity.Self, answer, Text(text.AsSpan(0, read)));
     }
 
-    /// <summary>Checks the peer's incarnations and terms. Call it before acting on the status: another cluster's "removed" means nothing here.</summary>
+    /// <summary>
+    /// Checks the peer's incarnations and terms. Call it before acting on the status: another cluster's "removed" means nothing here.
+    /// </summary>
     /// <exception cref="HttpRequestException">The peer has the same IDs, but another history.</exception>
     public static void RequireSameHistory(PeerContext context, HttpResponseMessage answer)
     {
@@ -109,7 +112,8 @@ internal static class PeerResponseReader
                 return text;
             case PeerAdmission.ClusterMismatch:
                 string theirs = answer.Headers.TryGetValues(PeerHeaders.ClusterId, out IEnumerable<string>? values) ? values.First() : "";
-                PeerLogMessages.OtherCluster(context.Log, member.ToString(), theirs, context.Identity.Self.ToString(), context.Identity.ClusterText, text);
+                PeerLogMessages.OtherCluster(
+                    context.Log, member.ToString(), theirs, context.Identity.Self.ToString(), context.Identity.ClusterText, text);
                 return text;
             case PeerAdmission.IncarnationMismatch or PeerAdmission.HistoryMismatch or PeerAdmission.SecondProcess:
                 return text;

@@ -44,8 +44,11 @@ internal static class PeerResponseWriter
     public static async ValueTask<PeerRefusal?> RefuseSecondProcessAsync(HttpContext http, PeerTransport transport, PeerRequestHead head)
     {
         string sender = Text(http.Request, PeerHeaders.Process) ?? "";
-        if (!PeerIdentity.TryParseId(head.From, out MemberId from) || transport.Peer(from) is not { ProcessAtUrl: { } connected } link || connected == sender)
+        if (!PeerIdentity.TryParseId(head.From, out MemberId from)
+            || transport.Peer(from) is not { ProcessAtUrl: { } connected } link || connected == sender)
+        {
             return null;
+        }
 
         SenderProcess found = PeerAdmission.CheckProcess(sender, connected, await link.AskProcessAsync(http.RequestAborted));
         if (found == SenderProcess.Restarted)

@@ -165,13 +165,15 @@ internal static class PeerServiceEndpoints
         {
             if (isBatch)
             {
-                await PeerResponseWriter.BytesAsync(http, "application/octet-stream", await LeaseRenewalBatcher.AnswerAsync(body, services, http.RequestAborted));
+                byte[] ttls = await LeaseRenewalBatcher.AnswerAsync(body, services, http.RequestAborted);
+                await PeerResponseWriter.BytesAsync(http, "application/octet-stream", ttls);
                 return;
             }
 
             await (isInternal
                 ? TimeToLiveAsync(http, LeaseInternalRequest.Parser.ParseFrom(body), services)
-                : PeerResponseWriter.BytesAsync(http, Protobuf, await RenewAsync(LeaseKeepAliveRequest.Parser.ParseFrom(body), services, http.RequestAborted)));
+                : PeerResponseWriter.BytesAsync(
+                    http, Protobuf, await RenewAsync(LeaseKeepAliveRequest.Parser.ParseFrom(body), services, http.RequestAborted)));
         }
         catch (InvalidProtocolBufferException)
         {

@@ -39,7 +39,9 @@ internal sealed class PeerStreamReader(PeerContext context, PeerLink link, Strea
             if (!wasOpen)
                 await Task.WhenAny(reached, PauseAsync(interval, dialed, stopping));
 
-            interval = wasOpen || reached.IsCompleted ? least : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, least.Ticks * Limits.PeerRedialIntervalsMax));
+            interval = wasOpen || reached.IsCompleted
+                ? least
+                : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, least.Ticks * Limits.PeerRedialIntervalsMax));
         }
     }
 

@@ -30,7 +30,9 @@ internal sealed record PeerTransportOptions
     /// <summary>How long a write to a stream may block; at least <see cref="StreamTimeout"/>.</summary>
     public TimeSpan WriteTimeout { get => Longer(field); init; }
 
-    /// <summary>How long a member that runs this server may leave a stream's data unacknowledged: a few retransmissions on any usable network.</summary>
+    /// <summary>
+    /// How long a member that runs this server may leave a stream's data unacknowledged: a few retransmissions on any usable network.
+    /// </summary>
     public TimeSpan StuckTimeout { get; init; } = TimeSpan.FromMilliseconds(1.5 * Limits.ElectionTimeoutMilliseconds);
 
     /// <summary>The local address to connect from; null for any.</summary>

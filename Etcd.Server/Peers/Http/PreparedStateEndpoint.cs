@@ -37,13 +37,15 @@ internal sealed class PreparedStateEndpoint(PeerTransport transport, IPeerServic
 
         if (NameIn(http.Request) is not { } name)
         {
-            await PeerResponseWriter.ErrorAsync(http, StatusCodes.Status400BadRequest, $"the request has no {PeerHeaders.PreparedId} or {PeerHeaders.PreparedHash}");
+            await PeerResponseWriter.ErrorAsync(
+                http, StatusCodes.Status400BadRequest, $"the request has no {PeerHeaders.PreparedId} or {PeerHeaders.PreparedHash}");
             return;
         }
 
         try
         {
-            await services.HoldStateAsync(name, http.Request.ContentLength ?? 0, ReadAsync(http, transport.Context!.Options.SnapshotStall), http.RequestAborted);
+            await services.HoldStateAsync(
+                name, http.Request.ContentLength ?? 0, ReadAsync(http, transport.Context!.Options.SnapshotStall), http.RequestAborted);
             http.Response.StatusCode = StatusCodes.Status204NoContent;
         }
         catch (RestoreException e)

@@ -133,5 +133,6 @@ internal sealed class StateEndpoint(PeerTransport transport, IPeerServices servi
     }
 
     private static Task WriteAsync(HttpContext http, ReadOnlyMemory<byte> bytes, PeerContext context) =>
-        http.Response.Body.WriteAsync(bytes, http.RequestAborted).AsTask().MayFailLate().WaitAsync(context.Options.SnapshotStall, context.Clock, http.RequestAborted);
+        http.Response.Body.WriteAsync(bytes, http.RequestAborted).AsTask().MayFailLate()
+            .WaitAsync(context.Options.SnapshotStall, context.Clock, http.RequestAborted);
 }

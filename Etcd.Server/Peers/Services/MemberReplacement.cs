@@ -144,7 +144,9 @@ internal sealed class MemberReplacement(
         return await changes.AddInPlaceAsync(request.Urls, cancellation);
     }
 
-    /// <summary>A process elsewhere may have a member's flags. It must not get that member removed, or leave a learner that nobody can reach.</summary>
+    /// <summary>
+    /// A process elsewhere may have a member's flags. It must not get that member removed, or leave a learner that nobody can reach.
+    /// </summary>
     private async Task RequireSenderAtUrlsAsync(ReplacementRequest request, CancellationToken cancellation)
     {
         using var limit = new CancellationTokenSource(CallbackTimeout, Clock);
@@ -152,8 +154,11 @@ internal sealed class MemberReplacement(
         string cause = "another process responds there";
         try
         {
-            if (await Calls.AskFirstStartAsync(request.Urls, new(Self, ""), either.Token) is { IsEmpty: true } found && found.Process == request.Process)
+            if (await Calls.AskFirstStartAsync(request.Urls, new(Self, ""), either.Token) is { IsEmpty: true } found
+                && found.Process == request.Process)
+            {
                 return;
+            }
         }
         catch (Exception e) when (e is PeerCallException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
@@ -169,7 +174,10 @@ internal sealed class MemberReplacement(
             throw new ReplacementException("it runs without --auto-bootstrap", isFinal: false);
 
         if (!request.IsListed && !Listed.Any(m => m.PeerUrls.Intersect(request.Urls).Any()))
-            throw new ReplacementException("nobody has listed or added this member. If it should join, add it to its --initial-cluster", isFinal: false);
+        {
+            throw new ReplacementException(
+                "nobody has listed or added this member. If it should join, add it to its --initial-cluster", isFinal: false);
+        }
 
         if (cluster.Current.Members.FirstOrDefault(static m => m.IsLearner) is { } learner)
             throw new ReplacementException($"one member joins at a time, and {learner.Id} is still a learner", isFinal: false);
@@ -183,7 +191,8 @@ internal sealed class MemberReplacement(
 
     private Member? Find(ReplacementRequest request) =>
         cluster.Current.Find(request.Member)
-        ?? cluster.Current.Members.FirstOrDefault(m => m.PeerUrls.Order(StringComparer.Ordinal).SequenceEqual(request.Urls.Order(StringComparer.Ordinal)));
+        ?? cluster.Current.Members.FirstOrDefault(
+            m => m.PeerUrls.Order(StringComparer.Ordinal).SequenceEqual(request.Urls.Order(StringComparer.Ordinal)));
 
     private bool IsInLog(MemberId member) => cluster.Current.Find(member) is { ClientUrls.Count: > 0 } || cluster.Current.Removed.Contains(member);
 }

@@ -33,7 +33,10 @@ internal static class RestoreCommand
         }
 
         if (arguments is not ["snapshot", "restore" or "export", ..])
-            return End($"unknown command \"{string.Join(' ', arguments.Take(2).Select(Redaction.OfUnknown))}\"; use snapshot restore or snapshot export", Failure);
+        {
+            return End($"unknown command \"{string.Join(' ', arguments.Take(2).Select(Redaction.OfUnknown))}\"; "
+                + "use snapshot restore or snapshot export", Failure);
+        }
 
         try
         {

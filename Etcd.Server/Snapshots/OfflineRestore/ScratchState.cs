@@ -4,7 +4,6 @@ using Etcd.Server.Io;
 using Etcd.Server.Lease;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;

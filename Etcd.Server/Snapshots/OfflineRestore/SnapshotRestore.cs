@@ -50,7 +50,8 @@ internal static class SnapshotRestore
         using IDataFile source = files.Open(options.File, FileOpenMode.Read);
         long length = CheckHash(source, options.SkipHashCheck);
         var snapshots = new SnapshotDirectory(files, snapDir);
-        var position = new Snapshot(new LogIndex((ulong)members.Length), InitialTerm, new ConfState([.. members.Select(m => m.Id)], []), Membership(members));
+        var voters = new ConfState([.. members.Select(m => m.Id)], []);
+        var position = new Snapshot(new LogIndex((ulong)members.Length), InitialTerm, voters, Membership(members));
         var reader = new BoltReader(new PrefixStream(source, length));
         var writer = new BoltWriter(RestoredState.Buckets(reader, members, position, (long)options.BumpRevision, out long? raised));
         if (raised is { } revision)

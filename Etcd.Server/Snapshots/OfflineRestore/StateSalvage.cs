@@ -55,7 +55,10 @@ internal static class StateSalvage
         LogIndex end = new(start.Index.Value + (ulong)log.Entries.Count);
         LogIndex known = LogEndFile.Read(files, folders.Store);
         if (damage is not null || end < known)
-            tell($"the log after index {end}{(end < known ? $", which had reached at least {known}" : "")}{(damage is null ? "" : ": " + damage.Message)}");
+        {
+            string reached = end < known ? $", which had reached at least {known}" : "";
+            tell($"the log after index {end}{reached}{(damage is null ? "" : ": " + damage.Message)}");
+        }
 
         LogIndex commit = known > log.HardState.Commit ? known : log.HardState.Commit;
         CheckpointMark last = start;

@@ -48,7 +48,8 @@ internal static class RestoredState
     }
 
     private static IEnumerable<BoltBucket> Merged(BoltReader snapshot, BucketTable table, long? bumped) => table.ToBuckets()
-        .Concat(snapshot.Buckets.Where(name => name != StateBuckets.Key && !table.Names.Contains(name)).Select(name => new BoltBucket(name, () => snapshot.Open(name)!)))
+        .Concat(snapshot.Buckets.Where(name => name != StateBuckets.Key && !table.Names.Contains(name))
+            .Select(name => new BoltBucket(name, () => snapshot.Open(name)!)))
         .Append(new BoltBucket(StateBuckets.Key, () => new KeyCursor(snapshot.Open(StateBuckets.Key)!, bumped)));
 
     private static BucketTable Changed(BoltReader snapshot, IEnumerable<Member> members, Snapshot position)

@@ -45,7 +45,8 @@ internal sealed class StateExport(IEnumerable<BoltBucket> buckets, string? stora
     /// although its owner is alive. The result takes ownership of the state from this object.
     /// </summary>
     public StateExport WithLeaseTtlsReset() =>
-        new(Buckets.Select(b => b.Name == StateBuckets.Lease ? new BoltBucket(b.Name, () => new ResetTtlLeaseCursor(b.Open())) : b), StorageVersion, history)
+        new(Buckets.Select(b => b.Name == StateBuckets.Lease ? new BoltBucket(b.Name, () => new ResetTtlLeaseCursor(b.Open())) : b),
+            StorageVersion, history)
         {
             Index = Index,
             Term = Term,

@@ -84,7 +84,8 @@ internal sealed class SnapshotSender(PeerContext context, PeerLink link, Cancell
             lock (_gate)
                 _transfers.Add(transfer);
 
-            Post(url, new SnapshotBody(head, content, () => Volatile.Write(ref transfer.LastProgress, context.Clock.GetTimestamp())), transfer.Cut.Token);
+            Post(url, new SnapshotBody(head, content, () => Volatile.Write(ref transfer.LastProgress, context.Clock.GetTimestamp())),
+                transfer.Cut.Token);
         }
         catch (Exception e)
         {

@@ -59,7 +59,8 @@ internal sealed class Extent
     /// As <see cref="Read"/>, for one or two pages that are in this cache or in the system's.
     /// It leaves corruption for <see cref="Read"/> to find.
     /// </summary>
-    public bool TryReadWithoutWaiting(int offset, int length, out ReadOnlyMemory<byte> bytes) => TryReadShort(offset, length, waits: false, out bytes);
+    public bool TryReadWithoutWaiting(int offset, int length, out ReadOnlyMemory<byte> bytes) =>
+        TryReadShort(offset, length, waits: false, out bytes);
 
     /// <summary>Reads the index after the records and checks it. The caller reports corruption.</summary>
     /// <param name="buffer">Replaced by a larger one if too small.</param>
@@ -163,8 +164,11 @@ internal sealed class Extent
 
         byte[] record = new byte[length];
         int head = Math.Min(length, StoreFormat.PageBytes - inFirst);
-        if (!TryCopyFromPage(first, inFirst, record.AsSpan(0, head), waits) || (head < length && !TryCopyFromPage(last, 0, record.AsSpan(head), waits)))
+        if (!TryCopyFromPage(first, inFirst, record.AsSpan(0, head), waits)
+            || (head < length && !TryCopyFromPage(last, 0, record.AsSpan(head), waits)))
+        {
             return false;
+        }
 
         bytes = record;
         return true;

@@ -73,5 +73,6 @@ public sealed class Invocation
     }
 
     /// <summary>Returns a copy with additional flags.</summary>
-    internal Invocation With(IEnumerable<GivenFlag> given) => new(Command, [.. given, .. Given], Arguments, Terminal) { BeforeSeparator = BeforeSeparator };
+    internal Invocation With(IEnumerable<GivenFlag> given) =>
+        new(Command, [.. given, .. Given], Arguments, Terminal) { BeforeSeparator = BeforeSeparator };
 }

@@ -18,5 +18,6 @@ public sealed class ParentCommand : ConsoleCommand
     public override bool IsRunnable => false;
 
     /// <inheritdoc/>
-    public override Task RunAsync(Invocation call, CancellationToken cancellation) => throw new NotSupportedException($"{Name} only has commands below it.");
+    public override Task RunAsync(Invocation call, CancellationToken cancellation) =>
+        throw new NotSupportedException($"{Name} only has commands below it.");
 }

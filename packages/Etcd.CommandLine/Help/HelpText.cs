@@ -23,7 +23,8 @@ public static class HelpText
         if (command.IsRunnable)
         {
             string parents = string.Concat(command.Path.SkipLast(1).Select(c => c.Name + " "));
-            text.Append($"\n  {parents}{command.Usage}{(command.NamesFlagsInUsage && !command.Usage.Contains("[flags]", StringComparison.Ordinal) ? " [flags]" : "")}");
+            bool addsFlags = command.NamesFlagsInUsage && !command.Usage.Contains("[flags]", StringComparison.Ordinal);
+            text.Append($"\n  {parents}{command.Usage}{(addsFlags ? " [flags]" : "")}");
         }
 
         ConsoleCommand[] below = [.. command.Subcommands.OrderBy(c => c.Name, StringComparer.Ordinal)];

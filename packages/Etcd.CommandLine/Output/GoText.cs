@@ -31,7 +31,8 @@ public static class GoText
     }
 
     /// <summary>Quotes a character as Go's <c>%q</c> does: <c>'x'</c>.</summary>
-    public static string QuoteCharacter(char character) => character == '\'' ? @"'\''" : $"'{Quote(character.ToString())[1..^1].Replace("\\\"", "\"", StringComparison.Ordinal)}'";
+    public static string QuoteCharacter(char character) =>
+        character == '\'' ? @"'\''" : $"'{Quote(character.ToString())[1..^1].Replace("\\\"", "\"", StringComparison.Ordinal)}'";
 
     /// <summary>An id as etcdctl prints it in text: 16 hexadecimal digits.</summary>
     public static string Hex16(long id) => id.ToString("x16", CultureInfo.InvariantCulture);

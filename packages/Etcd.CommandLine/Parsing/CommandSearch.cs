@@ -33,7 +33,8 @@ internal static class CommandSearch
             if (command == program || command is ParentCommand { RejectsUnknownCommands: true })
             {
                 string word = FollowsSecret(command, rest[..at]) ? Redaction.Mask : Redaction.OfUnknown(rest[at]);
-                throw new UnknownCommandException($"unknown command {GoText.Quote(word)} for {GoText.Quote(command.Name)}{Propose(command, rest[at])}");
+                throw new UnknownCommandException(
+                    $"unknown command {GoText.Quote(word)} for {GoText.Quote(command.Name)}{Propose(command, rest[at])}");
             }
 
             break;

@@ -65,7 +65,8 @@ public static class Flag
 
     /// <summary>Creates a flag with URLs, which must have no credentials.</summary>
     public static Flag<string> Urls(string name, string description, string value = "") => new(
-        name, description, "string", value, value, text => Redaction.HasUrlCredentials(text) ? throw new FormatException(Redaction.UrlRefusal) : text);
+        name, description, "string", value, value,
+        text => Redaction.HasUrlCredentials(text) ? throw new FormatException(Redaction.UrlRefusal) : text);
 
     /// <summary>Creates a flag with a whole number.</summary>
     public static Flag<long> Number(string name, string description, long value = 0) =>
@@ -81,5 +82,8 @@ public static class Flag
 
     /// <summary>Creates a flag with texts, separated by commas or given one by one.</summary>
     public static Flag<IReadOnlyList<string>> Texts(string name, string description, params IReadOnlyList<string> value) =>
-        new(name, description, "strings", value, $"[{string.Join(',', value)}]", CommaList.Parse) { Merge = static (first, next) => [.. first, .. next] };
+        new(name, description, "strings", value, $"[{string.Join(',', value)}]", CommaList.Parse)
+        {
+            Merge = static (first, next) => [.. first, .. next],
+        };
 }

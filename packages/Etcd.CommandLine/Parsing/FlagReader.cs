@@ -28,7 +28,8 @@ internal sealed class FlagReader
     /// <param name="input">The arguments.</param>
     /// <returns>The flags, the positional arguments, and how many of those come before <c>--</c> (null if there is no separator).</returns>
     /// <exception cref="UsageException">The arguments are invalid.</exception>
-    public static (IReadOnlyList<GivenFlag> Given, IReadOnlyList<string> Arguments, int? BeforeSeparator) Read(IReadOnlyList<IFlag> flags, IReadOnlyList<string> input)
+    public static (IReadOnlyList<GivenFlag> Given, IReadOnlyList<string> Arguments, int? BeforeSeparator) Read(
+        IReadOnlyList<IFlag> flags, IReadOnlyList<string> input)
     {
         var reader = new FlagReader(flags, input);
         while (reader._next < input.Count)

@@ -16,10 +16,12 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
 
     /// <summary>The point (--to).</summary>
     public Flag<string> To { get; } = Flag.Text(
-        "to", "revision (1042), time (2026-05-01T14:00:00Z, 14:00) or duration ago (10m)" + (isPointRequired ? "" : "; defaults to the latest state"));
+        "to", "revision (1042), time (2026-05-01T14:00:00Z, 14:00) or duration ago (10m)"
+            + (isPointRequired ? "" : "; defaults to the latest state"));
 
     /// <summary>The timeline to look in (--timeline).</summary>
-    public Flag<string> Timeline { get; } = Flag.Text("timeline", "timeline to use, from \"archive list\"; required if the archive has several histories");
+    public Flag<string> Timeline { get; } =
+        Flag.Text("timeline", "timeline to use, from \"archive list\"; required if the archive has several histories");
 
     /// <summary>The URL of the S3 store (--s3-endpoint).</summary>
     public Flag<string> Endpoint { get; } = Flag.Text("s3-endpoint", "endpoint URL of an S3-compatible store; defaults to Amazon S3");
@@ -72,6 +74,7 @@ internal sealed class ArchiveFlags(bool isPointRequired = false)
         if (!location.IsS3 && !PathExistence.IsDirectory(location.Name))
             throw new DirectoryNotFoundException($"open {location.Name}: no such file or directory");
 
-        return new ArchiveReader(location.Open(OsFileSystem.Instance, "reader", cancellation), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
+        return new ArchiveReader(
+            location.Open(OsFileSystem.Instance, "reader", cancellation), OsFileSystem.Instance, TimeProvider.System, static work => Task.Run(work));
     }
 }

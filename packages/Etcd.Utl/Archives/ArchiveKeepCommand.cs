@@ -28,9 +28,13 @@ internal sealed class ArchiveKeepCommand : ConsoleCommand
         foreach (Lineage other in others)
             call.Terminal.Output.WriteLine($"Gave up {other.Describe()}");
 
-        long revision = all.SelectMany(static l => l.Timelines).Where(t => t.Name.ToString() == timeline).Select(static t => t.LastRevision).FirstOrDefault();
+        long revision = all.SelectMany(static l => l.Timelines).Where(t => t.Name.ToString() == timeline)
+            .Select(static t => t.LastRevision).FirstOrDefault();
         if (others.Any(other => other.Newest.LastRevision > revision))
-            call.Terminal.Error.WriteLine("Warning: if clients have used a history that was given up, their fencing tokens are higher. \"etcd recover --keep\" raises the revision");
+        {
+            call.Terminal.Error.WriteLine("Warning: if clients have used a history that was given up, their fencing tokens are higher. "
+                + "\"etcd recover --keep\" raises the revision");
+        }
 
         return Task.CompletedTask;
     }

@@ -25,7 +25,8 @@ internal sealed class ArchiveListCommand : ConsoleCommand
                 .OrderBy(static row => row.Timeline.Name.Began),
         ];
         UtlCommand.Write(call, AnswerOf(rows));
-        foreach (Timeline timeline in rows.Select(static row => row.Timeline).Where(static t => t.LastContiguousIndex(t.States[0].Index) < t.LastIndex))
+        IEnumerable<Timeline> timelines = rows.Select(static row => row.Timeline);
+        foreach (Timeline timeline in timelines.Where(static t => t.LastContiguousIndex(t.States[0].Index) < t.LastIndex))
             call.Terminal.Error.WriteLine($"Warning: the log of timeline {timeline.Name} has a gap; \"archive verify\" shows where");
 
         if (Branches.OpenEnds(all) is { Length: > 1 } ends)

@@ -19,7 +19,8 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
     private readonly Flag<string> _snapshot = Flag.Text("snapshot", "snapshot file to create instead of a data directory; compatible with etcd");
 
     public ArchiveRestoreCommand()
-        : base("restore <archive> --data-dir {output dir} [options]", "Restores a point in time to a data directory or snapshot, at a raised revision")
+        : base(
+            "restore <archive> --data-dir {output dir} [options]", "Restores a point in time to a data directory or snapshot, at a raised revision")
     {
         _archive.AddTo(this);
         _member.AddTo(this);
@@ -35,7 +36,8 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
         if (snapshot.Length == 0 == (dataDir.Length == 0))
         {
             throw new CommandFailedException(
-                ExitCodes.BadArguments, "archive restore requires either --data-dir or --snapshot; \"etcdctl restore --archive\" restores into the running cluster");
+                ExitCodes.BadArguments,
+                "archive restore requires either --data-dir or --snapshot; \"etcdctl restore --archive\" restores into the running cluster");
         }
 
         RestoreOptions options = _member.OptionsOf(call);
@@ -66,7 +68,10 @@ internal sealed class ArchiveRestoreCommand : ConsoleCommand
 
         WarnOfCorruption(call, restored);
         if (restored.Revision + bump < highest)
-            call.Terminal.Error.WriteLine($"Warning: --bump-revision lowers the revision from {highest} to {restored.Revision + bump}, so fenced writes will be refused");
+        {
+            call.Terminal.Error.WriteLine(
+                $"Warning: --bump-revision lowers the revision from {highest} to {restored.Revision + bump}, so fenced writes will be refused");
+        }
 
         call.Terminal.Output.WriteLine($"Restored revision {restored.Revision} of timeline {restored.Timeline} to {snapshot}{dataDir}");
         call.Terminal.Output.WriteLine($"Time reached: {restored.TimeReached}");

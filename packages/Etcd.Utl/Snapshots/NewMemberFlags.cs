@@ -22,7 +22,8 @@ internal sealed class NewMemberFlags(string folder)
 
     private readonly Flag<string> _name = Flag.Text("name", "name of this member", Defaults.Name);
     private readonly Flag<ulong> _bump = Flag.Unsigned("bump-revision", "amount to add to the latest revision; requires --mark-compacted");
-    private readonly Flag<bool> _markCompacted = Flag.Switch("mark-compacted", "mark everything before the new revision as compacted; requires --bump-revision");
+    private readonly Flag<bool> _markCompacted =
+        Flag.Switch("mark-compacted", "mark everything before the new revision as compacted; requires --bump-revision");
 
     /// <summary>The folder to create (--data-dir).</summary>
     public Flag<string> DataDir { get; } = Flag.Text("data-dir", folder);
