@@ -79,7 +79,7 @@ internal sealed class StateTransfer(RepairDependencies dependencies)
             if (!await InstallAsync(state, stop))
                 throw new TimeoutException($"this member did not reach entry {state.Index} or did not stop there");
 
-            dependencies.Metrics.CountRepairFromMember();
+            dependencies.Metrics.RepairsFromMembers.Add();
             RepairLogMessages.Repaired(dependencies.Log, _self, source.Id.ToString(), state.Index.Value, state.Term.Value, state.Bytes);
             return TransferResult.Taken;
         }
@@ -94,7 +94,8 @@ internal sealed class StateTransfer(RepairDependencies dependencies)
             return TransferResult.NoSpace;
         }
         catch (Exception e) when (!stop.IsCancellationRequested
-            && e is EtcdErrorException or IOException or InvalidDataException or TimeoutException or OperationCanceledException or HttpRequestException)
+            && e is EtcdErrorException or IOException or InvalidDataException
+                or TimeoutException or OperationCanceledException or HttpRequestException)
         {
             RepairLogMessages.Failed(dependencies.Log, _self, source.Id.ToString(), e.Message);
             return TransferResult.Failed;

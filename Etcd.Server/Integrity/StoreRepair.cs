@@ -16,8 +16,8 @@ namespace Etcd.Server.Integrity;
 /// Repairs the store on the disk. Data that is still in memory is written again without help. Lost records are restored with the whole state of
 /// another member (<see cref="StateTransfer"/>), at an index not before what is applied here. The log stays, and with it the votes and all promises
 /// to other members.
-/// <para>If no member can be asked, this one logs it, raises a CORRUPT alarm about itself (<see cref="CorruptAlarm"/>), which stops writes as in etcd,
-/// and keeps serving what can be read. It retries periodically, because members may come back.</para>
+/// <para>If no member can be asked, this one logs it, raises a CORRUPT alarm about itself (<see cref="CorruptAlarm"/>), which stops writes
+/// as in etcd, and keeps serving what can be read. It retries periodically, because members may come back.</para>
 /// </summary>
 internal sealed class StoreRepair(RepairDependencies dependencies)
 {
@@ -52,7 +52,7 @@ internal sealed class StoreRepair(RepairDependencies dependencies)
     /// <summary>Reports corruption, once per location. Any thread; returns immediately.</summary>
     public void OnCorruption(StoreCorruption damage)
     {
-        dependencies.Metrics.CountCorruption();
+        dependencies.Metrics.Corruptions.Add();
         RepairLogMessages.Found(dependencies.Log, _self, damage.File, damage.Offset ?? -1, damage.IsLost, damage.Reason);
         _found.Enqueue(damage);
         _wake.Set();
@@ -139,13 +139,13 @@ internal sealed class StoreRepair(RepairDependencies dependencies)
                 Task again = dependencies.Machine.RewriteFileAsync(file);
                 dependencies.Node.ExpectMaintenance();
                 await again.WaitAsync(stop);
-                dependencies.Metrics.CountRepairFromMemory();
+                dependencies.Metrics.RepairsFromMemory.Add();
                 RepairLogMessages.RepairedFromMemory(dependencies.Log, _self, file);
                 return;
             }
             catch (IOException e)
             {
-                dependencies.Metrics.CountRepairFailure();
+                dependencies.Metrics.RepairFailures.Add();
                 RepairLogMessages.MemoryRepairFailed(dependencies.Log, _self, file, e.Message);
             }
 
@@ -160,7 +160,7 @@ internal sealed class StoreRepair(RepairDependencies dependencies)
         _failures = 0;
         while (!await TryAsync(stop))
         {
-            dependencies.Metrics.CountRepairFailure();
+            dependencies.Metrics.RepairFailures.Add();
             if (_refusals >= RefusalsBeforeAlarm || _failures >= FailuresBeforeAlarm || !Others().Any())
                 _alarm.Raise();
 

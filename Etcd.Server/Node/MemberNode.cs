@@ -51,8 +51,11 @@ internal sealed class MemberNode : IProposals, IPeerInbox
     {
         _shared = new NodeSharedState(dependencies);
         dependencies.Machine.Awaiting = id =>
-            _shared.Pending.Find(id) is { } proposal ? proposal.Command?.Memory ?? Reservation.Within(dependencies.Admission.Budget.QueueBytes) : null;
-        _noSpace = new NoSpaceAlarm(this, new RaisedAlarm(dependencies.Raft.Id, AlarmKind.NoSpace), dependencies.CompletionScheduler, dependencies.Events);
+            _shared.Pending.Find(id) is { } proposal
+                ? proposal.Command?.Memory ?? Reservation.Within(dependencies.Admission.Budget.QueueBytes)
+                : null;
+        _noSpace = new NoSpaceAlarm(
+            this, new RaisedAlarm(dependencies.Raft.Id, AlarmKind.NoSpace), dependencies.CompletionScheduler, dependencies.Events);
         _apply = new ApplyLoop(_shared, _noSpace);
         _repair = new StateRepair(_shared);
         _owner = new RaftOwner(_shared, _apply, _repair);
@@ -61,15 +64,14 @@ internal sealed class MemberNode : IProposals, IPeerInbox
         _reads = new LinearizableReads(_shared, _owner);
         _peers = new PeerMessages(_shared, _owner);
         _questions = new RaftQueries(_shared, _owner);
-        _keeper = new LeaseExpirer(this, dependencies.Leases, dependencies.Cluster, dependencies.Auth, dependencies.Clock, dependencies.Events, dependencies.CompletionScheduler);
+        _keeper = new LeaseExpirer(this, dependencies.Leases, dependencies.Cluster,
+            dependencies.Auth, dependencies.Clock, dependencies.Events, dependencies.CompletionScheduler);
     }
 
     public NodeMetrics Metrics => _shared.Metrics;
 
     /// <summary>Requests waiting to be applied (etcd_server_proposals_pending). Scans all of them: for metrics only.</summary>
     public int PendingProposals => _shared.Pending.Count;
-
-    public RequestIds Ids => _shared.Dependencies.Ids;
 
     public Term Term => _shared.Status.Term;
 

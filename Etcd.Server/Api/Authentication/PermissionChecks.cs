@@ -17,7 +17,9 @@ internal static class PermissionChecks
     /// <param name="api">The node.</param>
     /// <param name="command">The command.</param>
     /// <param name="call">The client's call.</param>
-    /// <param name="isSerializable">Whether it is a read that accepts outdated permissions. Otherwise, this member catches up before it refuses.</param>
+    /// <param name="isSerializable">
+    /// Whether it is a read that accepts outdated permissions. Otherwise, this member catches up before it refuses.
+    /// </param>
     public static async ValueTask<AuthInfo> RequirePermissionAsync(
         this ApiContext api, RaftCommand command, ServerCallContext call, bool isSerializable = false)
     {
@@ -29,7 +31,7 @@ internal static class PermissionChecks
             // Apply would let an anonymous command pass if it names no keys.
             EtcdError? refusal = who is null
                 ? permissions.IsEnabled ? EtcdErrors.UserEmpty : null
-                : new RequestPermissions(permissions, who.Value, api.Local.Leases) { IsQuick = Trampoline.IsRunning }
+                : new RequestPermissions(permissions, who.Value, api.Leases) { IsQuick = Trampoline.IsRunning }
                     .Command((int)command.Kind, command.Payload);
             if (permissions != api.Auth.Current)
                 continue;

@@ -22,9 +22,10 @@ internal sealed class KeyWatch : IWatchAccess, IDisposable
     public KeyWatch(ApiContext api, byte[] key, byte[] rangeEnd, FoundKey seen, ServerCallContext call)
     {
         User = api.Auth.StreamUser(seen.Reader, call);
-        _stream = api.Local.Watches.OpenStream(_output, call.Memory(), isInternal: true, access: this);
+        _stream = api.Watches.OpenStream(_output, call.Memory(), isInternal: true, access: this);
         _stream.Create(new WatchCreate(
-            WatchId: 0, key, rangeEnd, seen.Header.Revision + 1, WatchFilters.None, WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
+            WatchId: 0, key, rangeEnd, seen.Header.Revision + 1, WatchFilters.None,
+            WithPreviousKeyValue: false, ProgressNotify: false, Fragment: false));
         _stream.Submit();
         if (User.External is { } identity)
         {

@@ -90,7 +90,8 @@ internal sealed class KvService(ApiContext api)
     public Task<ApplyOutcome> Txn(RaftCommand command, ServerCallContext context)
     {
         var txn = TxnRequestTree.Check(command.Payload, out int keyed);
-        context.Memory().Hold(MemoryUse.Work, ((long)keyed * BytesPerTxnKey) + (api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length)));
+        long auditBytes = api.Audit is null ? 0 : AuditKeys.BytesFor(keyed, command.Payload.Length);
+        context.Memory().Hold(MemoryUse.Work, ((long)keyed * BytesPerTxnKey) + auditBytes);
         if (!api.Reserve.IsOn && !api.Alarms.HasRoomFor(txn, command.Payload.Length))
             return api.Alarms.RefuseAsync();
 
@@ -306,7 +307,7 @@ internal sealed class KvService(ApiContext api)
     {
         outcome = null;
         AuthSnapshot rights = api.Auth.Current;
-        if (new RequestPermissions(rights, who, api.Local.Leases).Txn(txn) is { } refusal)
+        if (new RequestPermissions(rights, who, api.Leases).Txn(txn) is { } refusal)
             return refusal;
 
         outcome = ReadStore(txn, context);

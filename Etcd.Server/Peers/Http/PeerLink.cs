@@ -73,7 +73,8 @@ internal sealed class PeerLink : IAsyncDisposable
         if (_droppedLine.IsDue())
         {
             PeerLogMessages.Dropped(
-                _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(), message.From.ToString(), Member.ToString(), ActiveFor is not null);
+                _context.Log, message.Type.ToString(), _context.Identity.Self.ToString(),
+                message.From.ToString(), Member.ToString(), ActiveFor is not null);
         }
 
         ReportLost();
@@ -185,7 +186,7 @@ internal sealed class PeerLink : IAsyncDisposable
     /// <summary>Reports that messages to it were lost.</summary>
     public void ReportLost()
     {
-        Traffic.CountSendFailure();
+        Traffic.SentFailures.Add();
         _context.Inbox.ReportUnreachable(Member);
     }
 

@@ -44,8 +44,11 @@ internal static class PeerResponseWriter
     public static async ValueTask<PeerRefusal?> RefuseSecondProcessAsync(HttpContext http, PeerTransport transport, PeerRequestHead head)
     {
         string sender = Text(http.Request, PeerHeaders.Process) ?? "";
-        if (!PeerIdentity.TryParseId(head.From, out MemberId from) || transport.Peer(from) is not { ProcessAtUrl: { } connected } link || connected == sender)
+        if (!PeerIdentity.TryParseId(head.From, out MemberId from)
+            || transport.Peer(from) is not { ProcessAtUrl: { } connected } link || connected == sender)
+        {
             return null;
+        }
 
         SenderProcess found = PeerAdmission.CheckProcess(sender, connected, await link.AskProcessAsync(http.RequestAborted));
         if (found == SenderProcess.Restarted)
@@ -59,6 +62,10 @@ internal static class PeerResponseWriter
 
         return new PeerRefusal(StatusCodes.Status412PreconditionFailed, PeerAdmission.SecondProcess);
     }
+
+    /// <summary>Wraps an endpoint, so that it refuses other methods as <see cref="IsOtherMethod"/> does.</summary>
+    public static RequestDelegate Only(string method, RequestDelegate endpoint, bool naming = true) =>
+        http => IsOtherMethod(http, method, naming) ? MethodNotAllowedAsync(http) : endpoint(http);
 
     /// <summary>Rejects a request with another method. Returns whether it was rejected.</summary>
     /// <param name="http">The request.</param>

@@ -39,7 +39,9 @@ internal sealed class PeerStreamReader(PeerContext context, PeerLink link, Strea
             if (!wasOpen)
                 await Task.WhenAny(reached, PauseAsync(interval, dialed, stopping));
 
-            interval = wasOpen || reached.IsCompleted ? least : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, least.Ticks * Limits.PeerRedialIntervalsMax));
+            interval = wasOpen || reached.IsCompleted
+                ? least
+                : TimeSpan.FromTicks(Math.Min(2 * interval.Ticks, least.Ticks * Limits.PeerRedialIntervalsMax));
         }
     }
 
@@ -206,7 +208,7 @@ internal sealed class PeerStreamReader(PeerContext context, PeerLink link, Strea
             return false;
 
         buffer.Advance(read);
-        link.Traffic.CountReceived(read);
+        link.Traffic.ReceivedBytes.Add(read);
         while (decoder.Decode(buffer.Received, out int taken, out Message message) is var item and not StreamItem.Incomplete)
         {
             buffer.Take(taken);

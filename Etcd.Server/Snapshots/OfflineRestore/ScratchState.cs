@@ -4,7 +4,6 @@ using Etcd.Server.Io;
 using Etcd.Server.Lease;
 using Etcd.Server.Membership;
 using Etcd.Server.Primitives;
-using Etcd.Server.Raft;
 using Etcd.Server.Snapshots.State;
 using Etcd.Server.Storage;
 using Etcd.Server.Storage.Disk;
@@ -61,15 +60,6 @@ internal sealed class ScratchState : IDisposable
     public MvccStore Store { get; }
 
     public StateMachine State { get; }
-
-    /// <summary>Applies the next entry of a log.</summary>
-    public void Apply(in Entry entry)
-    {
-        if (entry.Type == EntryType.ConfChange)
-            State.ApplyConfChange(entry, out _, out _);
-        else
-            State.Apply(entry, out _);
-    }
 
     /// <summary>Makes all applied entries visible, and does the maintenance that is due.</summary>
     /// <param name="applied">The last entry.</param>
