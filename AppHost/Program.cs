@@ -29,8 +29,8 @@ if (builder.Configuration["Etcd:Executable"] is { Length: > 0 } executable)
 if (builder.Configuration["Etcd:Archive"] is { Length: > 0 } archive)
     _ = archive == "none" ? etcd.PublishWithoutArchive() : etcd.WithArchive(archive);
 
-// Here the archive is named for each run, so a local run's bucket is its own.
-if (builder.ExecutionContext.IsRunMode)
+// A bucket on a local run's command line is its own. One in the environment may be left from publishing.
+if (builder.ExecutionContext.IsRunMode && args.Any(static arg => arg.Contains("Etcd:Archive", StringComparison.OrdinalIgnoreCase)))
     etcd.PublishWithoutArchive();
 
 foreach (string name in (string[])["Etcd:PersistentVolumes", "Etcd:Tls"])

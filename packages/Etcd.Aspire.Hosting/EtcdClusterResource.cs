@@ -79,9 +79,6 @@ public class EtcdClusterResource(string name) : Resource(name), IResourceWithCon
     /// <summary>Whether the AppHost asks for a deployment without a backup.</summary>
     internal bool IsPublishedWithoutArchive { get; set; }
 
-    /// <summary>Whether the AppHost says how to deploy the cluster, also if this is a local run.</summary>
-    internal bool HasDeployment { get; set; }
-
     /// <summary>Whether the AppHost vouches for the volumes of a target that publishing does not know.</summary>
     internal bool IsPublishedWithPersistentVolumes { get; set; }
 

@@ -44,7 +44,6 @@ public static class EtcdPublishBuilderExtensions
             Label(releaseNamespace, nameof(releaseNamespace)),
             Label(serviceNamespace ?? releaseNamespace, nameof(serviceNamespace)),
             ChartImage.Parse(image));
-        cluster.Resource.HasDeployment = true;
         if (cluster.Resource.IsPublished)
             cluster.Resource.Chart = release;
 

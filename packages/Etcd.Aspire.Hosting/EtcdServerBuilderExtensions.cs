@@ -26,7 +26,6 @@ public static class EtcdServerBuilderExtensions
         this IResourceBuilder<EtcdClusterResource> cluster, string? image = null)
     {
         ArgumentNullException.ThrowIfNull(cluster);
-        cluster.Resource.HasDeployment = true;
         if (!cluster.Resource.IsPublished)
             return cluster;
 
@@ -41,7 +40,7 @@ public static class EtcdServerBuilderExtensions
     /// <param name="cluster">The cluster.</param>
     /// <param name="location">
     /// <c>s3://bucket/prefix</c>, or a directory relative to the AppHost's. Published members share a volume in place of the directory.
-    /// A local run stays out of the bucket of a deployment. Pass S3 credentials with <see cref="ConfigureMembers"/>.
+    /// A local run uses a bucket only with <c>PublishWithoutArchive</c>. Pass S3 credentials with <see cref="ConfigureMembers"/>.
     /// </param>
     /// <param name="s3Endpoint">The URL of the S3 store; null (the default) for Amazon's.</param>
     /// <param name="retentionDays">How many days the archive reaches back, 30 by default; 0 keeps everything.</param>

@@ -58,7 +58,7 @@ internal static partial class ClusterStart
                 folder.RecordChange(members, members.Length);
 
             // A second history in its archive would keep the deployment from starting.
-            if (cluster is { Archive.IsS3: true, HasDeployment: true, IsPublishedWithoutArchive: false })
+            if (cluster is { Archive.IsS3: true, IsPublishedWithoutArchive: false })
             {
                 LogBucketOfDeployment(log, cluster.Archive.Location);
                 cluster.Archive = null;
@@ -87,7 +87,8 @@ internal static partial class ClusterStart
     [LoggerMessage(LogLevel.Warning, "WithArchive has no effect with WithExecutable. If that program has --archive, use WithMemberArgs.")]
     private static partial void LogNoArchive(ILogger logger);
 
-    [LoggerMessage(LogLevel.Information, "This local run is not archived, because {Bucket} belongs to the deployment.")]
+    [LoggerMessage(LogLevel.Information, "This local run is not archived, because a deployment may use {Bucket}. "
+        + "If only local runs do, call PublishWithoutArchive() when builder.ExecutionContext.IsRunMode.")]
     private static partial void LogBucketOfDeployment(ILogger logger, string bucket);
 
     private static void SetPorts(EtcdMemberResource member, int port)

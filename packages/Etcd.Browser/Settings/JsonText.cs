@@ -36,16 +36,16 @@ internal static class JsonText
         throw new EtcdConfigurationException($"'{name}' was not found in '{setting.Item.Key}'. Edit the value instead.");
     }
 
-    /// <summary>The comments with their delimiters, and with line feeds as their only line ends.</summary>
+    /// <summary>The comments, with their delimiters.</summary>
     public static List<string> CommentsIn(string text)
     {
-        byte[] json = Encoding.UTF8.GetBytes(text.Replace("\r\n", "\n", StringComparison.Ordinal));
+        byte[] json = Encoding.UTF8.GetBytes(text);
         var reader = new Utf8JsonReader(json, Lenient with { CommentHandling = JsonCommentHandling.Allow });
         List<string> comments = [];
         while (reader.Read())
         {
             if (reader.TokenType == JsonTokenType.Comment)
-                comments.Add(Encoding.UTF8.GetString(json.AsSpan((int)reader.TokenStartIndex..(int)reader.BytesConsumed)).TrimEnd('\n'));
+                comments.Add(Encoding.UTF8.GetString(json.AsSpan((int)reader.TokenStartIndex..(int)reader.BytesConsumed)).TrimEnd('\r', '\n'));
         }
 
         return comments;

@@ -36,26 +36,19 @@ public sealed class ClusterStartTests : IDisposable
     }
 
     [Theory]
-    [InlineData("chart", false)]
-    [InlineData("server", false)]
-    [InlineData("server without archive", true)]
-    [InlineData("none", true)]
-    public void A_local_run_stays_out_of_the_bucket_of_a_deployment(string deployment, bool isArchived)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_local_run_uses_a_bucket_only_if_no_deployment_does(bool isOnlyLocal)
     {
         var options = new DistributedApplicationOptions { AssemblyName = "AppHost", DisableDashboard = true };
         IResourceBuilder<EtcdClusterResource> etcd = DistributedApplication.CreateBuilder(options)
             .AddEtcd("etcd").WithDataDirectory(Data).WithArchive("s3://backups/etcd");
-        _ = deployment switch
-        {
-            "chart" => etcd.PublishAsEtcdChart("etcd-dotnet"),
-            "server" => etcd.PublishAsEtcdServer(),
-            "server without archive" => etcd.PublishAsEtcdServer().PublishWithoutArchive(),
-            _ => etcd,
-        };
+        if (isOnlyLocal)
+            etcd.PublishWithoutArchive();
 
         ClusterStart.Prepare([etcd.Resource], FoldersOf(etcd.Resource), static _ => NullLogger.Instance);
 
-        Assert.Equal(isArchived, etcd.Resource.Archive is not null);
+        Assert.Equal(isOnlyLocal, etcd.Resource.Archive is not null);
     }
 
     [Fact]

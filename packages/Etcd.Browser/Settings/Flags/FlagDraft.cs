@@ -169,9 +169,9 @@ public sealed class FlagDraft(string folder, BatchDraft? batch = null) : Draft(f
         var options = new JsonSerializerOptions { WriteIndented = _text.Value.Contains('\n', StringComparison.Ordinal), NewLine = "\n", Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
         string lineEnd = _text.Value.Contains('\r', StringComparison.Ordinal) ? "\r\n" : "\n";
         string indentation = string.Concat(_text.Before[(_text.Before.LastIndexOf('\n') + 1)..].TakeWhile(static c => c is ' ' or '\t'));
-        string json = node.ToJsonString(options);
+        string json = node.ToJsonString(options).Replace("\n", lineEnd + indentation, StringComparison.Ordinal);
         // Only an object can have comments within it, and it stays an object.
-        string comments = string.Concat(JsonText.CommentsIn(_text.Value).Select(comment => (options.WriteIndented ? "\n  " : " ") + comment));
-        return json.Insert(1, comments).Replace("\n", lineEnd + indentation, StringComparison.Ordinal);
+        string separator = options.WriteIndented ? $"{lineEnd}{indentation}  " : " ";
+        return json.Insert(1, string.Concat(JsonText.CommentsIn(_text.Value).Select(comment => separator + comment)));
     }
 }
