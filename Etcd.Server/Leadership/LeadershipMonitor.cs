@@ -60,7 +60,7 @@ internal sealed class LeadershipMonitor(
         int peers = cluster.Current.Members.Count - 1;
         if (_lastTick != 0 && since > 2 * heartbeat && node.LeadsIn != default && peers > 0)
         {
-            node.Metrics.CountLateHeartbeats(peers);
+            node.Metrics.HeartbeatsLate.Add(peers);
             LeadershipLogMessages.HeartbeatLate(log, GoDuration.ToText(heartbeat), GoDuration.ToText(since - heartbeat));
         }
 

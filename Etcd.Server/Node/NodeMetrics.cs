@@ -59,10 +59,6 @@ internal sealed class NodeMetrics(IMemberEvents? events = null)
     /// <summary>etcd_disk_backend_commit_duration_seconds: the time to commit an applied batch to the store.</summary>
     public DurationHistogram Commits { get; } = new(0.001, 14);
 
-    /// <summary>Counts heartbeats that the leader sent too late.</summary>
-    /// <param name="peers">The number of receivers.</param>
-    public void CountLateHeartbeats(int peers) => HeartbeatsLate.Add(peers);
-
     /// <summary>Counts a request that exceeded the slow-request threshold.</summary>
     public void CountSlow(in SlowRequest slow)
     {
