@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Rollouts;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -17,7 +17,10 @@ namespace Etcd.Configuration.Hosting;
 internal sealed class ObservableLoggerFactory(ILoggerFactory inner, bool ownsInner) : IObservableLoggerFactory, IAsyncDisposable
 {
     private static readonly string[] Libraries = ["Serilog", "NLog"];
-    private static readonly Lazy<IDisposable> Subscription = new(static () => DiagnosticListener.AllListeners.Subscribe(new BuildListener()));
+    // Adds a last step to the registrations of every host in the process, by the event that WebApplicationFactory uses too. It has no
+    // state, so hosts may be built concurrently.
+    private static readonly Lazy<IDisposable> Subscription = new(static () =>
+        HostEvents.Subscribe<IHostBuilder>("HostBuilding", static builder => builder.ConfigureServices(static (_, services) => Decorate(services))));
 
     // Never disposed of: it holds no resource, and would then refuse to create loggers, which the application's factory may allow.
     private readonly LoggerFactory _loggers = new([new Provider(inner)]);
@@ -75,36 +78,6 @@ internal sealed class ObservableLoggerFactory(ILoggerFactory inner, bool ownsInn
         public ILogger CreateLogger(string categoryName) => factory.CreateLogger(categoryName);
 
         public void Dispose()
-        {
-        }
-    }
-
-    /// <summary>
-    /// Adds a last step to the registrations of every host in the process, by the event that WebApplicationFactory uses too. It has no
-    /// state, so hosts may be built concurrently.
-    /// </summary>
-    private sealed class BuildListener : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
-    {
-        private const string HostBuilding = "HostBuilding";
-
-        public void OnNext(DiagnosticListener value)
-        {
-            // The subscription ends with the listener, when the host is built.
-            if (value.Name == "Microsoft.Extensions.Hosting")
-                _ = value.Subscribe(this, static raised => raised == HostBuilding);
-        }
-
-        public void OnNext(KeyValuePair<string, object?> value)
-        {
-            if (value is { Key: HostBuilding, Value: IHostBuilder builder })
-                builder.ConfigureServices(static (_, registrations) => Decorate(registrations));
-        }
-
-        public void OnCompleted()
-        {
-        }
-
-        public void OnError(Exception error)
         {
         }
     }

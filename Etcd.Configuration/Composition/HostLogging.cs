@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using Etcd.Configuration.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -10,10 +10,8 @@ namespace Etcd.Configuration.Composition;
 /// Gives providers their host's log, without which an application would never learn that its settings have stopped following etcd.
 /// A plain provider has no service, so it waits for the diagnostic event that WebApplicationFactory and EF Core's tools use too.
 /// </summary>
-internal sealed class HostLogging : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
+internal static class HostLogging
 {
-    private const string HostBuilt = "HostBuilt";
-
     private static readonly Lock Gate = new();
     private static readonly HashSet<IConfigurationProvider> Waiting = [];
     private static IDisposable? _subscription;
@@ -23,7 +21,7 @@ internal sealed class HostLogging : IObserver<DiagnosticListener>, IObserver<Key
         lock (Gate)
         {
             Waiting.Add(provider);
-            _subscription ??= DiagnosticListener.AllListeners.Subscribe(new HostLogging());
+            _subscription ??= HostEvents.Subscribe<IHost>("HostBuilt", static host => Connect(host.Services));
         }
     }
 
@@ -47,26 +45,5 @@ internal sealed class HostLogging : IObserver<DiagnosticListener>, IObserver<Key
             (provider as EtcdConfigurationProvider)?.Connect(logging, services.GetRequiredService<IConfiguration>());
             (provider as UnconnectedProvider)?.Warn(logging);
         }
-    }
-
-    public void OnNext(DiagnosticListener value)
-    {
-        // The subscription ends with the listener, when the host is built.
-        if (value.Name == "Microsoft.Extensions.Hosting")
-            _ = value.Subscribe(this, static raised => raised == HostBuilt);
-    }
-
-    public void OnNext(KeyValuePair<string, object?> value)
-    {
-        if (value is { Key: HostBuilt, Value: IHost host })
-            Connect(host.Services);
-    }
-
-    public void OnCompleted()
-    {
-    }
-
-    public void OnError(Exception error)
-    {
     }
 }

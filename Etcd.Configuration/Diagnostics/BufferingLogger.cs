@@ -48,13 +48,11 @@ internal sealed class BufferingLogger(string category) : ILogger
 }
 
 /// <summary>Creates loggers before logging is available, and connects them once it is.</summary>
-internal sealed class BufferingLoggerFactory : ILoggerFactory
+internal sealed class BufferingLoggerFactory(ILoggerFactory? initial) : ILoggerFactory
 {
     private readonly Lock _gate = new();
     private readonly List<BufferingLogger> _loggers = [];
-    private ILoggerFactory? _target;
-
-    public BufferingLoggerFactory(ILoggerFactory? target) => _target = target;
+    private ILoggerFactory? _target = initial;
 
     public ILogger CreateLogger(string categoryName)
     {

@@ -1,3 +1,5 @@
+using Etcd.Configuration.Parsing;
+
 namespace Etcd.Configuration.Formats;
 
 /// <summary>
@@ -27,14 +29,8 @@ internal static class WholeList
     }
 
     /// <summary>The marked lists that contain a setting.</summary>
-    public static IEnumerable<string> AllAround(string name, IDictionary<string, string?> settings)
-    {
-        for (int end = name.IndexOf(':', StringComparison.Ordinal); end >= 0; end = name.IndexOf(':', end + 1))
-        {
-            if (settings.TryGetValue(name[..end], out string? value) && IsMarker(value))
-                yield return name[..end];
-        }
-    }
+    public static IEnumerable<string> AllAround(string name, IDictionary<string, string?> settings) =>
+        SettingName.ParentsOf(name).Where(parent => settings.TryGetValue(parent, out string? value) && IsMarker(value));
 
     /// <summary>The names that have a marker.</summary>
     public static HashSet<string> In(IEnumerable<KeyValuePair<string, string?>> settings)

@@ -5,29 +5,27 @@ namespace Etcd.Configuration;
 /// <summary>Changes to review, and then to pass to <see cref="EtcdSettingsStore.ApplyAsync"/>. Immutable.</summary>
 public sealed class EtcdSettingsPlan
 {
-    private readonly FolderSnapshot _basis;
-
     // The settings that must be unchanged; null for all.
     private readonly HashSet<string>? _guarded;
 
     internal EtcdSettingsPlan(FolderSnapshot basis, IReadOnlyList<EtcdSettingChange> changes, IEnumerable<string>? guardedNames)
     {
-        _basis = basis;
+        Basis = basis;
         _guarded = guardedNames?.ToHashSet(StringComparer.OrdinalIgnoreCase);
         Changes = changes;
     }
 
     /// <summary>The prefix of the store that made the plan.</summary>
-    public string Prefix => _basis.Prefix;
+    public string Prefix => Basis.Prefix;
 
     /// <summary>The revision at which the old values were read.</summary>
-    public long Revision => _basis.Revision;
+    public long Revision => Basis.Revision;
 
     /// <summary>The changes, sorted by key.</summary>
     public IReadOnlyList<EtcdSettingChange> Changes { get; }
 
     /// <summary>The text of every setting below the prefix at <see cref="Revision"/>, by name. Binary values are placeholders.</summary>
-    public IReadOnlyDictionary<string, string?> StoredSettings => _basis.Settings;
+    public IReadOnlyDictionary<string, string?> StoredSettings => Basis.Settings;
 
     /// <summary>Settings that probably do not do what their author expects, for the reviewer to see. They contain no values.</summary>
     public IReadOnlyList<string> Warnings { get; internal init; } = [];
@@ -50,9 +48,9 @@ public sealed class EtcdSettingsPlan
     /// <summary>Null until the safeguards have let the plan pass.</summary>
     internal ReviewOutcome? Outcome { get; private set; }
 
-    internal FolderSnapshot Basis => _basis;
+    internal FolderSnapshot Basis { get; }
 
-    private TouchedFlags Flags => field ??= new(_basis, _guarded ?? [], Changes);
+    private TouchedFlags Flags => field ??= new(Basis, _guarded ?? [], Changes);
 
     /// <summary>Returns the same change without some safeguards.</summary>
     public EtcdSettingsPlan Waive(EtcdSettingsWaivers waivers)
@@ -72,12 +70,12 @@ public sealed class EtcdSettingsPlan
         string[] keys = [.. rollout.Changes.Select(static change => change.Key).Where(key => key.StartsWith(Prefix, StringComparison.Ordinal))];
         // If a rollout only adds settings, the previous version of the file names none of them. So treat any import for the rollout's
         // folder as a possible return to that version.
-        return keys.Any(Decides) || (Imported is not null && keys.Length > 0 && !keys.Any(_basis.Items.ContainsKey)
-            && _basis.Items.Keys.Any(key => key.StartsWith(rollout.Prefix ?? Prefix, StringComparison.Ordinal) && Decides(key)));
+        return keys.Any(Decides) || (Imported is not null && keys.Length > 0 && !keys.Any(Basis.Items.ContainsKey)
+            && Basis.Items.Keys.Any(key => key.StartsWith(rollout.Prefix ?? Prefix, StringComparison.Ordinal) && Decides(key)));
     }
 
     /// <summary>Whether the plan specifies the value of a key below its prefix, whether or not it changes that value.</summary>
-    internal bool Decides(string key) => _basis.NameOf(key) is var name
+    internal bool Decides(string key) => Basis.NameOf(key) is var name
         && (Imported is null ? IsGuarded(name) || Flags.Contains(name, null) : Prunes || Imported.ContainsKey(name) || Replaced.Contains(name));
 
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
@@ -99,7 +97,7 @@ public sealed class EtcdSettingsPlan
     /// <exception cref="EtcdSettingsConflictException">The plan is out of date.</exception>
     internal IReadOnlyList<EtcdSettingChange> ChangesFor(FolderSnapshot now)
     {
-        string[] conflicts = [.. now.KeysChangedSince(_basis).Where(key => IsGuarded(now.NameOf(key)) || Flags.Contains(now.NameOf(key), now.TextOf(key)))];
+        string[] conflicts = [.. now.KeysChangedSince(Basis).Where(key => IsGuarded(now.NameOf(key)) || Flags.Contains(now.NameOf(key), now.TextOf(key)))];
         return conflicts.Length == 0 ? Changes : throw new EtcdSettingsConflictException(conflicts, Revision);
     }
 

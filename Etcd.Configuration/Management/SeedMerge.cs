@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Etcd.Client;
 using Etcd.Configuration.Formats;
+using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration.Management;
 
@@ -65,7 +66,7 @@ internal static class SeedMerge
     /// <summary>The names that the seed concerns, grouped by their list or flag; any other setting is a group of its own.</summary>
     private static IEnumerable<IGrouping<string, string>> UnitsOf(FileSettings seed, IReadOnlyCollection<string> previous, FolderSnapshot now)
     {
-        var named = seed.Keys.SelectMany(SectionSet.ParentsOf).ToHashSet(Names);
+        var named = seed.Keys.SelectMany(SettingName.ParentsOf).ToHashSet(Names);
         var previousNames = previous.ToDictionary(name => name, string? (_) => null, Names);
         IEnumerable<string> dropped = ReplacedSections.OfFile(now.Prefix, previousNames, previousNames).Where(section => !named.Contains(section));
         var whole = new SectionSet([.. ReplacedSections.OfFile(now.Prefix, seed, now.Settings), .. dropped]);

@@ -6,25 +6,18 @@ internal static class KeyExtension
     private static readonly (string End, EtcdValueFormat Format)[] Known =
         [(".json", EtcdValueFormat.Json), (".yaml", EtcdValueFormat.Yaml), (".yml", EtcdValueFormat.Yaml)];
 
-    public static EtcdValueFormat FormatOf(string key)
+    public static EtcdValueFormat FormatOf(string key) => ExtensionOf(key).Format;
+
+    public static string Remove(string key) => key[..^ExtensionOf(key).End.Length];
+
+    private static (string End, EtcdValueFormat Format) ExtensionOf(string key)
     {
-        foreach ((string end, EtcdValueFormat format) in Known)
+        foreach ((string End, EtcdValueFormat Format) known in Known)
         {
-            if (key.EndsWith(end, StringComparison.OrdinalIgnoreCase))
-                return format;
+            if (key.EndsWith(known.End, StringComparison.OrdinalIgnoreCase))
+                return known;
         }
 
-        return EtcdValueFormat.Raw;
-    }
-
-    public static string Remove(string key)
-    {
-        foreach ((string end, _) in Known)
-        {
-            if (key.EndsWith(end, StringComparison.OrdinalIgnoreCase))
-                return key[..^end.Length];
-        }
-
-        return key;
+        return ("", EtcdValueFormat.Raw);
     }
 }

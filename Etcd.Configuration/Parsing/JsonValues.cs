@@ -68,14 +68,10 @@ internal static class JsonValues
 
     private static void VisitObject(JsonElement element, string name, DocumentSettings settings)
     {
-        bool isEmpty = true;
         foreach (JsonProperty property in element.EnumerateObject())
-        {
-            isEmpty = false;
             Visit(property.Value, settings.Property(name, property.Name), settings);
-        }
 
-        if (isEmpty && name.Length != 0)
+        if (element.GetPropertyCount() == 0 && name.Length != 0)
             settings.Add(name, null);
     }
 

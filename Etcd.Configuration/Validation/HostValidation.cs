@@ -9,26 +9,14 @@ namespace Etcd.Configuration.Validation;
 /// Runs a host's validation: every options type that is bound to configuration or has a validator, the feature filters, the log
 /// levels, and the validators of the whole configuration.
 /// </summary>
-internal sealed class HostValidation
+internal sealed class HostValidation(IServiceProvider host, IServiceCollection registrations)
 {
-    private readonly IServiceProvider _services;
-    private readonly Dictionary<Type, OptionsProbe> _probes;
+    private readonly Dictionary<Type, OptionsProbe> _probes = registrations.Select(static r => r.ServiceType)
+        .Where(IsOptionsService).Select(static type => type.GenericTypeArguments[0]).Distinct().ToDictionary(static type => type, OptionsProbe.For);
     private readonly ConcurrentDictionary<Type, OptionsProbe> _furtherProbes = new();
-    private readonly FlagFilterValidator? _filters;
-    private readonly ConfigurationValidator[] _hooks;
-
-    public HostValidation(IServiceProvider services, IServiceCollection registrations)
-    {
-        _services = services;
-        _filters = FlagFilterValidator.Find(registrations);
-        _hooks = [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationValidator)).Select(static r => (ConfigurationValidator)r.ImplementationInstance!)];
-        _probes = registrations.Select(registration => registration.ServiceType)
-            .Where(type => type.IsConstructedGenericType && type.GetGenericTypeDefinition() is var kind
-                && (kind == typeof(IOptionsChangeTokenSource<>) || kind == typeof(IValidateOptions<>)))
-            .Select(type => type.GenericTypeArguments[0])
-            .Distinct()
-            .ToDictionary(type => type, OptionsProbe.For);
-    }
+    private readonly FlagFilterValidator? _filters = FlagFilterValidator.Find(registrations);
+    private readonly ConfigurationValidator[] _hooks =
+        [.. registrations.Where(static r => r.ServiceType == typeof(ConfigurationValidator)).Select(static r => r.ImplementationInstance).Cast<ConfigurationValidator>()];
 
     public bool Checks(Type options) => _probes.ContainsKey(options);
 
@@ -41,7 +29,7 @@ internal sealed class HostValidation
                 (_probes.GetValueOrDefault(type) ?? _furtherProbes.GetOrAdd(type, OptionsProbe.For))
                     .Run(services, provider, candidate, hasOwnNames: Checks(type), further)),
         ];
-        if (only is null && _services.GetService<IConfiguration>() is { } whole)
+        if (only is null && host.GetService<IConfiguration>() is { } whole)
         {
             failures.AddRange(_filters?.Run(services, whole, provider, candidate) ?? []);
             failures.AddRange(LogLevelValidator.Run(whole, provider, candidate));
@@ -54,10 +42,13 @@ internal sealed class HostValidation
         return failures;
     });
 
+    private static bool IsOptionsService(Type type) => type.IsConstructedGenericType
+        && (type.GetGenericTypeDefinition() == typeof(IOptionsChangeTokenSource<>) || type.GetGenericTypeDefinition() == typeof(IValidateOptions<>));
+
     // Options for IOptionsSnapshot may depend on scoped services.
     private T InScope<T>(Func<IServiceProvider, T> use)
     {
-        AsyncServiceScope scope = _services.CreateAsyncScope();
+        AsyncServiceScope scope = host.CreateAsyncScope();
         try
         {
             return use(scope.ServiceProvider);

@@ -65,17 +65,8 @@ internal sealed class BrowserCommand : RootCommand
     public BrowserCommand()
         : base("A web UI for browsing and editing an etcd store.")
     {
-        Add(_endpoints);
-        Add(_user);
-        Add(_caFile);
-        Add(_certFile);
-        Add(_keyFile);
-        Add(_publicKeys);
-        Add(_listen);
-        Add(_names);
-        Add(_clusterName);
-        Add(_restartWith);
-        Array.ForEach(_signIn.All, Add);
+        Option[] own = [_endpoints, _user, _caFile, _certFile, _keyFile, _publicKeys, _listen, _names, _clusterName, _restartWith];
+        Array.ForEach([.. own, .. _signIn.All], Add);
         // The parser would quote them all, including the value of a misspelled --user.
         TreatUnmatchedTokensAsErrors = false;
         SetAction(RunAsync);

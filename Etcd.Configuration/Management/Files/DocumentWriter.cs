@@ -51,7 +51,7 @@ internal sealed partial class DocumentWriter(IReadOnlyDictionary<string, string?
             HashSet<string> names = new(group.Select(static setting => setting.Name), _lists.Comparer);
             bool isFlat = group.Key.Length == 0 || names.Contains(group.Key);
             foreach (IGrouping<string?, (string Name, string? Value)> part in group.GroupBy(setting => depth == DocumentSettings.DepthMax ? null
-                : isFlat ? SectionSet.ParentsOf(setting.Name).FirstOrDefault(parent => _lists.Contains(prefix + parent) && !names.Contains(parent))
+                : isFlat ? SettingName.ParentsOf(setting.Name).FirstOrDefault(parent => _lists.Contains(prefix + parent) && !names.Contains(parent))
                 : group.Key, StringComparer.OrdinalIgnoreCase))
             {
                 if (part.Key is { } parent)

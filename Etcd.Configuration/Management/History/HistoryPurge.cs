@@ -59,12 +59,12 @@ internal sealed class HistoryPurge(IEtcdKv kv, SettingsWriter writer, FolderSnap
         };
     }
 
-    private static EtcdSettingsHistoryEntry? EntryOf(EtcdKeyValue item) =>
-        item.Key.ToString() is var key
-        && (key.EndsWith(HistoryKeys.EntrySuffix, StringComparison.Ordinal) || key.EndsWith(RolloutKeys.RecordSuffix, StringComparison.Ordinal))
-        && StoredJson.TryRead(item, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry && entry.Changes.All(static change => change is not null)
-            ? entry
-            : null;
+    private static EtcdSettingsHistoryEntry? EntryOf(EtcdKeyValue item)
+    {
+        string key = item.Key.ToString();
+        bool isEntry = key.EndsWith(HistoryKeys.EntrySuffix, StringComparison.Ordinal) || key.EndsWith(RolloutKeys.RecordSuffix, StringComparison.Ordinal);
+        return isEntry ? HistorySnapshot.ParseEntry(item) : null;
+    }
 
     private bool IsIn(string section, string key) => (now.NameOf(key) + ":").StartsWith(section + ":", StringComparison.OrdinalIgnoreCase);
 

@@ -45,11 +45,15 @@ internal sealed class HistorySnapshot(string prefix, FolderSnapshot stored)
         }
     }
 
+    /// <summary>Reads an entry or a rollout's record; null if it is malformed.</summary>
+    public static EtcdSettingsHistoryEntry? ParseEntry(EtcdKeyValue item) =>
+        StoredJson.TryRead(item, SettingsJson.Stored.EtcdSettingsHistoryEntry) is { } entry && !entry.Changes.Contains(null) ? entry : null;
+
     public static IEnumerable<(string Key, EtcdSettingsHistoryEntry Entry)> EntriesIn(FolderSnapshot stored) =>
         from pair in stored.Items
         where pair.Key.EndsWith(HistoryKeys.EntrySuffix, StringComparison.Ordinal)
-        let entry = StoredJson.TryRead(pair.Value, SettingsJson.Stored.EtcdSettingsHistoryEntry)
-        where entry is not null && entry.Changes.All(change => change is not null)
+        let entry = ParseEntry(pair.Value)
+        where entry is not null
         select (pair.Key, entry.Revision == 0 ? entry with { Revision = pair.Value.CreateRevision } : entry);
 
     /// <summary>The last recorded value of a key; null if it was deleted or never seen.</summary>

@@ -1,4 +1,5 @@
 using Etcd.Configuration.Formats;
+using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration.Management;
 
@@ -15,7 +16,7 @@ internal static class ListMarkers
 
         FileSettings marked = KeepEmpty(file, stored);
         HashSet<string> written = new(file.Lists ?? [], Names), lists = new(ListSections.DefinedBy(file, stored.Settings.Keys), Names);
-        HashSet<string> parents = new(file.Keys.SelectMany(SectionSet.ParentsOf), Names);
+        HashSet<string> parents = new(file.Keys.SelectMany(SettingName.ParentsOf), Names);
         HashSet<string?> withProperties = new(parents.Select(parent => WholeList.Around(parent, lists)), Names);
         foreach (string list in lists.Where(list => WholeList.Around(list, lists) is null && !IsInFlag(stored.Prefix, list)))
         {
@@ -30,11 +31,11 @@ internal static class ListMarkers
         HashSet<string> named = new(
             from setting in file
             where setting.Value is not null && !stored.Settings.ContainsKey(setting.Key)
-            from parent in SectionSet.ParentsOf(setting.Key)
+            from parent in SettingName.ParentsOf(setting.Key)
             where !setting.Key[(parent.Length + 1)..].Split(':')[0].All(char.IsAsciiDigit)
             select parent,
             Names);
-        HashSet<string> incomplete = new(stored.Settings.Keys.Where(name => !file.ContainsKey(name)).SelectMany(SectionSet.ParentsOf), Names);
+        HashSet<string> incomplete = new(stored.Settings.Keys.Where(name => !file.ContainsKey(name)).SelectMany(SettingName.ParentsOf), Names);
         foreach (string list in WholeList.In(stored.Settings).Where(list => !marked.ContainsKey(list) && WholeList.Around(list, lists) is null))
         {
             if (named.Contains(list))
@@ -62,7 +63,7 @@ internal static class ListMarkers
     public static FileSettings RemoveFrom(Dictionary<string, string?> stored, string prefix)
     {
         HashSet<string> whole = WholeList.In(stored);
-        HashSet<string> parents = new(stored.Keys.SelectMany(SectionSet.ParentsOf), Names);
+        HashSet<string> parents = new(stored.Keys.SelectMany(SettingName.ParentsOf), Names);
         IEnumerable<string> inner = ListSections.In(stored.Keys).Where(list => WholeList.Around(list, whole) is not null || IsInFlag(prefix, list));
         var file = new FileSettings(stored) { Lists = [.. whole, .. inner] };
         foreach (string list in whole)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using Etcd.Configuration.Parsing;
 
 namespace Etcd.Configuration.Management;
 
@@ -11,7 +12,7 @@ internal static class ListSections
     private static readonly StringComparer Names = StringComparer.OrdinalIgnoreCase;
 
     public static IEnumerable<string> In(IEnumerable<string> names) =>
-        from children in names.SelectMany(SectionSet.ParentsOf, (name, parent) => (Parent: parent, Child: ItemOf(parent, name)))
+        from children in names.SelectMany(SettingName.ParentsOf, (name, parent) => (Parent: parent, Child: ItemOf(parent, name)))
             .GroupBy(pair => pair.Parent, pair => pair.Child, Names)
         let items = children.ToHashSet(Names)
         where Enumerable.Range(0, items.Count).All(index => items.Contains($"{children.Key}:{index.ToString(CultureInfo.InvariantCulture)}"))
@@ -31,16 +32,16 @@ internal static class ListSections
     /// </summary>
     public static IEnumerable<string> PatchedBy(IReadOnlyDictionary<string, string?> file, IEnumerable<string> stored)
     {
-        var named = file.Keys.SelectMany(SectionSet.ParentsOf).ToHashSet(Names);
+        var named = file.Keys.SelectMany(SettingName.ParentsOf).ToHashSet(Names);
         IEnumerable<string> incomplete =
             from name in stored
             where !file.ContainsKey(name)
-            from parent in SectionSet.ParentsOf(name)
+            from parent in SettingName.ParentsOf(name)
             where named.Contains(ItemOf(parent, name))
             select parent;
         IEnumerable<string> dictionaries =
             from name in stored
-            from parent in SectionSet.ParentsOf(name)
+            from parent in SettingName.ParentsOf(name)
             where !(int.TryParse(ItemOf(parent, name).AsSpan(parent.Length + 1), NumberStyles.None, CultureInfo.InvariantCulture, out int index) && index < IndexOfGappedListMax)
             select parent;
         return FlatListsIn(file).Intersect(incomplete.Concat(dictionaries.Except(In(stored), Names)), Names);

@@ -1,3 +1,5 @@
+using Etcd.Configuration.Parsing;
+
 namespace Etcd.Configuration.Management;
 
 /// <summary>Sections of a configuration. A section contains its own value and all settings below it. Names ignore case.</summary>
@@ -8,12 +10,5 @@ internal sealed class SectionSet(IEnumerable<string> sections)
     public bool Contains(string name) => OutermostOf(name) is not null;
 
     /// <summary>The outermost section that contains a setting; null if none does.</summary>
-    public string? OutermostOf(string name) => ParentsOf(name).Append(name).FirstOrDefault(_sections.Contains);
-
-    /// <summary>The sections above a setting, outermost first: <c>a</c> and <c>a:b</c> for <c>a:b:c</c>.</summary>
-    public static IEnumerable<string> ParentsOf(string name)
-    {
-        for (int end = name.IndexOf(':', StringComparison.Ordinal); end >= 0; end = name.IndexOf(':', end + 1))
-            yield return name[..end];
-    }
+    public string? OutermostOf(string name) => SettingName.ParentsOf(name).Append(name).FirstOrDefault(_sections.Contains);
 }

@@ -1,5 +1,6 @@
 using Etcd.Configuration.Formats;
 using Etcd.Configuration.Mapping;
+using Etcd.Configuration.Parsing;
 using Etcd.Configuration.Tracking;
 using Microsoft.Extensions.Configuration;
 using static Etcd.Configuration.EtcdSettingFactKind;
@@ -15,9 +16,9 @@ internal sealed class FactFinder(SettingsSnapshot settings, ReadTracker reads, N
     private ILookup<string, SettingChange> ChangesBySection => field ??= (
         from item in reads.Changes.All
         where ValueIn(settings.Values, item.Key) != ValueIn(reads.Changes.Start, item.Key) && neighbors.OverriderOf(item.Key) is null
-        from end in Enumerable.Range(0, item.Key.Length)
-        where item.Key[end] == ':'
-        select (Section: item.Key[..end], Change: item.Value)).ToLookup(static pair => pair.Section, static pair => pair.Change, StringComparer.OrdinalIgnoreCase);
+        from section in SettingName.ParentsOf(item.Key)
+        select (Section: section, Change: item.Value))
+        .ToLookup(static pair => pair.Section, static pair => pair.Change, StringComparer.OrdinalIgnoreCase);
 
     public List<EtcdSettingFact> Of(string name)
     {

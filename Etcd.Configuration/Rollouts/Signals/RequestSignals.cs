@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Etcd.Configuration.Diagnostics;
 using Etcd.Configuration.Formats;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -9,7 +10,7 @@ namespace Etcd.Configuration.Rollouts;
 /// Counts the outcomes of a host's requests as its callers see them. It listens to ASP.NET Core's own telemetry, so the
 /// application needs no middleware.
 /// </summary>
-internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>, IDisposable
+internal sealed class RequestSignals : IDisposable
 {
     private const string ActiveRequests = "http.server.active_requests";
     private const string Requests = "http.server.request.duration";
@@ -52,7 +53,8 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
         _listener.SetMeasurementEventCallback<long>(OnCount);
         _listener.Start();
         // This also gives each request an activity, which is where gRPC leaves its status.
-        _subscription = services.GetService<DiagnosticListener>()?.Subscribe(this, static name => name is RequestActivity or RequestStart);
+        _subscription = services.GetService<DiagnosticListener>()?.Subscribe(
+            new Observer<KeyValuePair<string, object?>>(OnEvent), static name => name is RequestActivity or RequestStart);
     }
 
     /// <summary>Whether the host publishes its request metrics. A trimmed application may have switched metrics off.</summary>
@@ -77,18 +79,10 @@ internal sealed class RequestSignals : IObserver<KeyValuePair<string, object?>>,
         _subscription?.Dispose();
     }
 
-    void IObserver<KeyValuePair<string, object?>>.OnNext(KeyValuePair<string, object?> value)
+    private static void OnEvent(KeyValuePair<string, object?> value)
     {
         if (value is (RequestStart, { } context) && HealthProbeDetector.HasProbeAgent(context))
             MarkProbe();
-    }
-
-    void IObserver<KeyValuePair<string, object?>>.OnCompleted()
-    {
-    }
-
-    void IObserver<KeyValuePair<string, object?>>.OnError(Exception error)
-    {
     }
 
     private static object? Tag(ReadOnlySpan<KeyValuePair<string, object?>> tags, string name)

@@ -8,7 +8,7 @@ namespace Aspire.Hosting.Connections;
 /// A cluster's CA, and the one certificate that its members present to clients and to each other. The CA's key is never stored, so
 /// that nobody can issue further certificates that others would trust.
 /// </summary>
-internal sealed class ClusterCertificates
+internal sealed class ClusterCertificates(string folder)
 {
     private const string ServerUse = "1.3.6.1.5.5.7.3.1";
     private const string ClientUse = "1.3.6.1.5.5.7.3.2";
@@ -19,18 +19,11 @@ internal sealed class ClusterCertificates
     // The last three are names under which containers reach this machine.
     private static readonly string[] Names = ["localhost", "*.dev.internal", "host.docker.internal", "host.containers.internal"];
 
-    private ClusterCertificates(string folder)
-    {
-        CaFile = Path.Combine(folder, "ca.crt");
-        CertFile = Path.Combine(folder, "member.crt");
-        KeyFile = Path.Combine(folder, "member.key");
-    }
+    public string CaFile { get; } = Path.Combine(folder, "ca.crt");
 
-    public string CaFile { get; }
+    public string CertFile { get; } = Path.Combine(folder, "member.crt");
 
-    public string CertFile { get; }
-
-    public string KeyFile { get; }
+    public string KeyFile { get; } = Path.Combine(folder, "member.key");
 
     /// <summary>Uses the certificates in a directory, or creates new ones if they are missing or expire soon.</summary>
     public static ClusterCertificates Ensure(string folder, DateTimeOffset now)

@@ -11,7 +11,7 @@ internal static class MemberCommands
     public static IResourceBuilder<EtcdMemberResource> WithMemberCommands(this IResourceBuilder<EtcdMemberResource> member)
     {
         EtcdMemberResource it = member.Resource;
-        member
+        return member
             .WithClientButton("lead", "Make it the leader", "Crown", null, it.Parent, async (client, cancellationToken) =>
             {
                 EtcdMemberStatus status = await client.Maintenance.GetStatusAsync(it.Client.Url, null, cancellationToken);
@@ -46,14 +46,7 @@ internal static class MemberCommands
                     await services.GetRequiredService<MemberChanges>().RemoveAsync(it, cancellationToken);
                     return $"{it.Name} is removed; {it.Parent.Name} has {it.Parent.Members.Count} left";
                 },
-                DashboardCommands.IsSettled);
-        return member.WithPauseCommands();
-    }
-
-    private static IResourceBuilder<EtcdMemberResource> WithPauseCommands(this IResourceBuilder<EtcdMemberResource> member)
-    {
-        EtcdMemberResource it = member.Resource;
-        return member
+                DashboardCommands.IsSettled)
             .WithButton(
                 "pause",
                 "Pause",

@@ -13,14 +13,11 @@ internal sealed class RestartPolicy
     private DateTimeOffset _startedAt;
     private int _shortRuns;
 
-    public int Restarts { get; private set; }
-
     public void Started(DateTimeOffset now) => _startedAt = now;
 
     /// <summary>Records that the process ended and returns the delay before its restart.</summary>
     public TimeSpan Died(DateTimeOffset now)
     {
-        Restarts++;
         _shortRuns = now - _startedAt >= LongRun ? 0 : _shortRuns;
         TimeSpan delay = FirstDelay * Math.Pow(2, Math.Min(_shortRuns++, 16));
         return delay < DelayMax ? delay : DelayMax;

@@ -122,22 +122,15 @@ internal static class MemberPorts
     /// <summary>Claims these ports and the port above each, either all or nothing.</summary>
     private static bool TryTake(int[] ports, Dictionary<int, IDisposable> claims)
     {
-        var taken = new Dictionary<int, IDisposable>();
-        foreach (int port in ports.SelectMany(static p => new[] { p, p + 1 }))
+        int[] all = [.. ports.SelectMany(static p => new[] { p, p + 1 })];
+        IDisposable[] taken = [.. all.Select(PortClaim.TryTake).TakeWhile(static claim => claim is not null).OfType<IDisposable>()];
+        if (taken.Length < all.Length)
         {
-            if (PortClaim.TryTake(port) is { } claim)
-            {
-                taken.Add(port, claim);
-                continue;
-            }
-
-            foreach (IDisposable other in taken.Values)
-                other.Dispose();
-
+            Array.ForEach(taken, static claim => claim.Dispose());
             return false;
         }
 
-        foreach ((int port, IDisposable claim) in taken)
+        foreach ((int port, IDisposable claim) in all.Zip(taken))
             claims.Add(port, claim);
 
         return true;

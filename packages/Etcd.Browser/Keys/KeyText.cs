@@ -57,19 +57,7 @@ internal static class KeyText
     }
 
     /// <summary>Whether a person can type the key.</summary>
-    public static bool IsText(ReadOnlySpan<byte> key)
-    {
-        if (!Utf8.IsValid(key))
-            return false;
-
-        foreach (Rune rune in Encoding.UTF8.GetString(key).EnumerateRunes())
-        {
-            if (Rune.IsControl(rune))
-                return false;
-        }
-
-        return true;
-    }
+    public static bool IsText(ReadOnlySpan<byte> key) => Utf8.IsValid(key) && !Encoding.UTF8.GetString(key).Any(char.IsControl);
 
     // A space shows only between two visible characters of a name. A backslash could start what looks like an escape.
     private static bool IsAmbiguous(ReadOnlySpan<byte> key, int at) => key[at..] switch

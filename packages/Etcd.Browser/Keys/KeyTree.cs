@@ -38,7 +38,7 @@ public sealed class KeyTree(IEtcdKv kv, KeyRanges readable)
     public long SeenRevision { get; private set; }
 
     /// <summary>The rows from top to bottom. A row without a node stands for the unloaded rest of its folder.</summary>
-    public IReadOnlyList<TreeRow> Rows { get; private set; } = [];
+    public List<TreeRow> Rows { get; private set; } = [];
 
     /// <summary>Shows other keys, or the keys at another revision. What was open stays open.</summary>
     public async Task ShowAsync(EtcdKey prefix, long revision, CancellationToken cancellationToken)

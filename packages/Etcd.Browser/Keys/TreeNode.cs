@@ -5,6 +5,8 @@ namespace Etcd.Browser.Keys;
 /// <summary>A row of the tree: a key, or a folder of them.</summary>
 public sealed class TreeNode(TreeNode? parent, EtcdKey path, EtcdKeyValue? item)
 {
+    private static readonly Comparer<TreeNode> ByPath = Comparer<TreeNode>.Create(static (a, b) => a.Path.CompareTo(b.Path));
+
     /// <summary>The key, or the folder's prefix.</summary>
     public EtcdKey Path => path;
 
@@ -48,20 +50,5 @@ public sealed class TreeNode(TreeNode? parent, EtcdKey path, EtcdKeyValue? item)
     /// <summary>
     /// Finds a child by its path. If it is missing, the result is negative and encodes the insertion point, as in a binary search.
     /// </summary>
-    public int IndexOf(EtcdKey childPath)
-    {
-        int low = 0;
-        int high = Children.Count - 1;
-        while (low <= high)
-        {
-            int middle = (low + high) / 2;
-            int order = Children[middle].Path.CompareTo(childPath);
-            if (order == 0)
-                return middle;
-
-            (low, high) = order < 0 ? (middle + 1, high) : (low, middle - 1);
-        }
-
-        return ~low;
-    }
+    public int IndexOf(EtcdKey childPath) => Children.BinarySearch(new(null, childPath, null), ByPath);
 }

@@ -6,17 +6,14 @@ using Etcd.Configuration.Mapping;
 namespace Etcd.Browser.Settings;
 
 /// <summary>An unsaved edit of one key, which holds either a setting or a whole document.</summary>
-public sealed class SettingDraft : Draft
+public sealed class SettingDraft(string folder) : Draft(folder)
 {
-    private readonly string _originalFolder;
+    private readonly string _originalFolder = folder;
     private string? _originalText;
     private bool _isTyped;
 
     // Sealing is randomized, and a batch plans its edits again.
     private ((string KeyId, string Name, string Text) Input, string Output) _sealed;
-
-    public SettingDraft(string folder)
-        : base(folder) => _originalFolder = folder;
 
     /// <summary>The key relative to the folder, with ':' for '/'.</summary>
     public string Name { get; set; } = "";

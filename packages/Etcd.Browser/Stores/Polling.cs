@@ -43,9 +43,6 @@ internal sealed partial class Polling(ILogger<Polling> logger) : CircuitHandler
         }
     }
 
-    /// <summary>Renders until cancelled, for what changes with time alone, such as an age.</summary>
-    public void Redraw(Action render, CancellationToken cancellationToken) => _ = RunAsync(static () => Task.CompletedTask, render, cancellationToken);
-
     public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)
     {
         _isDisconnected = false;

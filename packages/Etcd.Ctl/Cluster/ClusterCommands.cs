@@ -1,10 +1,10 @@
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl.Cluster.Alarms;
-using Etcd.Ctl.Cluster.Downgrades;
 using Etcd.Ctl.Cluster.Endpoints;
 using Etcd.Ctl.Cluster.Members;
 using Etcd.Ctl.Cluster.Restores;
 using Etcd.Ctl.Cluster.Snapshots;
+using DowngradeAction = Etcd.Protocol.Etcdserverpb.DowngradeRequest.Types.DowngradeAction;
 
 namespace Etcd.Ctl.Cluster;
 
@@ -29,7 +29,9 @@ internal static class ClusterCommands
         new MoveLeaderCommand(),
         new ParentCommand(
             "downgrade <subcommand>", "Manages cluster downgrades", CommandGroups.Maintenance,
-            new DowngradeValidateCommand(), new DowngradeEnableCommand(), new DowngradeCancelCommand()),
+            new DowngradeCommand(DowngradeAction.Validate, "validate <TARGET_VERSION>", "Checks whether the cluster can be downgraded to a version"),
+            new DowngradeCommand(DowngradeAction.Enable, "enable <TARGET_VERSION>", "Starts a downgrade, allowing members to run the target version"),
+            new DowngradeCommand(DowngradeAction.Cancel, "cancel", "Cancels a downgrade in progress")),
     ];
 
     private static ParentCommand Endpoint()

@@ -1,6 +1,6 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
+using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Output;
 using Etcd.Protocol.Etcdserverpb;
@@ -13,10 +13,8 @@ internal sealed class MoveLeaderCommand()
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count != 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, "move-leader command needs 1 argument");
-
-        ulong target = MemberIds.Parse(call.Arguments[0], reason => reason);
+        string argument = call.RequireArguments(1, "move-leader command needs 1 argument")[0];
+        ulong target = Refusals.Parse(argument, GoValue.ParseUnsignedHex, reason => reason);
         await using var server = ServerConnection.Open(call);
         (Maintenance.MaintenanceClient leader, ulong id) = await FindLeaderAsync(server, cancellation);
         MoveLeaderResponse response = await leader.MoveLeaderAsync(new MoveLeaderRequest { TargetID = target }, cancellationToken: cancellation);
@@ -38,6 +36,6 @@ internal sealed class MoveLeaderCommand()
                 return (member, status.Leader);
         }
 
-        throw new CommandFailedException(ExitCodes.BadArguments, $"no leader endpoint given at [{string.Join(' ', server.Settings.Endpoints)}]");
+        throw Refusals.BadArguments($"no leader endpoint given at [{string.Join(' ', server.Settings.Endpoints)}]");
     }
 }

@@ -29,14 +29,14 @@ internal sealed class ElectCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count is not (1 or 2))
-            throw Refuse("elect takes one election name argument and an optional proposal argument");
+            throw Refusals.BadArguments("elect takes one election name argument and an optional proposal argument");
 
         bool listens = call.Get(_listen);
         if (call.Arguments.Count == 1 && !listens)
-            throw Refuse("no proposal argument but -l not set");
+            throw Refusals.BadArguments("no proposal argument but -l not set");
 
         if (call.Arguments.Count == 2 && listens)
-            throw Refuse("proposal given but -l is set");
+            throw Refusals.BadArguments("proposal given but -l is set");
 
         await using var server = ServerConnection.Open(call);
         using var interruptHandler = new InterruptHandler(cancellation);
@@ -95,6 +95,4 @@ internal sealed class ElectCommand : ClientCommand
             },
         };
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

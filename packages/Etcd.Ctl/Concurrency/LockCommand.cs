@@ -39,7 +39,7 @@ internal sealed class LockCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count == 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "lock takes a lock name argument and an optional command to execute");
+            throw Refusals.BadArguments("lock takes a lock name argument and an optional command to execute");
 
         await using var server = ServerConnection.Open(call);
         using var interruptHandler = new InterruptHandler(cancellation);

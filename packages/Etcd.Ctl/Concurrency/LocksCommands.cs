@@ -33,7 +33,7 @@ internal static class LocksCommands
         public override async Task RunAsync(Invocation call, CancellationToken cancellation)
         {
             if (call.Arguments.Count > 1)
-                throw new CommandFailedException(ExitCodes.BadArguments, $"expected: locks {Usage}");
+                throw Refusals.BadArguments($"expected: locks {Usage}");
 
             await using var server = ServerConnection.Open(call);
             var inspector = new EtcdLockInspector(server.Client);
@@ -69,11 +69,8 @@ internal static class LocksCommands
         public override async Task RunAsync(Invocation call, CancellationToken cancellation)
         {
             if (call.Arguments is not [{ Length: > 0 } typed])
-                throw new CommandFailedException(ExitCodes.BadArguments, $"expected: locks {Usage}");
-            // Checked before anything is deleted.
-            if (call.Get(GlobalFlags.Of(call).WriteOut) is not ("simple" or "json") and var format)
-                throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
-
+                throw Refusals.BadArguments($"expected: locks {Usage}");
+            call.RequireFormat("simple", "json");
             await using var server = ServerConnection.Open(call);
             var inspector = new EtcdLockInspector(server.Client);
             (EtcdKey name, EtcdLockEntry entry) = await FindAsync(inspector, RawText.Encode(typed), cancellation);

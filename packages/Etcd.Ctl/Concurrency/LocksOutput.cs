@@ -1,4 +1,3 @@
-using System.Globalization;
 using Etcd.Client;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Keys;
@@ -53,12 +52,10 @@ internal static class LocksOutput
         json.Text("state", entry.State switch { EtcdLockState.Holding => "holding", EtcdLockState.Waiting => "waiting", EtcdLockState.Blocking => "blocking", _ => "unknown" });
         json.Bool("reader", entry.IsReader);
         json.Text("owner", entry.Owner);
-        json.Text("requested", Stamp(entry.RequestedAt));
-        json.Text("held_since", Stamp(held?.Since));
+        json.Text("requested", TimeText.Of(entry.RequestedAt));
+        json.Text("held_since", TimeText.Of(held?.Since));
         json.Text("held_bound", held is { } time ? BoundOf(time).TrimEnd() : "");
     }
-
-    private static string Stamp(DateTimeOffset? time) => time?.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "";
 
     private static string KindOf(EtcdLockInfo info) => info.Kind switch
     {

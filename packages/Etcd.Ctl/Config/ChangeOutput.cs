@@ -35,7 +35,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
             foreach (EtcdSettingsHistoryEntry entry in history)
             {
                 string origin = entry.IsOutside ? "made outside"
-                    : $"{TimeOf(entry)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
+                    : $"{TimeText.Of(entry.Time)}  {KeyText.Of(entry.Author!)}  {KeyText.Of(entry.Comment ?? "")}";
                 output.WriteLine($"revision {entry.Revision}  {origin}".TrimEnd());
                 if (entry.AbortReason is { } reason)
                     output.WriteLine($"  ABORTED, nothing changed: {ProgressOutput.Plain(reason)}");
@@ -49,8 +49,6 @@ internal sealed class ChangeOutput(bool showsSecrets)
             json.List("running_rollouts", running, WriteRollout);
         }),
     };
-
-    private static string TimeOf(EtcdSettingsHistoryEntry entry) => entry.Time is { } time ? $"{time.UtcDateTime:s}Z" : "";
 
     private CommandOutput Of(PlanReview? review, EtcdSettingsResult result, string verb) => new()
     {
@@ -106,7 +104,7 @@ internal sealed class ChangeOutput(bool showsSecrets)
     {
         json.Number("revision", entry.Revision);
         json.Bool("outside", entry.IsOutside);
-        json.Text("time", TimeOf(entry));
+        json.Text("time", TimeText.Of(entry.Time));
         json.Text("author", entry.Author ?? "");
         json.Text("comment", entry.Comment ?? "");
         json.Text("rollout", entry.RolloutId ?? "");

@@ -34,11 +34,8 @@ internal abstract class ConfigCommand(string usage, string summary, int argument
     public sealed override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count != arguments || call.Arguments.Contains(""))
-            throw new CommandFailedException(ExitCodes.BadArguments, $"expected: config {Usage}");
-        // Checked before anything is written.
-        if (call.Get(GlobalFlags.Of(call).WriteOut) is not ("simple" or "json") and var format)
-            throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
-
+            throw Refusals.BadArguments($"expected: config {Usage}");
+        call.RequireFormat("simple", "json");
         await using var server = ServerConnection.Open(call);
         try
         {

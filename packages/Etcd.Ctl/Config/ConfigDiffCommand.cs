@@ -19,10 +19,7 @@ internal sealed class ConfigDiffCommand : ConfigCommand
     public ConfigDiffCommand()
         : base("diff [options] <prefix> <file>", $"Compares the settings with a file; exits with {Different} if they differ", arguments: 2)
     {
-        Add(_format);
-        Add(SettingsFiles.InClear);
-        Add(_ignoreExtra);
-        Add(_showSecrets);
+        Add(_format, SettingsFiles.InClear, _ignoreExtra, _showSecrets);
     }
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)

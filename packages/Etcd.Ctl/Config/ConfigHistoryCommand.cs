@@ -14,8 +14,7 @@ internal sealed class ConfigHistoryCommand : ConfigCommand
     public ConfigHistoryCommand()
         : base("history [options] <prefix>", "Lists who changed which settings, newest first", arguments: 1)
     {
-        Add(_limit);
-        Add(_showSecrets);
+        Add(_limit, _showSecrets);
     }
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)

@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
@@ -17,12 +16,7 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     public ConfigImportCommand()
         : base("import [options] <prefix> <file>", "Imports a JSON, YAML or .env file in one transaction")
     {
-        Add(_format);
-        Add(SettingsFiles.InClear);
-        Add(_prune);
-        Add(_unchangedSince);
-        Add(_noManualEdits);
-        Add(_overwrite);
+        Add(_format, SettingsFiles.InClear, _prune, _unchangedSince, _noManualEdits, _overwrite);
     }
 
     public override string Details => """
@@ -52,9 +46,9 @@ internal sealed class ConfigImportCommand : ConfigWriteCommand
     protected override async Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation)
     {
         if (call.Has(_unchangedSince) && call.Get(_unchangedSince) <= 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "--if-unchanged-since needs a positive revision");
+            throw Refusals.BadArguments("--if-unchanged-since needs a positive revision");
         if (call.Get(_overwrite) && call.Get(_noManualEdits))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--overwrite-manual-edits and --if-no-manual-edits contradict each other");
+            throw Refusals.BadArguments("--overwrite-manual-edits and --if-no-manual-edits contradict each other");
 
         IReadOnlyDictionary<string, string?> settings = SettingsFiles.Read(call, _format);
         EtcdSettingsPlan plan = await store.PlanImportAsync(settings, call.Get(_prune), call.Get(_unchangedSince), cancellation);

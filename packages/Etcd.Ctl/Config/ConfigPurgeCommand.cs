@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
@@ -17,8 +16,7 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
     public ConfigPurgeCommand()
         : base("purge [options] <prefix>", "Removes old values from the history, and says where copies remain", arguments: 1)
     {
-        Add(_settings);
-        Add(_dryRun);
+        Add(_settings, _dryRun);
     }
 
     public override string Details => """
@@ -34,7 +32,7 @@ internal sealed class ConfigPurgeCommand : ConfigCommand
     {
         // An unset shell variable would purge everything.
         if (call.TextsOf(_settings).Concat(call.Get(_settings)).Contains(""))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--setting needs a name");
+            throw Refusals.BadArguments("--setting needs a name");
 
         EtcdPurgeResult result = await store.PurgeAsync(call.Get(_settings), call.Get(_dryRun), cancellation);
         server.Print(AnswerOf(result, call.Get(_dryRun) ? "would be purged" : "purged", call.Get(_dryRun) ? [] : CopiesOf(result, SuggestedCommandLine.Of(call))));

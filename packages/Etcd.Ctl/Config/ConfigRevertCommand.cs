@@ -1,5 +1,4 @@
 using System.Globalization;
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
@@ -17,7 +16,7 @@ internal sealed class ConfigRevertCommand : ConfigWriteCommand
     protected override async Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation)
     {
         if (!long.TryParse(call.Arguments[1], CultureInfo.InvariantCulture, out long revision))
-            throw new CommandFailedException(ExitCodes.BadArguments, "the revision must be a number from \"config history\"");
+            throw Refusals.BadArguments("the revision must be a number from \"config history\"");
 
         try
         {

@@ -31,8 +31,7 @@ internal sealed class ConfigAbortCommand : ConfigCommand
     public ConfigAbortCommand()
         : base("abort [options] <prefix>", "Aborts the gradual rollout in progress, so that its instances go back", arguments: 1)
     {
-        Add(_author);
-        Add(_comment);
+        Add(_author, _comment);
     }
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)

@@ -19,9 +19,7 @@ internal sealed class ConfigSealCommand : ConsoleCommand
     public ConfigSealCommand()
         : base("seal [options] <name>", "Encrypts a value from standard input, so that only its service can read it")
     {
-        Add(_publicKey);
-        Add(_resealWith);
-        Add(_keepWhitespace);
+        Add(_publicKey, _resealWith, _keepWhitespace);
     }
 
     public override string Details => """
@@ -37,7 +35,7 @@ internal sealed class ConfigSealCommand : ConsoleCommand
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments is not [string name] || !call.Has(_publicKey))
-            throw new CommandFailedException(ExitCodes.BadArguments, "expected: config seal <name> --public-key <file>, with the value on standard input");
+            throw Refusals.BadArguments("expected: config seal <name> --public-key <file>, with the value on standard input");
         try
         {
             var key = EtcdSealingKey.Read(call.Get(_publicKey));

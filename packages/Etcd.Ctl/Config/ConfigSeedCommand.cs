@@ -13,8 +13,7 @@ internal sealed class ConfigSeedCommand : ConfigWriteCommand
     public ConfigSeedCommand()
         : base("seed [options] <prefix> <file>", "Makes the settings follow a file, but keeps manual edits")
     {
-        Add(_format);
-        Add(SettingsFiles.InClear);
+        Add(_format, SettingsFiles.InClear);
     }
 
     public override string Details => """

@@ -25,22 +25,8 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     protected ConfigWriteCommand(string usage, string summary)
         : base(usage, summary, arguments: 2)
     {
-        Add(_dryRun);
-        Add(_author);
-        Add(_comment);
-        Add(_wait);
-        Add(_waitTimeout);
-        Add(_showSecrets);
-        Add(_waivers.SkipCheck);
-        Add(_waivers.AllowPlaintext);
-        Add(_rollout.Check);
-        Add(_rollout.Stages);
-        Add(_rollout.RestartWith);
-        Add(_rollout.RestartTimeout);
-        Add(_rollout.Bake);
-        Add(_rollout.MinCalls);
-        Add(_rollout.Expect);
-        Add(_rollout.AllowUntried);
+        Add(_dryRun, _author, _comment, _wait, _waitTimeout, _showSecrets, _waivers.SkipCheck, _waivers.AllowPlaintext);
+        Add(_rollout.All);
     }
 
     protected abstract Task<EtcdSettingsPlan> PlanAsync(Invocation call, EtcdSettingsStore store, CancellationToken cancellation);
@@ -58,14 +44,14 @@ internal abstract class ConfigWriteCommand : ConfigCommand
     protected sealed override async Task RunAsync(Invocation call, ServerConnection server, EtcdSettingsStore store, CancellationToken cancellation)
     {
         if (call.Has(_waitTimeout) && !call.Get(_wait))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--wait-timeout needs --wait");
+            throw Refusals.BadArguments("--wait-timeout needs --wait");
 
         EtcdRolloutOptions? gradual = _rollout.Read(call);
         bool isCheck = call.Get(_rollout.Check);
         if (isCheck && (call.Get(_dryRun) || call.Get(_wait)))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--check changes no setting, and waits for the instances itself: omit --dry-run and --wait");
+            throw Refusals.BadArguments("--check changes no setting, and waits for the instances itself: omit --dry-run and --wait");
         if (isCheck && call.Get(_waivers.SkipCheck))
-            throw new CommandFailedException(ExitCodes.BadArguments, "--check and --skip-check contradict each other");
+            throw Refusals.BadArguments("--check and --skip-check contradict each other");
 
         var output = new ChangeOutput(call.Get(_showSecrets));
         EtcdSettingsPlan plan = (await PlanAsync(call, store, cancellation)).Waive(_waivers.Read(call));

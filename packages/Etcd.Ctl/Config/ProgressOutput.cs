@@ -80,7 +80,7 @@ internal sealed class ProgressOutput(Invocation call, ServerConnection server)
         json.Text("phase", progress.Phase.ToString().ToLowerInvariant());
         json.Texts("stages", progress.Stages);
         json.Number("stage", progress.Stage);
-        json.Text("bakes_until", progress.BakesUntil is { } time ? $"{time.UtcDateTime:s}Z" : "");
+        json.Text("bakes_until", TimeText.Of(progress.BakesUntil));
         json.Text("waits_for", progress.WaitsFor ?? "");
         json.Texts("events", progress.Events);
         json.Text("doubt", progress.Doubt ?? "");

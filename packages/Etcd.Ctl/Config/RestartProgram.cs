@@ -31,7 +31,7 @@ internal sealed partial class RestartProgram(string[] words, bool keepsOutputCle
             : Assignment.IsMatch(unquoted[0]) || words.Any(static word => word.Value is "&&" or "||" or "|" or "&" or ";" or "<" or ">" or ">>" or "2>&1")
                 ? "runs one program, without a shell. For more, pass a script, or \"sh -c '...'\""
             : null;
-        return fault is null ? new(unquoted, keepsOutputClean) : throw new CommandFailedException(ExitCodes.BadArguments, $"--restart-with {fault}");
+        return fault is null ? new(unquoted, keepsOutputClean) : throw Refusals.BadArguments($"--restart-with {fault}");
     }
 
     /// <summary>Messages name only the program, because they reach the history, and an argument may be a secret.</summary>

@@ -30,12 +30,14 @@ internal sealed class RolloutFlags
 
     public Flag<bool> AllowUntried { get; } = Flag.Switch("allow-untried", "in a rollout: commit although no canary has tried a key, or a service got no calls");
 
+    public IEnumerable<IFlag> All => [Check, Stages, RestartWith, RestartTimeout, Bake, MinCalls, Expect, AllowUntried];
+
     /// <returns>Null for an immediate change.</returns>
     /// <exception cref="CommandFailedException">The flags are invalid.</exception>
     public EtcdRolloutOptions? Read(Invocation call)
     {
         if (FindFault(call) is { } fault)
-            throw new CommandFailedException(ExitCodes.BadArguments, fault);
+            throw Refusals.BadArguments(fault);
         if (!call.Has(Stages) && !call.Has(RestartWith))
             return call.Get(Check) ? new() : null;
 
@@ -62,9 +64,9 @@ internal sealed class RolloutFlags
 
     private string? FindFault(Invocation call)
     {
-        string? dependent = call.Has(Bake) ? Bake.Name : call.Has(MinCalls) ? MinCalls.Name : call.Has(Expect) ? Expect.Name : call.Has(AllowUntried) ? AllowUntried.Name : null;
+        string? dependent = new IFlag[] { Bake, MinCalls, Expect, AllowUntried }.FirstOrDefault(call.Has)?.LongName;
         if (dependent is not null && !call.Has(Stages) && !call.Has(RestartWith))
-            return $"{dependent} needs --stages, such as --stages 1,25%,100%, or --restart-with";
+            return $"--{dependent} needs --stages, such as --stages 1,25%,100%, or --restart-with";
         if (call.Has(Stages) && call.Has(RestartWith))
             return "--restart-with has no --stages: the platform decides how many instances it replaces at a time";
         if (call.Has(RestartTimeout) && !call.Has(RestartWith))

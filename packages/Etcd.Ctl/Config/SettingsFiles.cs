@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Configuration;
@@ -14,13 +13,13 @@ internal static class SettingsFiles
         "format", "file format: json, yaml or env" + (value.Length == 0 ? " (default: by file name)" : ""), value, null, "json", "yaml", "env");
 
     public static EtcdSettingsFormat ParseFormat(string name) =>
-        EtcdSettingsFile.FormatOf("." + name) ?? throw new CommandFailedException(ExitCodes.BadArguments, "--format must be json, yaml or env");
+        EtcdSettingsFile.FormatOf("." + name) ?? throw Refusals.BadArguments("--format must be json, yaml or env");
 
     public static IReadOnlyDictionary<string, string?> Read(Invocation call, Flag<string> flag)
     {
         string path = call.Arguments[1];
         EtcdSettingsFormat format = call.Has(flag) ? ParseFormat(call.Get(flag)) : EtcdSettingsFile.FormatOf(path)
-            ?? throw new CommandFailedException(ExitCodes.BadArguments, $"the file '{path}' is not .json, .yaml or .env; set --format");
+            ?? throw Refusals.BadArguments($"the file '{path}' is not .json, .yaml or .env; set --format");
         return path == "-" ? EtcdSettingsFile.Parse(call.Terminal.Input.ReadToEnd(), format) : EtcdSettingsFile.Read(path, format);
     }
 }

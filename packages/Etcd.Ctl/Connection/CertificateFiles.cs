@@ -15,15 +15,15 @@ internal static class CertificateFiles
     {
         (Flag<string> Flag, string? File)[] files = [(certificateFlag, certificate), (keyFlag, key), (authoritiesFlag, authorities)];
         if (Array.Find(files, static given => PemFiles.IsContent(given.File)).Flag is { } misused)
-            throw Refuse($"{call.NameOf(misused)} is the content of a PEM file, not a path");
+            throw Refusals.BadArguments($"{call.NameOf(misused)} is the content of a PEM file, not a path");
 
         if (certificate is null != key is null)
-            throw Refuse($"KeyFile and CertFile must both be present[key: {key}, cert: {certificate}] ({call.NameOf(keyFlag)} and {call.NameOf(certificateFlag)})");
+            throw Refusals.BadArguments($"KeyFile and CertFile must both be present[key: {key}, cert: {certificate}] ({call.NameOf(keyFlag)} and {call.NameOf(certificateFlag)})");
 
         foreach ((Flag<string> flag, string? file) in files)
         {
             if (file is not null && FindProblem(file) is { } problem)
-                throw Refuse($"open {file}: {problem} ({call.NameOf(flag)})");
+                throw Refusals.BadArguments($"open {file}: {problem} ({call.NameOf(flag)})");
         }
     }
 
@@ -46,6 +46,4 @@ internal static class CertificateFiles
             return "permission denied";
         }
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

@@ -68,8 +68,8 @@ internal sealed class ConnectionSettings
             options.ConnectTimeout = GoClientTimes.DialTimeout(call.Get(flags.DialTimeout));
 
         var settings = new ConnectionSettings(endpoints, tls is not null, options, requestBytes > 0 ? requestBytes : RequestBytesDefault);
-        return options.FindProblems() is [] ? settings : throw new CommandFailedException(
-            ExitCodes.BadArguments, string.Join(' ', options.FindProblems()).Replace("Tls.CaData", call.NameOf(flags.AuthoritiesData), StringComparison.Ordinal));
+        return options.FindProblems() is [] ? settings : throw Refusals.BadArguments(
+            string.Join(' ', options.FindProblems()).Replace("Tls.CaData", call.NameOf(flags.AuthoritiesData), StringComparison.Ordinal));
     }
 
     /// <summary>The address that the client connects to.</summary>
@@ -109,7 +109,7 @@ internal sealed class ConnectionSettings
 
     private static string? FileOf(Invocation call, CommandLine.Parsing.Flag<string> flag) => (call.Get(flag), call.Has(flag)) switch
     {
-        ("", true) => throw new CommandFailedException(ExitCodes.BadArguments, $"empty string is passed to --{flag.LongName} option"),
+        ("", true) => throw Refusals.BadArguments($"empty string is passed to --{flag.LongName} option"),
         ("", false) => null,
         (string file, _) => file,
     };

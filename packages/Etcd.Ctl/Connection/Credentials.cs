@@ -19,7 +19,7 @@ internal static class Credentials
             // One of the credentials may come from the environment, and the command must not run as an unintended user.
             options.TokenFile = password.Length + token.Length == 0 && !user.Contains(':', StringComparison.Ordinal)
                 ? file
-                : throw new CommandFailedException(ExitCodes.BadArguments, "--token-file cannot be combined with a password or --auth-jwt-token");
+                : throw Refusals.BadArguments("--token-file cannot be combined with a password or --auth-jwt-token");
             options.Username = user.Length == 0 ? null : user;
             return;
         }

@@ -17,8 +17,7 @@ internal sealed class DiagnoseCommand : ClientCommand
     public DiagnoseCommand()
         : base("diagnose [options]", "Reports what is wrong with the cluster, and what to do", CommandGroups.Utility)
     {
-        Add(_bundle);
-        Add(_security);
+        Add(_bundle, _security);
     }
 
     public override string Details => """
@@ -39,19 +38,17 @@ internal sealed class DiagnoseCommand : ClientCommand
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count > 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "diagnose takes no arguments; pass the members with --endpoints");
-
+        call.RequireArguments(0, "diagnose takes no arguments; pass the members with --endpoints");
         await using var server = ServerConnection.Open(call);
         if (server.Style.Format is not ("simple" or "json"))
             throw new CommandFailedException(ExitCodes.BadFeature, $"{server.Style.Format} is not supported by diagnose; use simple or json");
 
         string bundle = call.Get(_bundle);
         if (call.Has(_bundle) && (bundle.Length == 0 || Path.Exists(bundle)))
-            throw new CommandFailedException(ExitCodes.BadArguments, $"--bundle needs the name of a file that does not exist yet, not '{bundle}'");
+            throw Refusals.BadArguments($"--bundle needs the name of a file that does not exist yet, not '{bundle}'");
 
         if (bundle.Length > 0 && Path.GetDirectoryName(Path.GetFullPath(bundle)) is var directory && !Directory.Exists(directory))
-            throw new CommandFailedException(ExitCodes.BadArguments, $"--bundle names a file in '{directory}', which is no directory");
+            throw Refusals.BadArguments($"--bundle names a file in '{directory}', which is no directory");
 
         DiagnosisReport report = call.Get(_security)
             ? await DiagnosisReport.CreateForSecurityAsync(server.Client, server.Settings.Options, cancellation)

@@ -17,24 +17,11 @@ internal sealed class CompactionCommand : ClientCommand
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count != 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, "compaction command needs 1 argument");
-
-        var request = new CompactionRequest { Revision = RevisionOf(call.Arguments[0]), Physical = call.Get(_physical) };
+        string argument = call.RequireArguments(1, "compaction command needs 1 argument")[0];
+        long revision = Refusals.Parse(argument, GoValue.ParseInt64, reason => reason, ExitCodes.Error);
+        var request = new CompactionRequest { Revision = revision, Physical = call.Get(_physical) };
         await using var server = ServerConnection.Open(call);
         await server.Keys.CompactAsync(request, cancellationToken: cancellation);
         call.Terminal.Output.WriteLine($"compacted revision {GoText.Number(request.Revision)}");
-    }
-
-    private static long RevisionOf(string text)
-    {
-        try
-        {
-            return GoValue.ParseInt64(text);
-        }
-        catch (FormatException e)
-        {
-            throw new CommandFailedException(ExitCodes.Error, e.Message, e);
-        }
     }
 }

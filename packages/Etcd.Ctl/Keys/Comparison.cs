@@ -71,17 +71,8 @@ internal static class Comparison
         _ => throw Refuse($"malformed comparison: {line} (unknown relation {relation})"),
     };
 
-    private static long NumberOf(string text, string line, Func<string, long>? parse = null)
-    {
-        try
-        {
-            return (parse ?? GoValue.ParseInt64)(text);
-        }
-        catch (FormatException e)
-        {
-            throw new CommandFailedException(ExitCodes.InvalidInput, $"invalid txn compare request: {line}", e);
-        }
-    }
+    private static long NumberOf(string text, string line, Func<string, long>? parse = null) =>
+        Refusals.Parse(text, parse ?? GoValue.ParseInt64, _ => $"invalid txn compare request: {line}", ExitCodes.InvalidInput);
 
     private static CommandFailedException Refuse(string cause) => new(ExitCodes.InvalidInput, cause);
 }

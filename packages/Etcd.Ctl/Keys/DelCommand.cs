@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
@@ -22,32 +21,21 @@ internal sealed class DelCommand : ClientCommand
     public DelCommand()
         : base("del [options] <key> [range_end]", "Deletes a key or the keys in [key, range_end)", CommandGroups.Keys)
     {
-        Add(_prefix);
-        Add(_prevKv);
-        Add(_fromKey);
-        Add(_range);
+        Add(_prefix, _prevKv, _fromKey, _range);
     }
 
     /// <summary>Makes the request that the arguments ask for. If it is for a range, the user is warned and may interrupt it.</summary>
     public async Task<DeleteRangeRequest> RequestOfAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count is 0 or > 2)
-            throw Refuse("del command needs one argument as key and an optional argument as range_end");
+            throw Refusals.BadArguments("del command needs one argument as key and an optional argument as range_end");
 
         if (call.Get(_prefix) && call.Get(_fromKey))
-            throw Refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
+            throw Refusals.BadArguments("`--prefix` and `--from-key` cannot be set at the same time, choose one");
 
-        string key = call.Arguments[0];
-        KeyRange range = call.Get(_prefix) ? KeyRange.Prefix(key) : call.Get(_fromKey) ? KeyRange.From(key) : KeyRange.One(key);
-        if (call.Arguments.Count == 2)
-        {
-            if (call.Get(_prefix) || call.Get(_fromKey))
-                throw Refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
-
-            range = KeyRange.Between(key, call.Arguments[1]);
-            if (!call.Get(_range))
-                await WarnAsync(call, cancellation);
-        }
+        var range = KeyRange.Of(call.Arguments, call.Get(_prefix), call.Get(_fromKey));
+        if (call.Arguments.Count == 2 && !call.Get(_range))
+            await WarnAsync(call, cancellation);
 
         return new DeleteRangeRequest { Key = range.Key, RangeEnd = range.End, PrevKv = call.Get(_prevKv) };
     }
@@ -68,6 +56,4 @@ internal sealed class DelCommand : ClientCommand
             + "Please interrupt the command within next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.");
         return Task.Delay(RangeWarningDelay, cancellation);
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

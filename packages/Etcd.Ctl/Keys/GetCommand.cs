@@ -6,6 +6,7 @@ using Etcd.Ctl.Connection;
 using Etcd.Ctl.Output;
 using Etcd.Protocol.Etcdserverpb;
 using Grpc.Core;
+using static Etcd.Protocol.Etcdserverpb.RangeRequest.Types;
 
 namespace Etcd.Ctl.Keys;
 
@@ -44,17 +45,17 @@ internal sealed class GetCommand : ClientCommand
     public RangeRequest RequestOf(Invocation call)
     {
         if (call.Arguments.Count == 0)
-            throw Refuse("get command needs one argument as key and an optional argument as range_end");
+            throw Refusals.BadArguments("get command needs one argument as key and an optional argument as range_end");
 
         if (call.Get(_prefix) && call.Get(_fromKey))
-            throw Refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
+            throw Refusals.BadArguments("`--prefix` and `--from-key` cannot be set at the same time, choose one");
 
         if (call.Get(_keysOnly) && call.Get(_countOnly))
-            throw Refuse("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
+            throw Refusals.BadArguments("`--keys-only` and `--count-only` cannot be set at the same time, choose one");
 
         bool isSerializable = IsSerializable(call.Get(_consistency));
-        KeyRange range = RangeOf(call);
-        (RangeRequest.Types.SortOrder order, RangeRequest.Types.SortTarget target) = SortOf(call);
+        var range = KeyRange.Of(call.Arguments, call.Get(_prefix), call.Get(_fromKey));
+        (SortOrder order, SortTarget target) = SortOf(call);
         RequireOrder("Create", call.Get(_minCreate), call.Get(_maxCreate));
         RequireOrder("Mod", call.Get(_minModify), call.Get(_maxModify));
         return new RangeRequest
@@ -85,10 +86,10 @@ internal sealed class GetCommand : ClientCommand
             ? await ReadStreamAsync(server, request, call.Has(GlobalFlags.Of(call).CommandTimeout), cancellation)
             : await server.Keys.RangeAsync(request, cancellationToken: cancellation);
         if (call.Get(_countOnly) && server.Style.Format != "fields")
-            throw Refuse("--count-only is only for `--write-out=fields`");
+            throw Refusals.BadArguments("--count-only is only for `--write-out=fields`");
 
         if (call.Get(_valueOnly) && server.Style.Format != "simple")
-            throw Refuse("print-value-only is only for `--write-out=simple`");
+            throw Refusals.BadArguments("print-value-only is only for `--write-out=simple`");
 
         server.Print(RangeOutput.Answer(response, server.Style with { HasOnlyValues = call.Get(_valueOnly) }));
     }
@@ -116,41 +117,27 @@ internal sealed class GetCommand : ClientCommand
         return whole;
     }
 
-    private KeyRange RangeOf(Invocation call)
+    private (SortOrder Order, SortTarget Target) SortOf(Invocation call)
     {
-        string key = call.Arguments[0];
-        bool isWide = call.Get(_prefix) || call.Get(_fromKey);
-        if (call.Arguments.Count > 1)
+        SortOrder order = call.Get(_order).ToUpperInvariant() switch
         {
-            return isWide
-                ? throw Refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set")
-                : KeyRange.Between(key, call.Arguments[1]);
-        }
-
-        return call.Get(_prefix) ? KeyRange.Prefix(key) : call.Get(_fromKey) ? KeyRange.From(key) : KeyRange.One(key);
-    }
-
-    private (RangeRequest.Types.SortOrder Order, RangeRequest.Types.SortTarget Target) SortOf(Invocation call)
-    {
-        RangeRequest.Types.SortOrder order = call.Get(_order).ToUpperInvariant() switch
-        {
-            "" => RangeRequest.Types.SortOrder.None,
-            "ASCEND" => RangeRequest.Types.SortOrder.Ascend,
-            "DESCEND" => RangeRequest.Types.SortOrder.Descend,
+            "" => SortOrder.None,
+            "ASCEND" => SortOrder.Ascend,
+            "DESCEND" => SortOrder.Descend,
             _ => throw new CommandFailedException(ExitCodes.BadFeature, $"bad sort order {call.Get(_order)}"),
         };
-        RangeRequest.Types.SortTarget target = call.Get(_sortBy).ToUpperInvariant() switch
+        SortTarget target = call.Get(_sortBy).ToUpperInvariant() switch
         {
-            "" or "KEY" => RangeRequest.Types.SortTarget.Key,
-            "CREATE" => RangeRequest.Types.SortTarget.Create,
-            "MODIFY" => RangeRequest.Types.SortTarget.Mod,
-            "VALUE" => RangeRequest.Types.SortTarget.Value,
-            "VERSION" => RangeRequest.Types.SortTarget.Version,
+            "" or "KEY" => SortTarget.Key,
+            "CREATE" => SortTarget.Create,
+            "MODIFY" => SortTarget.Mod,
+            "VALUE" => SortTarget.Value,
+            "VERSION" => SortTarget.Version,
             _ => throw new CommandFailedException(ExitCodes.BadFeature, $"bad sort target {call.Get(_sortBy)}"),
         };
 
         // As etcd's client: keys come in ascending order anyway, and asking for it would cost a sort.
-        return (order == RangeRequest.Types.SortOrder.Ascend && target == RangeRequest.Types.SortTarget.Key ? RangeRequest.Types.SortOrder.None : order, target);
+        return (order == SortOrder.Ascend && target == SortTarget.Key ? SortOrder.None : order, target);
     }
 
     private static void RequireOrder(string name, long min, long max)
@@ -158,6 +145,4 @@ internal sealed class GetCommand : ClientCommand
         if (max > 0 && min > max)
             throw new CommandFailedException(ExitCodes.BadFeature, $"getMin{name}Rev(={min}) > getMax{name}Rev(={max})");
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

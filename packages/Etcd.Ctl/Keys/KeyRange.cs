@@ -13,6 +13,15 @@ internal readonly record struct KeyRange(ByteString Key, ByteString End)
     /// <summary>The bytes of an argument.</summary>
     public static ByteString BytesOf(string argument) => ByteString.CopyFrom(RawText.Encode(argument));
 
+    /// <summary>The keys that get and del select: a key and either an end, <c>--prefix</c> or <c>--from-key</c>.</summary>
+    public static KeyRange Of(IReadOnlyList<string> arguments, bool isPrefix, bool isFromKey) => arguments switch
+    {
+        [string key] => isPrefix ? Prefix(key) : isFromKey ? From(key) : One(key),
+        _ when isPrefix || isFromKey =>
+            throw Refusals.BadArguments("too many arguments, only accept one argument when `--prefix` or `--from-key` is set"),
+        _ => Between(arguments[0], arguments[1]),
+    };
+
     /// <summary>One key.</summary>
     public static KeyRange One(string key) => new(BytesOf(key), ByteString.Empty);
 

@@ -21,10 +21,7 @@ internal sealed class PutCommand : ClientCommand
     public PutCommand()
         : base("put [options] <key> <value> (<value> can also be given from stdin)", "Writes a key", CommandGroups.Keys)
     {
-        Add(_lease);
-        Add(_prevKv);
-        Add(_ignoreValue);
-        Add(_ignoreLease);
+        Add(_lease, _prevKv, _ignoreValue, _ignoreLease);
     }
 
     public override string Details => """
@@ -43,17 +40,17 @@ internal sealed class PutCommand : ClientCommand
     public PutRequest RequestOf(Invocation call)
     {
         if (call.Arguments.Count == 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, ArgumentsMissing);
+            throw Refusals.BadArguments(ArgumentsMissing);
 
         bool keepsValue = call.Get(_ignoreValue);
         if (keepsValue && call.Arguments.Count > 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, "put command needs only 1 argument when 'ignore-value' is set");
+            throw Refusals.BadArguments("put command needs only 1 argument when 'ignore-value' is set");
 
         return new PutRequest
         {
             Key = KeyRange.BytesOf(call.Arguments[0]),
             Value = keepsValue ? ByteString.Empty : call.Arguments.Count > 1 ? KeyRange.BytesOf(call.Arguments[1]) : ReadValue(call.Terminal),
-            Lease = LeaseOf(call.Get(_lease)),
+            Lease = Refusals.Parse(call.Get(_lease), GoValue.ParseHex, reason => $"bad lease ID ({reason}), expecting ID in Hex"),
             PrevKv = call.Get(_prevKv),
             IgnoreValue = keepsValue,
             IgnoreLease = call.Get(_ignoreLease),
@@ -72,18 +69,6 @@ internal sealed class PutCommand : ClientCommand
     private static ByteString ReadValue(Terminal terminal)
     {
         var value = ByteString.CopyFrom(terminal.Input.ReadToEnd());
-        return value.Length > 0 ? value : throw new CommandFailedException(ExitCodes.BadArguments, ArgumentsMissing);
-    }
-
-    private static long LeaseOf(string id)
-    {
-        try
-        {
-            return GoValue.ParseHex(id);
-        }
-        catch (FormatException e)
-        {
-            throw new CommandFailedException(ExitCodes.BadArguments, $"bad lease ID ({e.Message}), expecting ID in Hex");
-        }
+        return value.Length > 0 ? value : throw Refusals.BadArguments(ArgumentsMissing);
     }
 }

@@ -39,9 +39,7 @@ internal sealed class TxnCommand : ClientCommand
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count > 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "txn command does not accept argument");
-
+        call.RequireArguments(0, "txn command does not accept argument");
         await using var server = ServerConnection.Open(call);
         var request = new TxnRequest();
         Ask(call, "compares:");

@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 
@@ -20,18 +19,6 @@ internal static class LeaseCommands
     /// <summary>The only argument of a command, which is the id of a lease.</summary>
     /// <param name="call">The call.</param>
     /// <param name="missing">What to say if there are fewer or more arguments.</param>
-    public static long LeaseOf(Invocation call, string missing)
-    {
-        if (call.Arguments.Count != 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, missing);
-
-        try
-        {
-            return GoValue.ParseHex(call.Arguments[0]);
-        }
-        catch (FormatException e)
-        {
-            throw new CommandFailedException(ExitCodes.BadArguments, $"bad lease ID arg ({e.Message}), expecting ID in Hex", e);
-        }
-    }
+    public static long LeaseOf(Invocation call, string missing) =>
+        Refusals.Parse(call.RequireArguments(1, missing)[0], GoValue.ParseHex, reason => $"bad lease ID arg ({reason}), expecting ID in Hex");
 }

@@ -1,5 +1,4 @@
 using Etcd.Client;
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
@@ -14,7 +13,8 @@ internal sealed class LeaseGrantCommand() : ClientCommand("grant <ttl>", "Grants
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        var request = new LeaseGrantRequest { TTL = SecondsOf(call) };
+        string seconds = call.RequireArguments(1, "lease grant command needs TTL argument")[0];
+        var request = new LeaseGrantRequest { TTL = Refusals.Parse(seconds, GoValue.ParseInt64, reason => $"bad TTL ({reason})") };
         await using var server = ServerConnection.Open(call);
         try
         {
@@ -23,21 +23,6 @@ internal sealed class LeaseGrantCommand() : ClientCommand("grant <ttl>", "Grants
         catch (EtcdException e)
         {
             throw ErrorMessages.Of(e, wrap: text => $"failed to grant lease ({text})");
-        }
-    }
-
-    private static long SecondsOf(Invocation call)
-    {
-        if (call.Arguments.Count != 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, "lease grant command needs TTL argument");
-
-        try
-        {
-            return GoValue.ParseInt64(call.Arguments[0]);
-        }
-        catch (FormatException e)
-        {
-            throw new CommandFailedException(ExitCodes.BadArguments, $"bad TTL ({e.Message})", e);
         }
     }
 

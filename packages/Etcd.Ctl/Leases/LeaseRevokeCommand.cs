@@ -17,7 +17,7 @@ internal sealed class LeaseRevokeCommand() : ClientCommand("revoke <leaseID>", "
         try
         {
             LeaseRevokeResponse response = await server.Leases.LeaseRevokeAsync(new LeaseRevokeRequest { ID = lease }, cancellationToken: cancellation);
-            server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"lease {GoText.Hex16(lease)} revoked")));
+            server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"lease {GoText.Hex16(lease)} revoked"));
         }
         catch (EtcdException e)
         {

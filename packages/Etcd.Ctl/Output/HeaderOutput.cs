@@ -8,13 +8,20 @@ namespace Etcd.Ctl.Output;
 internal static class HeaderOutput
 {
     /// <summary>Creates the output of a command whose response has only a header. The caller supplies the simple format.</summary>
-    public static CommandOutput Answer(IMessage message, ResponseHeader header, OutputOptions style, Action<ByteOutput> simple) => new()
+    public static CommandOutput Answer(IMessage message, ResponseHeader header, OutputOptions style, string simple) => new()
     {
-        Simple = simple,
+        Simple = o => o.WriteLine(simple),
         Fields = o => Fields(o, header, style.IsHex),
         Json = json => json.Object(null, () => Member(json, header)),
         Protobuf = o => Protobuf(o, message),
     };
+
+    /// <summary>The JSON format of a response: its header, and then what <paramref name="rest"/> writes.</summary>
+    public static Action<GoJson> JsonWith(ResponseHeader? header, Action<GoJson> rest) => json => json.Object(null, () =>
+    {
+        Member(json, header);
+        rest(json);
+    });
 
     /// <summary>Writes the header as a JSON property.</summary>
     public static void Member(GoJson json, ResponseHeader? header, string name = "header") => json.Object(name, header, Members);

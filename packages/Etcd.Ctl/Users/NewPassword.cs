@@ -14,10 +14,8 @@ internal static class NewPassword
 
         string password = Prompt.AskSecret(terminal, $"Password of {user}: ");
         if (password.Length == 0)
-            throw Refuse("empty password");
+            throw Refusals.BadArguments("empty password");
 
-        return Prompt.AskSecret(terminal, $"Type password of {user} again for confirmation: ") == password ? password : throw Refuse("given passwords are different");
+        return Prompt.AskSecret(terminal, $"Type password of {user} again for confirmation: ") == password ? password : throw Refusals.BadArguments("given passwords are different");
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

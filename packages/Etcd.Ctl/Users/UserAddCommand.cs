@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Connection;
@@ -18,9 +17,7 @@ internal sealed class UserAddCommand : ClientCommand
     public UserAddCommand()
         : base("add <user name or user:password> [options]", "Adds a user")
     {
-        Add(_interactive);
-        Add(_password);
-        Add(_noPassword);
+        Add(_interactive, _password, _noPassword);
     }
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
@@ -30,7 +27,7 @@ internal sealed class UserAddCommand : ClientCommand
         var request = new AuthUserAddRequest { Name = user, Password = password, Options = new UserAddOptions { NoPassword = call.Get(_noPassword) } };
         await using var server = ServerConnection.Open(call);
         AuthUserAddResponse response = await server.Auth.UserAddAsync(request, cancellationToken: cancellation);
-        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"User {user} created")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"User {user} created"));
     }
 
     private (string User, string Password) Read(Invocation call, string argument)
@@ -42,7 +39,7 @@ internal sealed class UserAddCommand : ClientCommand
         return end switch
         {
             < 0 => (argument, NewPassword.Read(call.Terminal, argument, call.Get(_interactive))),
-            0 => throw new CommandFailedException(ExitCodes.BadArguments, "empty user name is not allowed"),
+            0 => throw Refusals.BadArguments("empty user name is not allowed"),
             _ => (argument[..end], argument[(end + 1)..]),
         };
     }

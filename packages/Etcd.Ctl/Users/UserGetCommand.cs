@@ -45,11 +45,7 @@ internal sealed class UserGetCommand : ClientCommand
             o.WriteLine($"User: {user}");
             o.WriteLine($"Roles:{string.Concat(response.Roles.Select(r => " " + r))}");
         },
-        Json = json => json.Object(null, () =>
-        {
-            HeaderOutput.Member(json, response.Header);
-            json.Texts("roles", response.Roles);
-        }),
+        Json = HeaderOutput.JsonWith(response.Header, json => json.Texts("roles", response.Roles)),
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 }

@@ -14,6 +14,6 @@ internal sealed class UserGrantRoleCommand() : ClientCommand("grant-role <user n
         var request = new AuthUserGrantRoleRequest { User = names[0], Role = names[1] };
         await using var server = ServerConnection.Open(call);
         AuthUserGrantRoleResponse response = await server.Auth.UserGrantRoleAsync(request, cancellationToken: cancellation);
-        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"Role {names[1]} is granted to user {names[0]}")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"Role {names[1]} is granted to user {names[0]}"));
     }
 }

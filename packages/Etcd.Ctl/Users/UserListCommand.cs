@@ -17,11 +17,7 @@ internal sealed class UserListCommand() : ClientCommand("list", "Lists the users
         server.Print(new CommandOutput
         {
             Simple = o => o.Write(string.Concat(response.Users.Select(u => u + "\n"))),
-            Json = json => json.Object(null, () =>
-            {
-                HeaderOutput.Member(json, response.Header);
-                json.Texts("users", response.Users);
-            }),
+            Json = HeaderOutput.JsonWith(response.Header, json => json.Texts("users", response.Users)),
             Protobuf = o => HeaderOutput.Protobuf(o, response),
         });
     }

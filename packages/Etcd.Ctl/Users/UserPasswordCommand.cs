@@ -20,6 +20,6 @@ internal sealed class UserPasswordCommand : ClientCommand
         var request = new AuthUserChangePasswordRequest { Name = user, Password = NewPassword.Read(call.Terminal, user, call.Get(_interactive)) };
         await using var server = ServerConnection.Open(call);
         AuthUserChangePasswordResponse response = await server.Auth.UserChangePasswordAsync(request, cancellationToken: cancellation);
-        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine("Password updated")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, "Password updated"));
     }
 }

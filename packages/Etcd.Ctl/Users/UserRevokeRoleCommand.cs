@@ -14,6 +14,6 @@ internal sealed class UserRevokeRoleCommand() : ClientCommand("revoke-role <user
         var request = new AuthUserRevokeRoleRequest { Name = names[0], Role = names[1] };
         await using var server = ServerConnection.Open(call);
         AuthUserRevokeRoleResponse response = await server.Auth.UserRevokeRoleAsync(request, cancellationToken: cancellation);
-        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"Role {names[1]} is revoked from user {names[0]}")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"Role {names[1]} is revoked from user {names[0]}"));
     }
 }

@@ -14,6 +14,6 @@ internal readonly record struct EnvironmentWatchKeys(string Key, string End)
         string end = terminal.Variables.GetValueOrDefault("ETCDCTL_WATCH_RANGE_END", "");
         return key.Length > 0 || end.Length == 0
             ? new EnvironmentWatchKeys(key, end)
-            : throw new CommandFailedException(ExitCodes.BadArguments, $"ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END={GoText.Quote(end)}");
+            : throw Refusals.BadArguments($"ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END={GoText.Quote(end)}");
     }
 }

@@ -17,11 +17,7 @@ internal sealed class WatchCommand : ClientCommand
     public WatchCommand()
         : base("watch [options] [key or prefix] [range_end] [--] [exec-command arg1 arg2 ...]", "Watches keys for changes", CommandGroups.Keys)
     {
-        Add(_interactive);
-        Add(_prefix);
-        Add(_revision);
-        Add(_prevKv);
-        Add(_progress);
+        Add(_interactive, _prefix, _revision, _prevKv, _progress);
     }
 
     public override string Details => """
@@ -60,23 +56,21 @@ internal sealed class WatchCommand : ClientCommand
         string[] arguments = [.. call.Arguments.Take(call.ArgumentsBeforeSeparator)];
         string[] program = [.. call.Arguments.Skip(call.ArgumentsBeforeSeparator)];
         if (call.HasSeparator && program.Length == 0)
-            throw Refuse("bad number of arguments (found separator --, but no commands)");
+            throw Refusals.BadArguments("bad number of arguments (found separator --, but no commands)");
 
         if (keys.Key.Length > 0 && arguments.Length > 0)
-            throw Refuse("bad number of arguments (found conflicting environment key)");
+            throw Refusals.BadArguments("bad number of arguments (found conflicting environment key)");
 
         arguments = keys.Key.Length == 0 ? arguments : keys.End.Length == 0 ? [keys.Key] : [keys.Key, keys.End];
         if (arguments.Length is 0 or > 2)
-            throw Refuse("bad number of arguments");
+            throw Refusals.BadArguments("bad number of arguments");
 
         if (arguments.Length == 2 && call.Get(_prefix))
-            throw Refuse("`range_end` and `--prefix` are mutually exclusive");
+            throw Refusals.BadArguments("`range_end` and `--prefix` are mutually exclusive");
 
         Keys.KeyRange range = arguments.Length == 2 ? Keys.KeyRange.Between(arguments[0], arguments[1])
             : call.Get(_prefix) ? Keys.KeyRange.Prefix(arguments[0])
             : Keys.KeyRange.One(arguments[0]);
         return new WatchSpec(range, call.Get(_revision), call.Get(_prevKv), call.Get(_progress), program);
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

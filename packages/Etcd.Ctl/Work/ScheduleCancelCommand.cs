@@ -28,7 +28,7 @@ internal sealed class ScheduleCancelCommand : WorkCommand
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {
-        RequireSimpleOrJson(server);
+        call.RequireFormat("simple", "json");
         DateTimeOffset? occurrence = Parse(call.Get(_occurrence));
         EtcdScheduleChange change = await server.Client.CancelScheduleRunAsync(name!, occurrence, cancellation) ?? throw NoSchedule(name!);
         if (change.Runs is [])
@@ -42,7 +42,7 @@ internal sealed class ScheduleCancelCommand : WorkCommand
                 {
                     output.WriteLine(run.Result == EtcdRunResult.Running
                         ? $"Asked {KeyText.Of(run.Instance)} to cancel the run of {RunOutput.OccurrenceOf(run)}"
-                        : $"The run of {RunOutput.Text(run.Occurrence)} will not be repeated");
+                        : $"The run of {TimeText.Of(run.Occurrence)} will not be repeated");
                 }
             },
             Json = json => json.Object(null, () => json.List("runs", change.Runs, RunOutput.Write)),
@@ -54,8 +54,8 @@ internal sealed class ScheduleCancelCommand : WorkCommand
     {
         if (text == AllRuns)
             return null;
-        return DateTimeOffset.TryParseExact(text, RunOutput.TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
+        return DateTimeOffset.TryParseExact(text, TimeText.Format, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out DateTimeOffset time)
             ? time
-            : throw new CommandFailedException(ExitCodes.BadArguments, "--occurrence must be a time such as 2030-01-01T03:00:00Z");
+            : throw Refusals.BadArguments("--occurrence must be a time such as 2030-01-01T03:00:00Z");
     }
 }

@@ -29,7 +29,7 @@ internal sealed class ScheduleHistoryCommand() : WorkCommand("history <name>", "
 
     private static string[] CellsOf(EtcdScheduleRun run) =>
     [
-        RunOutput.OccurrenceOf(run), KeyText.Of(run.Instance), run.SkipReason is null ? RunOutput.Text(run.Started) : "",
+        RunOutput.OccurrenceOf(run), KeyText.Of(run.Instance), run.SkipReason is null ? TimeText.Of(run.Started) : "",
         KeyText.Of(ScheduleText.OutcomeOf(run)),
     ];
 }

@@ -45,13 +45,13 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         status.Name,
         status.Schedule,
         ScheduleText.LastRunOf(status) is { } last ? Describe(last) : "none",
-        string.Join("; ", status.Running.Select(static run => $"{OccurrenceOf(run)} on {run.Instance}, since {Text(run.Started)}")),
-        Text(status.LastSkipped),
-        string.Concat(status.Repeats.Select(run => $"repeat of {Text(run.Occurrence)}{(status.IsPaused ? " once resumed; " : ", then ")}"))
-            + (status.IsTriggered ? "triggered, then " : "") + (status.IsPaused ? "paused" : Text(status.NextRun)),
+        string.Join("; ", status.Running.Select(static run => $"{OccurrenceOf(run)} on {run.Instance}, since {TimeText.Of(run.Started)}")),
+        TimeText.Of(status.LastSkipped),
+        string.Concat(status.Repeats.Select(run => $"repeat of {TimeText.Of(run.Occurrence)}{(status.IsPaused ? " once resumed; " : ", then ")}"))
+            + (status.IsTriggered ? "triggered, then " : "") + (status.IsPaused ? "paused" : TimeText.Of(status.NextRun)),
         status.Instances is [] ? "none, so nothing runs" : string.Join(", ", status.Instances),
         ProblemOf(status),
-        Text(status.LastSuccess),
+        TimeText.Of(status.LastSuccess),
         status.Clash ?? "",
     ];
 
@@ -61,13 +61,13 @@ internal sealed class ScheduleListCommand() : WorkCommand("list [name]", "Shows 
         json.Text("schedule", status.Schedule);
         json.Object("last_run", status.LastRun, RunOutput.Write);
         json.List("running", status.Running, RunOutput.Write);
-        json.Text("last_skipped", Text(status.LastSkipped));
-        json.Text("next_run", Text(status.NextRun));
+        json.Text("last_skipped", TimeText.Of(status.LastSkipped));
+        json.Text("next_run", TimeText.Of(status.NextRun));
         json.Bool("triggered", status.IsTriggered);
         json.Texts("instances", status.Instances);
         json.Text("problem", ProblemOf(status));
         json.Bool("paused", status.IsPaused);
-        json.Text("last_success", Text(status.LastSuccess));
+        json.Text("last_success", TimeText.Of(status.LastSuccess));
         json.Text("clash", status.Clash ?? "");
         json.List("repeats", status.Repeats, RunOutput.Write);
     }

@@ -1,6 +1,5 @@
 using Etcd.Client;
 using Etcd.CommandLine.Commands;
-using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Keys;
 
@@ -16,13 +15,9 @@ internal sealed class SchedulePauseCommand() : WorkCommand("pause <name>", "Skip
 
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {
-        RequireSimpleOrJson(server);
+        call.RequireFormat("simple", "json");
         EtcdScheduleChange change = await server.Client.PauseScheduleAsync(name!, cancellation) ?? throw NoSchedule(name!);
-        server.Print(new CommandOutput
-        {
-            Simple = output => output.WriteLine($"Paused {name}"),
-            Json = json => json.Object(null, () => json.Text("paused", name!)),
-        });
+        Confirm(server, $"Paused {name}", "paused", name!);
         foreach (EtcdScheduleRun run in change.Runs)
             call.Terminal.Error.WriteLine($"Warning: the run on {KeyText.Of(run.Instance)} continues; \"schedule cancel\" stops it");
     }

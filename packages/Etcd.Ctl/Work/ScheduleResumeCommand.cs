@@ -1,6 +1,5 @@
 using Etcd.Client;
 using Etcd.CommandLine.Commands;
-using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
 
 namespace Etcd.Ctl.Work;
@@ -10,12 +9,8 @@ internal sealed class ScheduleResumeCommand() : WorkCommand("resume <name>", "En
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {
-        RequireSimpleOrJson(server);
+        call.RequireFormat("simple", "json");
         _ = await server.Client.ResumeScheduleAsync(name!, cancellation) ?? throw NoSchedule(name!);
-        server.Print(new CommandOutput
-        {
-            Simple = output => output.WriteLine($"Resumed {name}"),
-            Json = json => json.Object(null, () => json.Text("resumed", name!)),
-        });
+        Confirm(server, $"Resumed {name}", "resumed", name!);
     }
 }

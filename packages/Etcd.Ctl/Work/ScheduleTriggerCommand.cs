@@ -1,6 +1,5 @@
 using Etcd.Client;
 using Etcd.CommandLine.Commands;
-using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Keys;
 
@@ -11,16 +10,12 @@ internal sealed class ScheduleTriggerCommand() : WorkCommand("trigger <name>", "
 {
     protected override async Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation)
     {
-        RequireSimpleOrJson(server);
+        call.RequireFormat("simple", "json");
         EtcdScheduleStatus? status = await server.Client.GetScheduleAsync(name!, cancellation);
         if (status is null || !await server.Client.TriggerScheduleAsync(name!, cancellation))
             throw NoSchedule(name!);
 
-        server.Print(new CommandOutput
-        {
-            Simple = output => output.WriteLine($"Requested a run of {name}"),
-            Json = json => json.Object(null, () => json.Text("triggered", name!)),
-        });
+        Confirm(server, $"Requested a run of {name}", "triggered", name!);
         if (status.Instances is [])
             call.Terminal.Error.WriteLine("Warning: no instance is running, so the request waits for one");
         else if (status.Running is [var run, ..])

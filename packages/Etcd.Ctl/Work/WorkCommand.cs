@@ -1,6 +1,7 @@
 using Etcd.Client;
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
+using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Keys;
 using Grpc.Core;
@@ -29,7 +30,7 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
     public sealed override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count > 1 || call.Arguments.Contains("") || (needsName && call.Arguments.Count == 0))
-            throw new CommandFailedException(ExitCodes.BadArguments, $"expected: {Usage}");
+            throw Refusals.BadArguments($"expected: {Usage}");
         await using var server = ServerConnection.Open(call);
         try
         {
@@ -44,12 +45,12 @@ internal abstract class WorkCommand(string usage, string summary, bool needsName
 
     protected static CommandFailedException NoSchedule(string name) => new(ExitCodes.Error, $"there is no schedule {name}");
 
-    /// <summary>For commands that write, which must fail before they do.</summary>
-    protected static void RequireSimpleOrJson(ServerConnection server)
+    /// <summary>Confirms a change. In JSON, <paramref name="property"/> has the schedule's name.</summary>
+    protected static void Confirm(ServerConnection server, string text, string property, string name) => server.Print(new CommandOutput
     {
-        if (server.Style.Format is not ("simple" or "json"))
-            throw new CommandFailedException(ExitCodes.BadFeature, $"{server.Style.Format} not supported as output format");
-    }
+        Simple = output => output.WriteLine(text),
+        Json = json => json.Object(null, () => json.Text(property, name)),
+    });
 
     protected abstract Task RunAsync(Invocation call, ServerConnection server, string? name, CancellationToken cancellation);
 }

@@ -21,7 +21,6 @@ public sealed class RestartPolicyTests
         Assert.Equal(RestartPolicy.FirstDelay * 2, delays[1]);
         Assert.Equal(RestartPolicy.FirstDelay * 4, delays[2]);
         Assert.Equal(RestartPolicy.DelayMax, delays[^1]);
-        Assert.Equal(12, policy.Restarts);
     }
 
     [Fact]

@@ -19,7 +19,8 @@ internal sealed partial class CheckSession
 
     private async Task OfferAsync(IEnumerable<EtcdInstanceReport> reports, CancellationToken cancellation)
     {
-        if (Blocker == EtcdSettingsFailure.Denied || ScopesOf(reports).Except(_offered).ToArray() is not [_, ..] scopes)
+        string[] scopes = [.. ScopesOf(reports).Except(_offered)];
+        if (Blocker == EtcdSettingsFailure.Denied || scopes.Length == 0)
             return;
 
         EtcdTxn offer = new EtcdTxn().If([.. scopes.Select(static scope => EtcdCompare.NotExists(RolloutKeys.Candidate(scope)))])

@@ -33,7 +33,8 @@ internal sealed partial class CheckSession(
             if (waited >= _nextRequest && ScopesOf(able.Where(static report => !NeedsOffer(report))) is [_, ..] scopes)
             {
                 await RequestAsync(scopes, cancellation).ConfigureAwait(false);
-                if (unprovenScopes.Except(scopes).ToArray() is [_, ..] others)
+                string[] others = [.. unprovenScopes.Except(scopes)];
+                if (others.Length > 0)
                     await TryRequestAsync(others, cancellation).ConfigureAwait(false);
                 _nextRequest = waited + (waited < candidate.Patience / 4 ? candidate.Interval : candidate.Patience / 2);
             }

@@ -72,6 +72,9 @@ internal sealed partial class RolloutDriver
         AddEvent($"{CountInstances(Participants.Count())} accepted the candidate.");
     }
 
+    private RolloutFailedException NotValidatedBy(FleetInstance[] pending) =>
+        new($"{ListNames(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
+
     /// <exception cref="RolloutFailedException">An instance rejects the candidate, or the time is up.</exception>
     private bool HasAllVerdicts(TimeSpan waited)
     {
@@ -79,10 +82,7 @@ internal sealed partial class RolloutDriver
             throw new RolloutFailedException($"{rejecting} rejected the candidate: {rejecting.Refusal}", EtcdSettingsFailure.Rejected);
         FleetInstance[] pending = [.. _fleet.Where(static i => i.Role == EtcdRolloutRole.Pending)];
         if (pending.Length > 0 && waited > options.CheckTimeout)
-        {
-            throw new RolloutFailedException(
-                $"{ListNames(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.", EtcdSettingsFailure.Timeout);
-        }
+            throw NotValidatedBy(pending);
 
         return pending.Length == 0 && !AwaitsProof(waited);
     }

@@ -85,6 +85,5 @@ internal sealed partial class RolloutDriver
         throw new RolloutFailedException($"No canary has tried {ListKeys(untried)}. {advice}, or allow untried changes.", EtcdSettingsFailure.Untried);
     }
 
-    private static string ListKeys(UntriedKey[] keys) =>
-        string.Join(", ", keys.Take(UntriedShown)) + (keys.Length > UntriedShown ? $" and {keys.Length - UntriedShown} more" : "");
+    private static string ListKeys(UntriedKey[] keys) => ListNames(keys, UntriedShown);
 }

@@ -63,11 +63,7 @@ internal sealed partial class RolloutDriver
             if (waited > options.Patience / 2)
                 RequireNoOtherRollout();
             if (waited > options.CheckTimeout)
-            {
-                throw new RolloutFailedException(
-                    $"{ListNames(pending)} did not validate the candidate within {options.CheckTimeout.TotalSeconds:0.#} s.",
-                    EtcdSettingsFailure.Timeout);
-            }
+                throw NotValidatedBy(pending);
 
             waited += await PollAsync(cancellation).ConfigureAwait(false);
         }
@@ -163,7 +159,8 @@ internal sealed partial class RolloutDriver
     /// <returns>Whether there are new canaries, for which the bake begins again.</returns>
     private bool ReplaceStopped(int stage, TimeSpan waited)
     {
-        if (_canaries.Update(_fleet, waited, Patience) is not [_, ..] stopped)
+        List<FleetInstance> stopped = _canaries.Update(_fleet, waited, Patience);
+        if (stopped.Count == 0)
             return false;
 
         FleetInstance[] added = Choose(stage, replaces: true);

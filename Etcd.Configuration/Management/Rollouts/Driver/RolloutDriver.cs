@@ -83,8 +83,8 @@ internal sealed partial class RolloutDriver(IEtcdClient client, EtcdSettingsStor
         }
     }
 
-    private static string ListNames(IEnumerable<object> all) =>
-        string.Join(", ", all.Take(NamesShown)) + (all.Count() - NamesShown is > 0 and int more ? $" and {more} more" : "");
+    private static string ListNames(IEnumerable<object> all, int shown = NamesShown) =>
+        string.Join(", ", all.Take(shown)) + (all.Count() - shown is > 0 and int more ? $" and {more} more" : "");
 
     private static string CountInstances(int count) => count == 1 ? "1 instance" : $"{count} instances";
 

@@ -24,8 +24,8 @@ internal static class RolloutRecords
     public static IEnumerable<(string Key, EtcdSettingsHistoryEntry Entry)> AbortedIn(FolderSnapshot history) =>
         from pair in history.Items
         where pair.Key.EndsWith(RolloutKeys.RecordSuffix, StringComparison.Ordinal)
-        let entry = StoredJson.TryRead(pair.Value, SettingsJson.Stored.EtcdSettingsHistoryEntry)
-        where entry is not null && entry.Changes.All(change => change is not null)
+        let entry = HistorySnapshot.ParseEntry(pair.Value)
+        where entry is not null
             && history.Items.GetValueOrDefault(RolloutKeys.StatusBeside(pair.Key))?.CreateRevision != pair.Value.CreateRevision
         select (pair.Key, entry with
         {

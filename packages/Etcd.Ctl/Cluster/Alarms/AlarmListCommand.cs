@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl.Connection;
 using Etcd.Protocol.Etcdserverpb;
@@ -10,9 +9,7 @@ internal sealed class AlarmListCommand() : ClientCommand("list", "Lists active a
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count > 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "alarm list command accepts no arguments");
-
+        call.RequireArguments(0, "alarm list command accepts no arguments");
         await using var server = ServerConnection.Open(call);
         var request = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Get };
         server.Print(AlarmOutput.Answer(await server.Maintenance.AlarmAsync(request, cancellationToken: cancellation), server.Style));

@@ -15,15 +15,11 @@ internal static class AlarmOutput
                 o.WriteLine(TextOf(alarm));
         },
         Fields = o => Fields(o, response, style.IsHex),
-        Json = json => json.Object(null, () =>
+        Json = HeaderOutput.JsonWith(response.Header, json => json.List("alarms", response.Alarms, (_, alarm) =>
         {
-            HeaderOutput.Member(json, response.Header);
-            json.List("alarms", response.Alarms, (_, alarm) =>
-            {
-                json.Number("memberID", alarm.MemberID);
-                json.Number("alarm", (long)alarm.Alarm);
-            });
-        }),
+            json.Number("memberID", alarm.MemberID);
+            json.Number("alarm", (long)alarm.Alarm);
+        })),
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 

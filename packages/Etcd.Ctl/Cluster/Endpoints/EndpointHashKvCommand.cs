@@ -19,8 +19,7 @@ internal sealed class EndpointHashKvCommand : ClientCommand
     public EndpointHashKvCommand()
         : base("hashkv", "Shows a hash of the keys and their history, to compare members")
     {
-        Add(_cluster);
-        Add(_revision);
+        Add(_cluster, _revision);
     }
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)

@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
 using Etcd.CommandLine.Parsing;
@@ -16,8 +15,7 @@ internal sealed class MemberAddCommand : ClientCommand
     public MemberAddCommand()
         : base("add <memberName> [options]", "Adds a member")
     {
-        Add(_peerUrls);
-        Add(_learner);
+        Add(_peerUrls, _learner);
     }
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
@@ -37,8 +35,7 @@ internal sealed class MemberAddCommand : ClientCommand
             return arguments[0];
 
         IEnumerable<string> urls = arguments.Where(a => a.StartsWith("http", StringComparison.OrdinalIgnoreCase));
-        throw new CommandFailedException(
-            ExitCodes.BadArguments,
+        throw Refusals.BadArguments(
             arguments.Count == 0 ? "member name not provided" : "too many arguments" + string.Concat(urls.Select(u => $", did you mean --peer-urls={u}")));
     }
 

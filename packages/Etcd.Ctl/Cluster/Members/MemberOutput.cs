@@ -1,4 +1,6 @@
+using Etcd.CommandLine.Commands;
 using Etcd.CommandLine.Output;
+using Etcd.CommandLine.Parsing;
 using Etcd.Ctl.Output;
 using Etcd.Protocol.Etcdserverpb;
 using Google.Protobuf;
@@ -38,6 +40,12 @@ internal static class MemberOutput
             Json = Json(header, members, style.IsHex, added),
             Protobuf = o => HeaderOutput.Protobuf(o, response),
         };
+
+    /// <summary>Reads the only argument: a member's ID in hexadecimal, as the output shows it.</summary>
+    public static ulong ParseId(Invocation call) => Refusals.Parse(
+        call.RequireArguments(1, "member ID is not provided")[0],
+        GoValue.ParseUnsignedHex,
+        reason => $"bad member ID arg ({reason}), expecting ID in Hex");
 
     /// <summary>An ID padded to 16 characters, as etcdctl prints it in messages.</summary>
     public static string Padded(ulong id) => GoText.Hex(id).PadLeft(16);

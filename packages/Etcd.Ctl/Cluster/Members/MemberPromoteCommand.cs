@@ -9,7 +9,7 @@ internal sealed class MemberPromoteCommand() : ClientCommand("promote <memberID>
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        ulong id = MemberIds.ParseOnly(call.Arguments);
+        ulong id = MemberOutput.ParseId(call);
         await using var server = ServerConnection.Open(call);
         MemberPromoteResponse response = await server.Members.MemberPromoteAsync(new MemberPromoteRequest { ID = id }, cancellationToken: cancellation);
         server.Print(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(

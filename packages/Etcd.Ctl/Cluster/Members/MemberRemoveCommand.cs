@@ -9,7 +9,7 @@ internal sealed class MemberRemoveCommand() : ClientCommand("remove <memberID>",
 {
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        ulong id = MemberIds.ParseOnly(call.Arguments);
+        ulong id = MemberOutput.ParseId(call);
         await using var server = ServerConnection.Open(call);
         MemberRemoveResponse response = await server.Members.MemberRemoveAsync(new MemberRemoveRequest { ID = id }, cancellationToken: cancellation);
         server.Print(MemberOutput.OfChange(response, response.Header, response.Members, server.Style, o => o.WriteLine(

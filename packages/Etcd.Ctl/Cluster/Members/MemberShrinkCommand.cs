@@ -21,8 +21,7 @@ internal sealed class MemberShrinkCommand : ClientCommand
     public MemberShrinkCommand()
         : base("shrink --keep <names>", "Removes all members but the named ones")
     {
-        Add(_keep);
-        Add(_retryFor);
+        Add(_keep, _retryFor);
     }
 
     public override string Details => """
@@ -35,7 +34,7 @@ internal sealed class MemberShrinkCommand : ClientCommand
     {
         IReadOnlyList<string> keep = call.Get(_keep);
         if (keep.Count == 0 || keep.Contains("") || call.Arguments.Count > 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "member shrink needs --keep with member names, and no arguments");
+            throw Refusals.BadArguments("member shrink needs --keep with member names, and no arguments");
 
         await using var server = ServerConnection.Open(call);
         long began = Stopwatch.GetTimestamp();

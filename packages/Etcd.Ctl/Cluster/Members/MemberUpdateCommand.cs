@@ -15,7 +15,7 @@ internal sealed class MemberUpdateCommand : ClientCommand
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        ulong id = MemberIds.ParseOnly(call.Arguments);
+        ulong id = MemberOutput.ParseId(call);
         var request = new MemberUpdateRequest { ID = id, PeerURLs = { PeerUrls.Parse(call.Get(_peerUrls)) } };
         await using var server = ServerConnection.Open(call);
         MemberUpdateResponse response = await server.Members.MemberUpdateAsync(request, cancellationToken: cancellation);

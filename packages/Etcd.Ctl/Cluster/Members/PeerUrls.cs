@@ -11,7 +11,7 @@ internal static class PeerUrls
     public static IReadOnlyList<string> Parse(string list)
     {
         if (list.Length == 0)
-            throw new CommandFailedException(ExitCodes.BadArguments, "member peer urls not provided");
+            throw Refusals.BadArguments("member peer urls not provided");
 
         string[] urls = list.Split(',');
         foreach (string url in urls)

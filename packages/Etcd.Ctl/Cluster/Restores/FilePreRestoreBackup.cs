@@ -11,22 +11,12 @@ using Google.Protobuf;
 namespace Etcd.Ctl.Cluster.Restores;
 
 /// <summary>Saves the pre-restore backup as a snapshot in a new file.</summary>
-internal sealed class FilePreRestoreBackup : IPreRestoreBackup
+internal sealed class FilePreRestoreBackup(ServerConnection server, string path) : IPreRestoreBackup
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    private readonly ServerConnection _server;
-    private readonly string _path;
+    private readonly string _path = path.Length > 0 ? path : UnusedName();
     private long _revision;
-
-    /// <summary>Chooses the file, without writing it yet.</summary>
-    /// <param name="server">The cluster.</param>
-    /// <param name="path">The file; empty for a file in the working directory, named after the time.</param>
-    public FilePreRestoreBackup(ServerConnection server, string path)
-    {
-        _server = server;
-        _path = path.Length > 0 ? path : UnusedName();
-    }
 
     /// <inheritdoc/>
     public string? Location { get; private set; }
@@ -58,14 +48,14 @@ internal sealed class FilePreRestoreBackup : IPreRestoreBackup
     public async Task<string> CreateAsync(long revision, CancellationToken cancellation)
     {
         EtcdException? failure = null;
-        foreach (string endpoint in _server.Settings.Endpoints)
+        foreach (string endpoint in server.Settings.Endpoints)
         {
             try
             {
                 // After this linearizable read, the member has all earlier writes.
                 var request = new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true };
-                _revision = (await new KV.KVClient(_server.At(endpoint)).RangeAsync(request, cancellationToken: cancellation)).Header.Revision;
-                await SaveAsync(_server.Settings.AddressOf(endpoint), cancellation);
+                _revision = (await new KV.KVClient(server.At(endpoint)).RangeAsync(request, cancellationToken: cancellation)).Header.Revision;
+                await SaveAsync(server.Settings.AddressOf(endpoint), cancellation);
                 Location = _path;
                 return $"saved the current state, revision {GoText.Number(_revision)}, in {_path}";
             }
@@ -137,7 +127,7 @@ internal sealed class FilePreRestoreBackup : IPreRestoreBackup
         await using FileStream file = Create();
         try
         {
-            await using EtcdSnapshotStream snapshot = await _server.Client.Maintenance.SnapshotAsync(
+            await using EtcdSnapshotStream snapshot = await server.Client.Maintenance.SnapshotAsync(
                 address, new EtcdCallOptions { Timeout = Timeout.InfiniteTimeSpan }, cancellation);
             await snapshot.CopyToAsync(file, cancellation);
             DiskSync.SyncFile(file);

@@ -35,11 +35,7 @@ internal sealed class RestoreCommand : ClientCommand
     {
         Add(_place);
         _archive.AddTo(this);
-        Add(_scratch);
-        Add(_backup);
-        Add(_noBackup);
-        Add(_dryRun);
-        Add(_exact);
+        Add(_scratch, _backup, _noBackup, _dryRun, _exact);
     }
 
     public override string Details => """
@@ -88,20 +84,20 @@ internal sealed class RestoreCommand : ClientCommand
             throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
 
         if (call.Has(_place) ? call.Arguments.Count > 0 || call.Get(_place).Length == 0 : call.Arguments.Count != 1)
-            throw Refuse("restore needs either one argument <filename>, or --archive with a directory or s3://bucket/prefix");
+            throw Refusals.BadArguments("restore needs either one argument <filename>, or --archive with a directory or s3://bucket/prefix");
 
         if (call.Has(_place))
         {
             _ = call.Get(_archive.To) is { Length: > 0 } point
                 ? HistoryPoint.Parse(_archive.To.Name, point)
-                : throw Refuse("restore --archive needs --to with a revision, a duration or a time");
+                : throw Refusals.BadArguments("restore --archive needs --to with a revision, a duration or a time");
         }
 
         if (!call.Has(_place) && new IFlag[] { _archive.To, _archive.Timeline, _archive.Endpoint, _scratch }.FirstOrDefault(call.Has) is { } flag)
-            throw Refuse($"--{flag.LongName} needs --archive");
+            throw Refusals.BadArguments($"--{flag.LongName} needs --archive");
 
         if (call.Get(_noBackup) && call.Has(_backup))
-            throw Refuse("`--backup` and `--no-backup` cannot be set at the same time, choose one");
+            throw Refusals.BadArguments("`--backup` and `--no-backup` cannot be set at the same time, choose one");
     }
 
     private async Task RunAsync(ServerConnection server, Invocation call, StepReporter stepReporter, CancellationToken cancellation)
@@ -202,6 +198,4 @@ internal sealed class RestoreCommand : ClientCommand
         EtcdException { Code: StatusCode.Unimplemented } => new CommandFailedException(ExitCodes.Error, failure.Message, failure),
         _ => FileErrors.Explain(failure),
     };
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

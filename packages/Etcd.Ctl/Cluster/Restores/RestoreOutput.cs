@@ -1,4 +1,3 @@
-using System.Globalization;
 using Etcd.Client;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Keys;
@@ -21,7 +20,7 @@ internal static class RestoreOutput
         Simple = output =>
         {
             output.WriteLine(
-                $"would replace revision {GoText.Number(presentRevision)} by revision {GoText.Number(target.Revision)}{(target.Time is { } time ? $" of {TimeText(time)}" : "")}, with {CountText(target.TotalKey)}");
+                $"would replace revision {GoText.Number(presentRevision)} by revision {GoText.Number(target.Revision)}{(target.Time is { } time ? $" of {TimeText.Of(time)}" : "")}, with {CountText(target.TotalKey)}");
             output.WriteLine(isExact
                 ? "leases and their keys, such as locks, would be replaced too"
                 : "live leases and their keys would be kept, and the snapshot's leased keys would not be revived (see --exact)");
@@ -30,7 +29,7 @@ internal static class RestoreOutput
         Json = json => json.Object(null, () =>
         {
             json.Number("revision", target.Revision, always: true);
-            json.Text("time", target.Time is { } time ? TimeText(time) : "");
+            json.Text("time", TimeText.Of(target.Time));
             json.Number("keys", target.TotalKey, always: true);
             json.Number("revision_before", presentRevision);
             json.Bool("exact", isExact, always: true);
@@ -40,7 +39,7 @@ internal static class RestoreOutput
             ["revision", "time", "keys", "current revision", "exact"],
             [
                 [
-                    GoText.Number(target.Revision), target.Time is { } time ? TimeText(time) : "", GoText.Number(target.TotalKey),
+                    GoText.Number(target.Revision), TimeText.Of(target.Time), GoText.Number(target.TotalKey),
                     GoText.Number(presentRevision), GoText.Bool(isExact),
                 ],
             ]),
@@ -111,6 +110,4 @@ internal static class RestoreOutput
         json.Number($"{name}_keys", leased.KeyCount);
         json.ByteStrings($"{name}_first_keys", leased.FirstKeys.Select(static key => key.Memory));
     }
-
-    private static string TimeText(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }

@@ -8,16 +8,15 @@ internal sealed class RestoreTarget : IDisposable
 {
     private readonly string _path;
     private readonly ScratchDirectory? _scratch;
-    private readonly ArchivedSnapshot? _snapshot;
 
     private RestoreTarget(string path, Stream content, ScratchDirectory? scratch = null, ArchivedSnapshot? snapshot = null) =>
-        (_path, Content, _scratch, _snapshot) = (path, content, scratch, snapshot);
+        (_path, Content, _scratch, Archived) = (path, content, scratch, snapshot);
 
     /// <summary>The snapshot's bytes.</summary>
     public Stream Content { get; }
 
     /// <summary>Where in an archive it is from; null for a file.</summary>
-    public ArchivedSnapshot? Archived => _snapshot;
+    public ArchivedSnapshot? Archived { get; }
 
     /// <summary>Opens a snapshot that somebody has saved.</summary>
     /// <exception cref="IOException">There is no such file.</exception>
@@ -59,7 +58,7 @@ internal sealed class RestoreTarget : IDisposable
     /// <exception cref="InvalidDataException">It is corrupt.</exception>
     public DatabaseStatus Describe()
     {
-        _snapshot?.Save();
+        Archived?.Save();
         return DatabaseStatus.OfSnapshot(_path);
     }
 
@@ -67,7 +66,7 @@ internal sealed class RestoreTarget : IDisposable
     public void Dispose()
     {
         Content.Dispose();
-        _snapshot?.Dispose();
+        Archived?.Dispose();
         _scratch?.Dispose();
     }
 }

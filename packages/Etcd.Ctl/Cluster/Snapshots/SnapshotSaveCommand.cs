@@ -35,9 +35,7 @@ internal sealed class SnapshotSaveCommand() : ClientCommand("save <filename>", "
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count != 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, "snapshot save expects one argument <filename>");
-
+        call.RequireArguments(1, "snapshot save expects one argument <filename>");
         await using var server = ServerConnection.Open(call);
         if (server.Settings.Endpoints is not [string endpoint])
             throw Refuse($"snapshot must be requested to one selected node, not multiple [{string.Join(' ', server.Settings.Endpoints)}]");

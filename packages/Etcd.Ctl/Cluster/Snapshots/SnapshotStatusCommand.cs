@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl.Connection;
 using Etcd.Utl.Databases;
@@ -13,9 +12,7 @@ internal sealed class SnapshotStatusCommand() : ConsoleCommand("status <filename
 {
     public override Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count != 1)
-            throw new CommandFailedException(ExitCodes.BadArguments, "snapshot status requires exactly one argument");
-
+        call.RequireArguments(1, "snapshot status requires exactly one argument");
         using var database = EtcdDatabase.OpenVerified(call.Arguments[0], LockWait.Default);
         Utl.Snapshots.SnapshotStatusCommand.AnswerOf(DatabaseStatus.Of(database)).Write(call.Get(GlobalFlags.Of(call).WriteOut), call.Terminal.Output);
         return Task.CompletedTask;

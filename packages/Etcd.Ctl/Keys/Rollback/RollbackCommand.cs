@@ -31,16 +31,7 @@ internal sealed class RollbackCommand : ClientCommand
     public RollbackCommand()
         : base("rollback [options] [key] [range_end] --to <time>", "Rolls keys back to an earlier revision or time", CommandGroups.Keys)
     {
-        Add(_to);
-        Add(_from);
-        Add(_prefix);
-        Add(_fromKey);
-        Add(_all);
-        Add(_dryRun);
-        Add(_showSecrets);
-        Add(_withoutLease);
-        Add(_exact);
-        Add(_exclude);
+        Add(_to, _from, _prefix, _fromKey, _all, _dryRun, _showSecrets, _withoutLease, _exact, _exclude);
     }
 
     public override string Details => """
@@ -63,15 +54,12 @@ internal sealed class RollbackCommand : ClientCommand
         EtcdRange range = RangeOf(call);
         CheckExclusions(call, range);
         if (!call.Has(_to))
-            throw Refuse("rollback needs --to with a revision, a duration or a time");
+            throw Refusals.BadArguments("rollback needs --to with a revision, a duration or a time");
 
         if (call.Has(_from) && call.Get(_from) < 1)
-            throw Refuse("--from-revision needs a revision");
+            throw Refusals.BadArguments("--from-revision needs a revision");
 
-        // Check the format now, before any key is written.
-        if (call.Get(GlobalFlags.Of(call).WriteOut) is var format && !RollbackOutput.Formats.Contains(format))
-            throw new CommandFailedException(ExitCodes.BadFeature, $"{format} not supported as output format");
-
+        call.RequireFormat(RollbackOutput.Formats);
         EtcdPointInTime to = PointOf(HistoryPoint.Parse(_to.Name, call.Get(_to)));
         if (call.Get(_exact))
             ExactMode.Warn(call);
@@ -97,26 +85,26 @@ internal sealed class RollbackCommand : ClientCommand
     private EtcdRange RangeOf(Invocation call)
     {
         if (call.Get(_all))
-            return call.Arguments.Count == 0 && !call.Get(_prefix) && !call.Get(_fromKey) ? EtcdRange.All : throw Refuse("--all takes no key");
+            return call.Arguments.Count == 0 && !call.Get(_prefix) && !call.Get(_fromKey) ? EtcdRange.All : throw Refusals.BadArguments("--all takes no key");
 
         if (call.Arguments.Count is 0 or > 2)
-            throw Refuse("rollback needs one argument as key and an optional argument as range_end, or --all");
+            throw Refusals.BadArguments("rollback needs one argument as key and an optional argument as range_end, or --all");
 
         if (call.Get(_prefix) && call.Get(_fromKey))
-            throw Refuse("`--prefix` and `--from-key` cannot be set at the same time, choose one");
+            throw Refusals.BadArguments("`--prefix` and `--from-key` cannot be set at the same time, choose one");
 
         EtcdKey key = RawText.Encode(call.Arguments[0]);
         bool isWide = call.Get(_prefix) || call.Get(_fromKey);
         if (call.Arguments.Count > 1)
         {
-            return isWide ? throw Refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set")
+            return isWide ? throw Refusals.BadArguments("too many arguments, only accept one argument when `--prefix` or `--from-key` is set")
                 : RawText.Encode(call.Arguments[1]) is var end && key < end ? EtcdRange.Between(key, end)
-                : throw Refuse("range_end must come after the key");
+                : throw Refusals.BadArguments("range_end must come after the key");
         }
 
         return call.Get(_prefix) ? EtcdRange.Prefix(key)
             : call.Get(_fromKey) ? EtcdRange.From(key)
-            : key.IsEmpty ? throw Refuse("the key must not be empty")
+            : key.IsEmpty ? throw Refusals.BadArguments("the key must not be empty")
             : EtcdRange.Single(key);
     }
 
@@ -124,13 +112,13 @@ internal sealed class RollbackCommand : ClientCommand
     private void CheckExclusions(Invocation call, EtcdRange range)
     {
         if (call.TextsOf(_exclude).Concat(call.Get(_exclude)).Contains(""))
-            throw Refuse("--exclude needs a prefix");
+            throw Refusals.BadArguments("--exclude needs a prefix");
 
         foreach (string prefix in call.Get(_exclude))
         {
             EtcdRange excluded = PrefixOf(prefix);
             if (!range.Contains(excluded.Start) && !excluded.Contains(range.Start))
-                throw Refuse($"--exclude {GoText.Quote(prefix)} is outside the keys to roll back; give the prefix from the start of the key");
+                throw Refusals.BadArguments($"--exclude {GoText.Quote(prefix)} is outside the keys to roll back; give the prefix from the start of the key");
         }
     }
 
@@ -270,8 +258,6 @@ internal sealed class RollbackCommand : ClientCommand
     private static bool IsOwn(EtcdException failure) =>
         failure.InnerException is not RpcException && failure is EtcdCompactedException or { ErrorId: EtcdErrorId.NoSpace }
             or { Code: StatusCode.Unimplemented or StatusCode.FailedPrecondition };
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 
     private static EtcdPointInTime PointOf(HistoryPoint point) =>
         point.Revision > 0 ? EtcdPointInTime.AtRevision(point.Revision)

@@ -21,9 +21,8 @@ internal sealed class AuthStatusCommand() : ClientCommand("status", "Shows wheth
                 o.WriteLine($"Authentication Status: {GoText.Bool(response.Enabled)}");
                 o.WriteLine($"AuthRevision: {GoText.Number(response.AuthRevision)}");
             },
-            Json = json => json.Object(null, () =>
+            Json = HeaderOutput.JsonWith(response.Header, json =>
             {
-                HeaderOutput.Member(json, response.Header);
                 json.Bool("enabled", response.Enabled);
                 json.Number("authRevision", response.AuthRevision);
             }),

@@ -14,8 +14,7 @@ internal sealed class PermissionRange
     /// <summary>Adds the flags to a command.</summary>
     public PermissionRange(ConsoleCommand command)
     {
-        command.Add(_prefix);
-        command.Add(_fromKey);
+        command.Add(_prefix, _fromKey);
     }
 
     /// <summary>Reads the arguments <c>KEY [ENDKEY]</c>.</summary>
@@ -25,7 +24,7 @@ internal sealed class PermissionRange
         (bool isPrefix, bool isFromKey) = (call.Get(_prefix), call.Get(_fromKey));
         string[] keys = [.. arguments.Take(2)];
         if (isPrefix && isFromKey)
-            throw Refuse("--from-key and --prefix flags are mutually exclusive");
+            throw Refusals.BadArguments("--from-key and --prefix flags are mutually exclusive");
 
         // No key is empty, so an empty key stands for the smallest possible one. etcdctl then requires no end key.
         if (keys[0].Length == 0)
@@ -35,9 +34,7 @@ internal sealed class PermissionRange
             return isPrefix ? KeyRange.Prefix(keys[0]) : isFromKey ? KeyRange.From(keys[0]) : KeyRange.One(keys[0]);
 
         return isPrefix || isFromKey
-            ? throw Refuse($"unexpected endkey argument with {(isPrefix ? "--prefix" : "--from-key")} flag")
+            ? throw Refusals.BadArguments($"unexpected endkey argument with {(isPrefix ? "--prefix" : "--from-key")} flag")
             : KeyRange.Between(keys[0], keys[1]);
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

@@ -13,6 +13,6 @@ internal sealed class RoleAddCommand() : ClientCommand("add <role name>", "Adds 
         string role = call.RequireArguments(1, "role add command requires role name as its argument")[0];
         await using var server = ServerConnection.Open(call);
         AuthRoleAddResponse response = await server.Auth.RoleAddAsync(new AuthRoleAddRequest { Name = role }, cancellationToken: cancellation);
-        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"Role {role} created")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"Role {role} created"));
     }
 }

@@ -1,4 +1,3 @@
-using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Keys;
@@ -23,7 +22,7 @@ internal sealed class RoleGrantPermissionCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count < 3)
-            throw Refuse("role grant command requires role name, permission type, and key [endkey] as its argument");
+            throw Refusals.BadArguments("role grant command requires role name, permission type, and key [endkey] as its argument");
 
         PermissionType type = TypeOf(call.Arguments[1]);
         KeyRange range = _range.Read(call, call.Arguments.Skip(2));
@@ -34,7 +33,7 @@ internal sealed class RoleGrantPermissionCommand : ClientCommand
         };
         await using var server = ServerConnection.Open(call);
         AuthRoleGrantPermissionResponse response = await server.Auth.RoleGrantPermissionAsync(request, cancellationToken: cancellation);
-        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => o.WriteLine($"Role {request.Name} updated")));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, $"Role {request.Name} updated"));
     }
 
     private static PermissionType TypeOf(string name) => name.ToUpperInvariant() switch
@@ -42,8 +41,6 @@ internal sealed class RoleGrantPermissionCommand : ClientCommand
         "READ" => PermissionType.Read,
         "WRITE" => PermissionType.Write,
         "READWRITE" => PermissionType.Readwrite,
-        _ => throw Refuse($"invalid permission type: {name}"),
+        _ => throw Refusals.BadArguments($"invalid permission type: {name}"),
     };
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

@@ -22,11 +22,7 @@ internal sealed class RoleListCommand() : ClientCommand("list", "Lists the roles
                 HeaderOutput.Fields(o, response.Header, server.Style.IsHex);
                 o.WriteLine($"\"Roles\" :{string.Concat(response.Roles.Select(r => " " + GoText.Quote(r)))}");
             },
-            Json = json => json.Object(null, () =>
-            {
-                HeaderOutput.Member(json, response.Header);
-                json.Texts("roles", response.Roles);
-            }),
+            Json = HeaderOutput.JsonWith(response.Header, json => json.Texts("roles", response.Roles)),
             Protobuf = o => HeaderOutput.Protobuf(o, response),
         });
     }

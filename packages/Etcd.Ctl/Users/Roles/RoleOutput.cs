@@ -21,11 +21,7 @@ internal static class RoleOutput
             foreach (Permission permission in response.Perm)
                 Fields(o, permission);
         },
-        Json = json => json.Object(null, () =>
-        {
-            HeaderOutput.Member(json, response.Header);
-            json.List("perm", response.Perm, Json);
-        }),
+        Json = HeaderOutput.JsonWith(response.Header, json => json.List("perm", response.Perm, Json)),
         Protobuf = o => HeaderOutput.Protobuf(o, response),
     };
 

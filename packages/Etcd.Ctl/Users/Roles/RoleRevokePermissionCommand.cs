@@ -1,6 +1,5 @@
 using Etcd.CommandLine;
 using Etcd.CommandLine.Commands;
-using Etcd.CommandLine.Output;
 using Etcd.Ctl.Connection;
 using Etcd.Ctl.Keys;
 using Etcd.Ctl.Output;
@@ -21,18 +20,18 @@ internal sealed class RoleRevokePermissionCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count < 2)
-            throw new CommandFailedException(ExitCodes.BadArguments, "role revoke-permission command requires role name and key [endkey] as its argument");
+            throw Refusals.BadArguments("role revoke-permission command requires role name and key [endkey] as its argument");
 
         KeyRange range = _range.Read(call, call.Arguments.Skip(1));
         var request = new AuthRoleRevokePermissionRequest { Role = call.Arguments[0], Key = range.Key, RangeEnd = range.End };
         await using var server = ServerConnection.Open(call);
         AuthRoleRevokePermissionResponse response = await server.Auth.RoleRevokePermissionAsync(request, cancellationToken: cancellation);
-        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, o => Simple(o, request.Role, call.Arguments[1], range)));
+        server.Print(HeaderOutput.Answer(response, response.Header, server.Style, Describe(request.Role, call.Arguments[1], range)));
     }
 
-    private static void Simple(ByteOutput output, string role, string key, KeyRange range)
+    private static string Describe(string role, string key, KeyRange range)
     {
         string keys = range.End.IsEmpty ? $"key {key}" : range.End.Span.SequenceEqual("\0"u8) ? $"range [{key}, <open ended>" : $"range [{key}, {RawText.Decode(range.End.Span)})";
-        output.WriteLine($"Permission of {keys} is revoked from role {role}");
+        return $"Permission of {keys} is revoked from role {role}";
     }
 }

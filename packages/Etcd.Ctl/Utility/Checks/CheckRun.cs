@@ -116,10 +116,7 @@ internal sealed class CheckRun : IAsyncDisposable
         public Flags(ConsoleCommand command, string prefix)
         {
             Prefix = Flag.Text("prefix", "prefix for the test keys", prefix);
-            command.Add(Load);
-            command.Add(Prefix);
-            command.Add(Compact);
-            command.Add(Defragment);
+            command.Add(Load, Prefix, Compact, Defragment);
         }
 
         public Flag<string> Load { get; } = Flag.Text("load", "workload size: s(mall), m(edium), l(arge) or xl(arge)", "s", null, "small", "medium", "large", "xLarge");

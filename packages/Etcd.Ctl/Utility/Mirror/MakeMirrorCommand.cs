@@ -37,16 +37,14 @@ internal sealed class MakeMirrorCommand : ClientCommand
 
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
-        if (call.Arguments.Count != 1)
-            throw Refuse("make-mirror takes one destination argument");
-
+        call.RequireArguments(1, "make-mirror takes one destination argument");
         string prefix = call.Get(_prefix);
         string destinationPrefix = call.Get(_destinationPrefix);
         if (call.Get(_noPrefix) && destinationPrefix.Length > 0)
-            throw Refuse("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
+            throw Refusals.BadArguments("`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
 
         if (call.Get(_operations) is < 0 or > int.MaxValue)
-            throw Refuse("--max-txn-ops is out of range");
+            throw Refusals.BadArguments("--max-txn-ops is out of range");
 
         EtcdClientOptions settings = ConnectionSettings.Of(call, cancellation).Options;
         settings.Timeout = call.Has(GlobalFlags.Of(call).CommandTimeout) ? settings.Timeout : CallTimeout;
@@ -88,10 +86,8 @@ internal sealed class MakeMirrorCommand : ClientCommand
         if (call.Get(_user).Value is { Length: > 0 } user)
             (options.Username, options.Password) = Credentials.Read(call.Terminal, user, call.Get(_password).Value, "Destination Password: ");
 
-        return options.FindProblems() is [] ? options : throw Refuse(string.Join(' ', options.FindProblems()));
+        return options.FindProblems() is [] ? options : throw Refusals.BadArguments(string.Join(' ', options.FindProblems()));
     }
 
     private static string? FileOf(Invocation call, Flag<string> flag) => call.Get(flag) is { Length: > 0 } file ? file : null;
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

@@ -33,11 +33,7 @@ internal sealed class TopCommand : ClientCommand
     public TopCommand()
         : base("top [options] [prefix]", "Shows the largest and most written prefixes, and the heaviest callers", CommandGroups.Utility)
     {
-        Add(_once);
-        Add(_history);
-        Add(_interval);
-        Add(_separator);
-        Add(_cluster);
+        Add(_once, _history, _interval, _separator, _cluster);
     }
 
     public override string Details => """
@@ -56,14 +52,14 @@ internal sealed class TopCommand : ClientCommand
     public override async Task RunAsync(Invocation call, CancellationToken cancellation)
     {
         if (call.Arguments.Count > 1)
-            throw Refuse("top takes at most one prefix");
+            throw Refusals.BadArguments("top takes at most one prefix");
 
         byte[] separator = Encoding.UTF8.GetBytes(call.Get(_separator));
         if (separator.Length != 1)
-            throw Refuse("--separator must be one character of ASCII");
+            throw Refusals.BadArguments("--separator must be one character of ASCII");
 
         if (call.Get(_interval) <= TimeSpan.Zero || call.Get(_history) < 1)
-            throw Refuse("--interval and --history must be positive");
+            throw Refusals.BadArguments("--interval and --history must be positive");
 
         var range = EtcdRange.Prefix(call.Arguments.Count == 0 ? default(EtcdKey) : RawText.Encode(call.Arguments[0]));
         await using var server = ServerConnection.Open(call);
@@ -158,6 +154,4 @@ internal sealed class TopCommand : ClientCommand
         foreach (string line in lines)
             output.WriteLine(line);
     }
-
-    private static CommandFailedException Refuse(string cause) => new(ExitCodes.BadArguments, cause);
 }

@@ -3,6 +3,7 @@ using Etcd.Client;
 using Etcd.CommandLine.Output;
 using Etcd.Ctl.Diagnosis.Rules;
 using Etcd.Ctl.Diagnosis.Survey;
+using Etcd.Ctl.Keys;
 
 namespace Etcd.Ctl.Utility.Top;
 
@@ -73,13 +74,5 @@ internal static class TopText
 
     private static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
 
-    // Quoted only where that says more: a key may hold any bytes.
-    private static string Name(EtcdKey prefix)
-    {
-        if (prefix.IsEmpty)
-            return Rest;
-
-        string quoted = GoText.Quote(prefix.Span);
-        return quoted.Length == prefix.ToString().Length + 2 ? quoted[1..^1] : quoted;
-    }
+    private static string Name(EtcdKey prefix) => prefix.IsEmpty ? Rest : KeyText.Of(prefix);
 }
